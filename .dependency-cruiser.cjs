@@ -39,7 +39,7 @@ const ROOMS = {
   },
   wire: {
     // R5: client, server and codecs check a key and a value by the same function.
-    core: [room('operations'), '^src/core/kv/(validate|nonce)[.]ts$'],
+    core: [room('operations'), '^src/core/kv/(validate|nonce|utf8)[.]ts$'],
     types: [room('omnipaxos'), room('kv')],
     node: ['zlib'],
   },

@@ -5,6 +5,8 @@
 
 /** The number of UTF-8 bytes of `text`, or -1 if it has a lone surrogate, which has no UTF-8 form. */
 export function utf8ByteLength(text: string): number {
+  // The engine's own search is several times as fast as this loop, once it has started.
+  if (text.length > 64 && !/[^\0-\x7f]/.test(text)) return text.length;
   let sizeBytes = text.length;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);

@@ -214,3 +214,35 @@ describe('a chunk', () => {
     }
   });
 });
+
+it('a snapshot has the bytes that earlier versions make: nodes of both give parts of the same one (D4)', () => {
+  const stateMachine = newStateMachine();
+  nonces = 100;
+  for (let i = 0; i < 600; i++) {
+    const size = [0, 7, 100, 1_024, 20_000][i % 5]!;
+    const bytes = { kind: 'bytes', value: new Uint8Array(size).fill(i) } as const;
+    const value = [number(i), text(size), text(size, '€'), bytes][i % 4]!;
+    fresh(stateMachine, [put(`${'ключ'.repeat(i % 3)}${i % 151}`, value)]);
+  }
+  // As of commit f52bd28.
+  expect(partOf(chunksOf(stateMachine.freeze()).at(-1)!)).toMatchInlineSnapshot(`
+    {
+      "chunkCount": 26,
+      "digest": 2598738945,
+      "kind": "end",
+    }
+  `);
+});
+
+it.each([
+  ['text', 'text is not UTF-8'],
+  ['u64', 'value kind 1 is neither text nor bytes'],
+])(
+  'a chunk with right checksums and a wrong %s beside a record is refused (N10)',
+  (kind, reason) => {
+    const value = { kind: kind as 'text', bytes: Uint8Array.of(0xff) };
+    const beside = [{ row: 0, key: undefined, value }];
+    const part = { kind: 'rows', firstRow: 0, records: new Uint8Array(32), beside } as const;
+    expect(decodeChunk(new SnapshotEncoder(1).encode(part))).toMatchObject({ error: { reason } });
+  },
+);

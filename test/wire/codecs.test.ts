@@ -143,13 +143,19 @@ describe('entries for several followers', () => {
   });
 });
 
-it.each([1, 64, 65, 1_024])('a decoded value of %i bytes keeps no view into its frame', (size) => {
-  const value = { kind: 'bytes', value: new Uint8Array(size) } as const;
-  const operation = { kind: 'put', key: 'a', value, condition: undefined } as const;
-  const frame = encodeCommand({ kind: 'request', sessionId: 1, sequence: 1, operation }).slice();
-  const decoded = valueOf(decodeCommand(frame));
-  frame.fill(7);
-  expect(decoded).toMatchObject({ operation: { value } });
-  const held = (decoded as { operation: { value: { value: Uint8Array } } }).operation.value.value;
-  expect(held.buffer.byteLength).toBe(size);
-});
+it.each([1, 64, 65, 1_024])(
+  'a request with a value of %i bytes keeps no view into its frame',
+  (size) => {
+    const value = { kind: 'bytes', value: new Uint8Array(size) } as const;
+    const operation = { kind: 'put', key: 'a', value, condition: undefined } as const;
+    const command = { kind: 'request', sessionId: 1, sequence: 1, operation } as const;
+    const frame = bodyOf(
+      encodeClientRequest({ id: 1, deadlineMs: 1, body: { kind: 'execute', command } }),
+    ).slice();
+    const { command: decoded } = valueOf(decodeClientRequest(frame)).body as { command: unknown };
+    frame.fill(7);
+    expect(decoded).toMatchObject({ operation: { value } });
+    const held = (decoded as { operation: { value: { value: Uint8Array } } }).operation.value.value;
+    expect(held.buffer.byteLength).toBe(size);
+  },
+);

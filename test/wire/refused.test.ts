@@ -12,7 +12,7 @@ import {
   encodePeerMessage,
 } from '../../src/core/wire/index.js';
 import { utf8ByteLength } from '../../src/core/text.js';
-import { readUtf8, writeUtf8 } from '../../src/core/wire/utf8.js';
+import { readUtf8, writeUtf8 } from '../../src/core/kv/utf8.js';
 
 describe('a command that is refused (N10)', () => {
   const request = (...operation: number[]): number[] => [3, 1, 1, ...operation];

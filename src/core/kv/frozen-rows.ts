@@ -8,7 +8,7 @@
  */
 
 import { SNAPSHOT_CHUNK_BYTES } from '../limits.js';
-import { valueSizeBytes, type Value } from './value.js';
+import { RowValues, type EncodedValue } from './row-values.js';
 
 export const RECORD_BYTES = 32;
 
@@ -16,14 +16,14 @@ export const RECORD_BYTES = 32;
 export interface BesideRecord {
   readonly row: number;
   readonly key: string | undefined;
-  readonly value: Exclude<Value, { readonly kind: 'u64' }> | undefined;
+  readonly value: EncodedValue | undefined;
 }
 
-/** Neighbouring rows. */
+/** Neighbouring rows. Their bytes hold until the next part is made, or the store changes. */
 export interface RowsPart {
   readonly kind: 'rows';
   readonly firstRow: number;
-  /** One behind the other. The next part is laid into the same memory. */
+  /** One behind the other. */
   readonly records: Uint8Array;
   /** In the order of the rows. */
   readonly beside: readonly BesideRecord[];
@@ -35,9 +35,9 @@ export interface RowSource {
   /** Into `records`, from `at` on. */
   copyRecord(row: number, records: Uint8Array, at: number): void;
   copyRecords(firstRow: number, records: Uint8Array): void;
-  besideOf(row: number): BesideRecord | undefined;
-  /** False if none of the rows has anything beside its record. */
-  hasBeside(firstRow: number, count: number): boolean;
+  /** Undefined if the key is in the record. */
+  keyBeside(row: number): string | undefined;
+  readonly values: RowValues;
 }
 
 /** Changes are gathered for so many rows together: no list gets long, and a part needs only one. */
@@ -49,6 +49,9 @@ export class FrozenRows {
   readonly #rowCount: number;
   /** By block; undefined if none of its rows has changed. */
   readonly #kept: (KeptRows | undefined)[] = [];
+  readonly #keptValues = new RowValues();
+  /** Of the last part. */
+  #given: readonly BesideRecord[] = [];
   /** Of one part after the other: 30 MB of garbage would make the engine look at the whole heap. */
   readonly #records: Uint8Array;
   #keptBytes = 0;
@@ -62,7 +65,7 @@ export class FrozenRows {
 
   /** What was put aside and is not given out yet: it would be garbage otherwise. */
   get keptBytes(): number {
-    return this.#keptBytes;
+    return this.#keptBytes + this.#keptValues.sizeBytes;
   }
 
   /** The row is about to change. */
@@ -70,11 +73,14 @@ export class FrozenRows {
     if (row < this.#nextRow || row >= this.#rowCount) return;
     const block = Math.floor(row / BLOCK_ROWS);
     const kept = (this.#kept[block] ??= new KeptRows(block * BLOCK_ROWS));
-    if (!kept.has(row)) this.#keptBytes += kept.add(row, this.#source);
+    if (kept.has(row)) return;
+    this.#keptBytes += kept.add(row, this.#source);
+    this.#keptValues.copyFrom(this.#source.values, row);
   }
 
   /** Undefined behind the last row. */
   next(): RowsPart | undefined {
+    for (const { row } of this.#given) this.#keptValues.remove(row);
     const firstRow = this.#nextRow;
     if (firstRow >= this.#rowCount) return undefined;
     const block = Math.floor(firstRow / BLOCK_ROWS);
@@ -85,6 +91,7 @@ export class FrozenRows {
     this.#source.copyRecords(firstRow, records);
     kept?.layOver(records, firstRow, endRow);
     this.#nextRow = endRow;
+    this.#given = beside;
     if (endRow === blockEnd) {
       this.#keptBytes -= kept?.sizeBytes ?? 0;
       this.#kept[block] = undefined;
@@ -100,15 +107,14 @@ export class FrozenRows {
   ): { readonly beside: readonly BesideRecord[]; readonly endRow: number } {
     const beside: BesideRecord[] = [];
     const source = this.#source;
-    if (!source.hasBeside(firstRow, blockEnd - firstRow) && kept?.hasBeside !== true) {
-      return { beside, endRow: blockEnd };
-    }
     let sizeBytes = 0;
     for (let row = firstRow; row < blockEnd; row++) {
-      const found = kept?.has(row) === true ? kept.besideOf(row) : source.besideOf(row);
-      sizeBytes += RECORD_BYTES + (found === undefined ? 0 : besideBytes(found));
+      const isKept = kept?.has(row) === true;
+      const key = isKept ? kept.keyBeside(row) : source.keyBeside(row);
+      const value = (isKept ? this.#keptValues : source.values).encodedOf(row);
+      sizeBytes += RECORD_BYTES + keyBytes(key) + (value?.bytes.length ?? 0);
       if (sizeBytes > SNAPSHOT_CHUNK_BYTES && row > firstRow) return { beside, endRow: row };
-      if (found !== undefined) beside.push(found);
+      if (key !== undefined || value !== undefined) beside.push({ row, key, value });
     }
     return { beside, endRow: blockEnd };
   }
@@ -118,7 +124,7 @@ export class FrozenRows {
 class KeptRows {
   readonly #firstRow: number;
   readonly #isKept = new Uint8Array(BLOCK_ROWS / 8);
-  readonly #beside = new Map<number, BesideRecord>();
+  readonly #keys = new Map<number, string>();
   #rows = new Int32Array(FIRST_KEPT_ROWS);
   #records = new Uint8Array(FIRST_KEPT_ROWS * RECORD_BYTES);
   #count = 0;
@@ -126,10 +132,6 @@ class KeptRows {
 
   constructor(firstRow: number) {
     this.#firstRow = firstRow;
-  }
-
-  get hasBeside(): boolean {
-    return this.#beside.size > 0;
   }
 
   has(row: number): boolean {
@@ -145,15 +147,15 @@ class KeptRows {
     this.#rows[this.#count] = row;
     source.copyRecord(row, this.#records, this.#count * RECORD_BYTES);
     this.#count += 1;
-    const beside = source.besideOf(row);
-    if (beside !== undefined) this.#beside.set(row, beside);
-    const sizeBytes = RECORD_BYTES + 4 + (beside === undefined ? 0 : besideBytes(beside));
+    const key = source.keyBeside(row);
+    if (key !== undefined) this.#keys.set(row, key);
+    const sizeBytes = RECORD_BYTES + 4 + keyBytes(key);
     this.sizeBytes += sizeBytes;
     return sizeBytes;
   }
 
-  besideOf(row: number): BesideRecord | undefined {
-    return this.#beside.get(row);
+  keyBeside(row: number): string | undefined {
+    return this.#keys.get(row);
   }
 
   layOver(records: Uint8Array, firstRow: number, endRow: number): void {
@@ -175,7 +177,7 @@ class KeptRows {
   }
 }
 
-function besideBytes({ key, value }: BesideRecord): number {
-  const keyBytes = key === undefined ? 0 : 3 * key.length;
-  return keyBytes + (value === undefined ? 0 : valueSizeBytes(value));
+/** At most. */
+function keyBytes(key: string | undefined): number {
+  return 3 * (key?.length ?? 0);
 }

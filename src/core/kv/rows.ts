@@ -17,14 +17,9 @@
 
 import { assert } from '../assert.js';
 import type { VersionedValue } from './command.js';
-import {
-  FrozenRows,
-  RECORD_BYTES,
-  type BesideRecord,
-  type RowsPart,
-  type RowSource,
-} from './frozen-rows.js';
+import { FrozenRows, RECORD_BYTES, type RowsPart, type RowSource } from './frozen-rows.js';
 import { hashKey, hashKeyBytes } from './key-hash.js';
+import { RowValues } from './row-values.js';
 import { compareKeys } from './utf8.js';
 import type { Value } from './value.js';
 
@@ -59,27 +54,22 @@ interface Page {
   readonly numbers: BigUint64Array;
 }
 
-type OtherValue = Exclude<Value, { readonly kind: 'u64' }>;
-
-/** Keys and values that do not fit their records. Created when first needed. */
-interface Beside {
-  readonly values: (OtherValue | undefined)[];
-  readonly keys: (string | undefined)[];
-}
-
 export class Rows implements RowSource {
   readonly #pages: Page[] = [];
-  readonly #beside: (Beside | undefined)[] = [];
+  /** Keys that do not fit their records, in pages that are made when first needed. */
+  readonly #keys: ((string | undefined)[] | undefined)[] = [];
+  /** To be read only: a snapshot must hear of every change. */
+  readonly values = new RowValues();
   #firstFree = NO_ROW;
   #count = 0;
   /** While a snapshot is made: what must hear of a record before it changes. */
   #frozen: FrozenRows | undefined;
   #readAheadCount = 0;
-  #besideLength = 0;
+  #keysLength = 0;
 
   /** Of all keys and values that do not fit their records, in characters and bytes. */
   get besideLength(): number {
-    return this.#besideLength;
+    return this.#keysLength + this.values.sizeBytes;
   }
 
   add(key: string, value: Value, version: number): number {
@@ -96,25 +86,21 @@ export class Rows implements RowSource {
     page.versions[word] = version;
     if (value.kind !== 'u64') {
       page.numbers[word + 1] = 0n;
-      this.#setBeside(this.#besidePage(row), row, value);
+      this.values.set(row, value);
       return;
     }
     page.numbers[word + 1] = value.value;
-    const beside = this.#beside[row >> BESIDE_BITS];
-    if (beside !== undefined) this.#setBeside(beside, row, undefined);
+    this.values.remove(row);
   }
 
-  #setBeside({ values }: Beside, row: number, value: OtherValue | undefined): void {
-    const at = row & BESIDE_MASK;
-    this.#besideLength += (value?.value.length ?? 0) - (values[at]?.value.length ?? 0);
-    values[at] = value;
+  versionOf(row: number): number {
+    return this.#pageOf(row).versions[(row & PAGE_MASK) * RECORD_WORDS]!;
   }
 
   get(row: number): VersionedValue {
     const page = this.#pageOf(row);
     const word = (row & PAGE_MASK) * RECORD_WORDS;
-    const other = this.#beside[row >> BESIDE_BITS]?.values[row & BESIDE_MASK];
-    const value = other ?? { kind: 'u64', value: page.numbers[word + 1]! };
+    const value = this.values.get(row) ?? { kind: 'u64', value: page.numbers[word + 1]! };
     return { value, version: page.versions[word]! };
   }
 
@@ -144,7 +130,7 @@ export class Rows implements RowSource {
     const { bytes } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     const length = bytes[from + KEY_LENGTH_AT]!;
-    if (length > MAX_INLINE_KEY) return length === KEY_BESIDE && this.#keyBeside(row) === key;
+    if (length > MAX_INLINE_KEY) return length === KEY_BESIDE && this.keyBeside(row) === key;
     if (length !== key.length) return false;
     for (let i = 0; i < length; i++) {
       if (bytes[from + KEY_AT + i] !== key.charCodeAt(i)) return false;
@@ -157,7 +143,7 @@ export class Rows implements RowSource {
     const { bytes } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     const length = bytes[from + KEY_LENGTH_AT]!;
-    if (length === KEY_BESIDE) return compareKeys(this.#keyBeside(row), key);
+    if (length === KEY_BESIDE) return compareKeys(this.keyBeside(row)!, key);
     const shared = Math.min(length, key.length);
     for (let i = 0; i < shared; i++) {
       // A character above U+00FF sorts behind all others, in UTF-16 as in UTF-8.
@@ -173,7 +159,7 @@ export class Rows implements RowSource {
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     const length = bytes[from + KEY_LENGTH_AT]!;
     if (length === FREE) return undefined;
-    if (length === KEY_BESIDE) return this.#keyBeside(row);
+    if (length === KEY_BESIDE) return this.keyBeside(row);
     return String.fromCharCode(...bytes.subarray(from + KEY_AT, from + KEY_AT + length));
   }
 
@@ -184,12 +170,8 @@ export class Rows implements RowSource {
     bytes.fill(0, from, from + RECORD_BYTES);
     bytes[from + KEY_LENGTH_AT] = FREE;
     versions[from / 8] = this.#firstFree;
-    const beside = this.#beside[row >> BESIDE_BITS];
-    if (beside !== undefined) {
-      this.#setBeside(beside, row, undefined);
-      this.#besideLength -= beside.keys[row & BESIDE_MASK]?.length ?? 0;
-      beside.keys[row & BESIDE_MASK] = undefined;
-    }
+    this.values.remove(row);
+    if (this.keyBeside(row) !== undefined) this.#setKeyBeside(row, undefined);
     this.#firstFree = row;
   }
 
@@ -230,20 +212,8 @@ export class Rows implements RowSource {
     }
   }
 
-  besideOf(row: number): BesideRecord | undefined {
-    const beside = this.#beside[row >> BESIDE_BITS];
-    if (beside === undefined) return undefined;
-    const key = beside.keys[row & BESIDE_MASK];
-    const value = beside.values[row & BESIDE_MASK];
-    return key === undefined && value === undefined ? undefined : { row, key, value };
-  }
-
-  hasBeside(firstRow: number, count: number): boolean {
-    const end = (firstRow + count - 1) >> BESIDE_BITS;
-    for (let at = firstRow >> BESIDE_BITS; at <= end; at++) {
-      if (this.#beside[at] !== undefined) return true;
-    }
-    return false;
+  keyBeside(row: number): string | undefined {
+    return this.#keys[row >> BESIDE_BITS]?.[row & BESIDE_MASK];
   }
 
   /** Adds the rows of a part, which begins where these end. */
@@ -252,10 +222,8 @@ export class Rows implements RowSource {
     this.#addRows(records.length / RECORD_BYTES);
     this.#pageOf(firstRow).bytes.set(records, (firstRow & PAGE_MASK) * RECORD_BYTES);
     for (const { row, key, value } of beside) {
-      const target = this.#besidePage(row);
-      target.keys[row & BESIDE_MASK] = key;
-      this.#besideLength += key?.length ?? 0;
-      this.#setBeside(target, row, value);
+      if (key !== undefined) this.#setKeyBeside(row, key);
+      if (value !== undefined) this.values.setEncoded(row, value);
     }
   }
 
@@ -270,14 +238,14 @@ export class Rows implements RowSource {
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     const length = bytes[from + KEY_LENGTH_AT]!;
     if (length === FREE) return undefined;
-    if (length === KEY_BESIDE) return hashKey(this.#keyBeside(row));
+    if (length === KEY_BESIDE) return hashKey(this.keyBeside(row)!);
     return hashKeyBytes(bytes, from + KEY_AT, length);
   }
 
   #takeFree(): number {
     const row = this.#firstFree;
     this.#frozen?.keep(row);
-    this.#firstFree = this.#pageOf(row).versions[(row & PAGE_MASK) * RECORD_WORDS]!;
+    this.#firstFree = this.versionOf(row);
     return row;
   }
 
@@ -292,7 +260,7 @@ export class Rows implements RowSource {
     while (last < PAGE_ROWS && last >= this.#pages[0]!.versions.length / RECORD_WORDS) {
       this.#pages[0] = grown(this.#pages[0]!);
     }
-    while (last >> BESIDE_BITS >= this.#beside.length) this.#beside.push(undefined);
+    while (last >> BESIDE_BITS >= this.#keys.length) this.#keys.push(undefined);
     return firstRow;
   }
 
@@ -305,16 +273,13 @@ export class Rows implements RowSource {
       return;
     }
     bytes[from + KEY_LENGTH_AT] = KEY_BESIDE;
-    this.#besidePage(row).keys[row & BESIDE_MASK] = key;
-    this.#besideLength += key.length;
+    this.#setKeyBeside(row, key);
   }
 
-  #keyBeside(row: number): string {
-    return this.#beside[row >> BESIDE_BITS]!.keys[row & BESIDE_MASK]!;
-  }
-
-  #besidePage(row: number): Beside {
-    return (this.#beside[row >> BESIDE_BITS] ??= makeBeside());
+  #setKeyBeside(row: number, key: string | undefined): void {
+    const page = (this.#keys[row >> BESIDE_BITS] ??= Array.from({ length: BESIDE_ROWS }));
+    this.#keysLength += (key?.length ?? 0) - (page[row & BESIDE_MASK]?.length ?? 0);
+    page[row & BESIDE_MASK] = key;
   }
 
   #pageOf(row: number): Page {
@@ -352,11 +317,4 @@ function grown({ bytes }: Page): Page {
   const page = makePage((2 * bytes.length) / RECORD_BYTES);
   page.bytes.set(bytes);
   return page;
-}
-
-function makeBeside(): Beside {
-  return {
-    values: new Array<OtherValue | undefined>(BESIDE_ROWS).fill(undefined),
-    keys: new Array<string | undefined>(BESIDE_ROWS).fill(undefined),
-  };
 }

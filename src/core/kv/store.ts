@@ -2,8 +2,8 @@
  * The data: key → value and version, and what each operation does to it.
  *
  * A version is the log index of the key's last change. Pure and deterministic: the answer of an
- * operation depends only on the operations before it. Values are never changed in place, so replies
- * may share them. Bytes are stored without a copy, as the decoder has already made one.
+ * operation depends only on the operations before it. The store keeps no bytes that it was given,
+ * and never changes a value that it gave out.
  */
 
 import { unreachable } from '../assert.js';
@@ -96,13 +96,12 @@ export class Store {
     for (const row of rows) {
       const key = this.#rows.keyOf(row)!;
       if (!key.startsWith(bounds.prefix)) break;
-      const found = this.#rows.get(row);
-      const value = bounds.isKeysOnly ? NO_VALUE : found.value;
+      const value = bounds.isKeysOnly ? NO_VALUE : this.#rows.get(row).value;
       sizeBytes += (utf8SizeBytes(key) ?? 0) + valueSizeBytes(value) + ITEM_OVERHEAD_BYTES;
       if (items.length >= limit || (items.length > 0 && sizeBytes > MAX_SCAN_BYTES)) {
         return { items, hasMore: true };
       }
-      items.push({ key, value, version: found.version });
+      items.push({ key, value, version: this.#rows.versionOf(row) });
     }
     return { items, hasMore: false };
   }

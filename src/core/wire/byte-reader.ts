@@ -7,16 +7,22 @@
  * here recurses (N10).
  */
 
+import { readUtf8 } from '../kv/utf8.js';
 import { DecodeFailure } from './decode-failure.js';
-import { readUtf8 } from './utf8.js';
 
 const wideBytes = new Uint8Array(8);
 const wide = new DataView(wideBytes.buffer);
 
+/** What `bytes` gives. Views cost less, and keep all of the source alive. */
+export type BytesAs = 'copies' | 'views';
+
 export class ByteReader {
   #position = 0;
 
-  constructor(readonly source: Uint8Array) {}
+  constructor(
+    readonly source: Uint8Array,
+    readonly bytesAs: BytesAs = 'copies',
+  ) {}
 
   get remainingBytes(): number {
     return this.source.length - this.#position;
@@ -76,7 +82,15 @@ export class ByteReader {
   }
 
   bytes(maxBytes: number, what: string): Uint8Array {
+    if (this.bytesAs === 'views') return this.view(maxBytes, what);
     return this.fixedBytes(this.uintUpTo(maxBytes, `${what} length`));
+  }
+
+  /** As `bytes`, but never a copy. */
+  view(maxBytes: number, what: string): Uint8Array {
+    const count = this.uintUpTo(maxBytes, `${what} length`);
+    this.skip(count);
+    return this.source.subarray(this.#position - count, this.#position);
   }
 
   text(maxBytes: number, what: string): string {

@@ -8,7 +8,7 @@
 
 import { assert } from '../assert.js';
 import { utf8ByteLength } from '../text.js';
-import { writeUtf8 } from './utf8.js';
+import { writeUtf8 } from '../kv/utf8.js';
 
 const MAX_UINT_BYTES = 8;
 

@@ -67,8 +67,9 @@ export function encodeCommand(command: Command): Uint8Array {
   return writer.copy();
 }
 
+/** Its values are views of the entry: the store copies what it keeps. */
 export function decodeCommand(bytes: Uint8Array): Decoded<Command> {
-  return decodeAll(bytes, readCommand);
+  return decodeAll(bytes, readCommand, 'views');
 }
 
 /** Asked of every entry: one byte tells most of them. A damaged one stops whoever applies it (D4). */

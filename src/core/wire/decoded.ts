@@ -6,7 +6,7 @@
  * the mutation tests would show it.
  */
 
-import { ByteReader } from './byte-reader.js';
+import { ByteReader, type BytesAs } from './byte-reader.js';
 import { DecodeFailure } from './decode-failure.js';
 
 export interface ProtocolError {
@@ -48,9 +48,13 @@ export function decodeEach<T>(
 }
 
 /** Decodes the whole of `bytes`: trailing bytes are an error (N10). */
-export function decodeAll<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): Decoded<T> {
+export function decodeAll<T>(
+  bytes: Uint8Array,
+  read: (reader: ByteReader) => T,
+  bytesAs?: BytesAs,
+): Decoded<T> {
   try {
-    const reader = new ByteReader(bytes);
+    const reader = new ByteReader(bytes, bytesAs);
     const value = read(reader);
     reader.expectEnd();
     return { ok: true, value };

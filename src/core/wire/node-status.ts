@@ -45,6 +45,8 @@ export interface NodeStatus {
   readonly configuration?: Configuration | null;
   /** While it fetches a snapshot: how much of the log that has brought, from 0 to 1; else null. */
   readonly fetched?: number | null;
+  /** It loads a snapshot, which ends at `appliedIdx`. Absent in earlier versions. */
+  readonly isLoading?: boolean;
   /** What the node found on the disk when it started; null if the storage was new. */
   readonly recovered: RecoveredStatus | null;
   /** The disk is nearly full, and new writes are refused (D19). */

@@ -109,7 +109,7 @@ export function decodeRelay(
     }
     if (frameKind === FRAME_KIND.chunk) {
       const name = readChunkName(reader);
-      const bytes = reader.bool() ? reader.bytes(MAX_CLIENT_FRAME_BYTES, 'chunk') : undefined;
+      const bytes = reader.bool() ? reader.view(MAX_CLIENT_FRAME_BYTES, 'chunk') : undefined;
       return { kind: 'chunk', ...name, bytes };
     }
     const hopsLeft = reader.u8();

@@ -22,7 +22,9 @@ import { bytesOfHex, hexOf } from '../bytes.js';
 import type { BesideRecord, RowsPart } from '../kv/frozen-rows.js';
 import type { StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/nonce.js';
-import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNK_ITEMS } from '../limits.js';
+import type { EncodedValue } from '../kv/row-values.js';
+import { readUtf8 } from '../kv/utf8.js';
+import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNK_ITEMS, MAX_VALUE_BYTES } from '../limits.js';
 import { readU32, type ByteReader } from './byte-reader.js';
 import { ByteWriter, writeU32 } from './byte-writer.js';
 import { crc32, crc32OfRange } from './checksum.js';
@@ -31,7 +33,7 @@ import { DecodeFailure } from './decode-failure.js';
 import { decodeAll, protocolError, type Decoded } from './decoded.js';
 import { optional } from './fields.js';
 import { readCommandReply, writeCommandReply } from './reply-codec.js';
-import { readKey, readValue, writeKey, writeValue } from './value-codec.js';
+import { readKey, VALUE_KIND, writeKey } from './value-codec.js';
 
 /** The number of the layout of records. */
 export const SNAPSHOT_LAYOUT = 1;
@@ -181,7 +183,7 @@ export function readChunkHeader(bytes: Uint8Array, offset = 0): ChunkHeader | un
   };
 }
 
-/** Checks the whole chunk, and reads what it holds. */
+/** Checks the whole chunk, and reads what it holds. Rows are views of it. */
 export function decodeChunk(chunk: Uint8Array): Decoded<SnapshotPart> {
   const refuse = (reason: string): Decoded<SnapshotPart> => ({
     ok: false,
@@ -302,13 +304,13 @@ function writeRows(writer: ByteWriter, { firstRow, records, beside }: RowsPart):
     writer.bool(key !== undefined);
     if (key !== undefined) writeKey(writer, key);
     writer.bool(value !== undefined);
-    if (value !== undefined) writeValue(writer, value);
+    if (value !== undefined) writeEncodedValue(writer, value);
   }
 }
 
 function readRows(reader: ByteReader): RowsPart {
   const firstRow = reader.uint();
-  const records = reader.bytes(MAX_SNAPSHOT_CHUNK_BYTES, 'records');
+  const records = reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'records');
   const beside = readItems(reader, () => readBeside(reader, firstRow));
   return { kind: 'rows', firstRow, records, beside };
 }
@@ -316,9 +318,26 @@ function readRows(reader: ByteReader): RowsPart {
 function readBeside(reader: ByteReader, firstRow: number): BesideRecord {
   const row = firstRow + reader.uintUpTo(MAX_SNAPSHOT_CHUNK_ITEMS - 1, 'row');
   const key = reader.bool() ? readKey(reader) : undefined;
-  const value = reader.bool() ? readValue(reader) : undefined;
-  if (value?.kind === 'u64') throw new DecodeFailure('a number beside its record');
+  const value = reader.bool() ? readEncodedValue(reader) : undefined;
   return { row, key, value };
+}
+
+/** The same bytes as `writeValue` makes. */
+function writeEncodedValue(writer: ByteWriter, { kind, bytes }: EncodedValue): void {
+  writer.u8(VALUE_KIND[kind]);
+  writer.bytes(bytes);
+}
+
+/** A view of what is read. */
+function readEncodedValue(reader: ByteReader): EncodedValue {
+  const kind = reader.u8();
+  if (kind !== VALUE_KIND.text && kind !== VALUE_KIND.bytes) {
+    throw new DecodeFailure(`value kind ${kind} is neither text nor bytes`);
+  }
+  const bytes = reader.view(MAX_VALUE_BYTES, 'value');
+  if (kind === VALUE_KIND.bytes) return { kind: 'bytes', bytes };
+  if (readUtf8(bytes, 0, bytes.length) === undefined) throw new DecodeFailure('text is not UTF-8');
+  return { kind: 'text', bytes };
 }
 
 function readItems<T>(reader: ByteReader, readItem: (reader: ByteReader) => T): readonly T[] {

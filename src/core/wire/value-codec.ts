@@ -5,8 +5,6 @@
  *                2 | length | UTF-8 a text
  *                3 | length | bytes
  *     versioned: version | value
- *
- * A decoded value is a copy, because the store keeps it and must not keep its frame alive.
  */
 
 import type { VersionedValue } from '../kv/command.js';
@@ -17,7 +15,10 @@ import type { ByteReader } from './byte-reader.js';
 import type { ByteWriter } from './byte-writer.js';
 import { DecodeFailure } from './decode-failure.js';
 
-const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<Value['kind'], number>;
+export const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<
+  Value['kind'],
+  number
+>;
 
 export function writeKey(writer: ByteWriter, key: string): void {
   refuse(checkKey(key));

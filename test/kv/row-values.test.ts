@@ -1,0 +1,74 @@
+/**
+ * Values in slabs: each row keeps its own, however they move.
+ */
+
+import { expect, it } from 'vitest';
+
+import { MAX_SLOT_VALUE_BYTES, RowValues, type TextOrBytes } from '../../src/core/kv/row-values.js';
+import { isEqualValue, valueSizeBytes } from '../../src/core/kv/value.js';
+
+const SIZES = [0, 1, 8, 9, 1_024, 1_025, 1_100, 16_000, MAX_SLOT_VALUE_BYTES, 16_385];
+const MiB = 1_048_576;
+
+const bytes = (size: number, mark: number): TextOrBytes => {
+  return { kind: 'bytes', value: new Uint8Array(Buffer.alloc(size, `${mark},`)) };
+};
+
+it.each([1, 2, 3])('holds what a Map holds, while slabs fill and empty: seed %i', (seed) => {
+  let state = seed;
+  const below = (count: number): number => (state = (state * 48_271) % (2 ** 31 - 1)) % count;
+  const values = new RowValues();
+  const model = new Map<number, TextOrBytes>();
+  for (const removedOfTen of [1, 9, 1, 5]) {
+    for (let step = 0; step < 4_000; step++) {
+      const [row, size] = [3 * below(1_500), SIZES[below(SIZES.length)]!];
+      const text = ''.padEnd(size, below(2) === 0 ? `${step},` : `\u{feff}ä€${step}`);
+      const value: TextOrBytes = below(2) === 0 ? bytes(size, step) : { kind: 'text', value: text };
+      if (below(10) < removedOfTen) {
+        values.remove(row);
+        model.delete(row);
+      } else {
+        values.set(row, value);
+        model.set(row, value);
+      }
+    }
+    const [copied, loaded] = [new RowValues(), new RowValues()];
+    for (let row = 0; row < 4_500; row++) {
+      copied.copyFrom(values, row);
+      const encoded = values.encodedOf(row);
+      if (encoded !== undefined) loaded.setEncoded(row, encoded);
+      expect(encoded !== undefined).toBe(model.has(row));
+    }
+    const sizeBytes = [...model.values()].reduce((sum, value) => sum + valueSizeBytes(value), 0);
+    for (const each of [values, copied, loaded]) {
+      const wrong = [...model].filter(([row, value]) => !isEqualValue(each.get(row)!, value));
+      expect(wrong.map(([row]) => row)).toEqual([]);
+      expect(each.sizeBytes).toBe(sizeBytes);
+    }
+  }
+});
+
+it.each([100, 20_000])(
+  'keeps no bytes that it was given, and changes none that it gave: %i',
+  (size) => {
+    const values = new RowValues();
+    // The `slice` of a Buffer is a view.
+    const given = Buffer.alloc(size, '1,');
+    values.set(0, { kind: 'bytes', value: given });
+    given.fill(0);
+    const got = values.get(0)!;
+    values.set(0, bytes(size, 2));
+    expect(isEqualValue(got, bytes(size, 1))).toBe(true);
+  },
+);
+
+it('takes as much memory as the live values, whichever are removed or change their size (R6)', () => {
+  const values = new RowValues();
+  const rows = Array.from({ length: 10_000 }, (_, row) => row);
+  for (const size of [1_025, 3_000, 500]) {
+    for (const row of rows) values.set(row, bytes(size, row));
+    expect(values.slabBytes).toBeLessThan(1.13 * values.sizeBytes + MiB);
+  }
+  for (const row of rows) if (row % 100 !== 0) values.remove(row);
+  expect(values.slabBytes).toBeLessThan(MiB);
+});
