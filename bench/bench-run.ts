@@ -94,6 +94,8 @@ export async function fillKeys(
 
 /** Prints what went wrong instead of throwing it. */
 export async function runScript(name: string, script: () => Promise<void>): Promise<void> {
+  // With it, each start of Node reads certificates: `node -e 0` takes three times as long, and every goal beside it is easy.
+  delete process.env.NODE_EXTRA_CA_CERTS;
   try {
     await script();
   } catch (error) {

@@ -22,7 +22,7 @@ import { stopProcess } from './processes.js';
 import { median } from './report.js';
 import { omnikvAlone } from './systems.js';
 import { reportTargets, say } from './targets.js';
-import { nowMs, Writes } from './writes.js';
+import { nowMs, whileWriting, type Span } from './writes.js';
 
 const MIN_PUT_RATIO = 0.95;
 const MAX_LEADER_MS = 2_000;
@@ -53,34 +53,34 @@ async function putRatios(
   given: { readonly pages: number; readonly rounds: number },
 ): Promise<readonly number[]> {
   const pages = spawn(process.execPath, [PAGES, url, String(given.pages)], { stdio: 'inherit' });
-  const writes = await Writes.begin(directory, KEYS);
-  const rateOf = async (way: 'with' | 'without'): Promise<number> => {
+  const turn = async (way: 'with' | 'without'): Promise<Span> => {
     child.kill(way === 'with' ? 'SIGCONT' : 'SIGSTOP');
     await sleep(SETTLE_MS);
-    const startedMs = nowMs();
+    const fromMs = nowMs();
     await sleep(TURN_MS);
-    const endedMs = nowMs();
-    return writes.count(startedMs, endedMs) / (endedMs - startedMs);
+    return { fromMs, toMs: nowMs() };
   };
-  const ratios: number[] = [];
   try {
-    await sleep(WARM_UP_MS);
-    for (let round = 0; round < given.rounds; round++) {
-      // Whatever grows faster or slower meanwhile counts for both.
-      const isFirst = round % 2 === 0;
-      const [first, second] = isFirst
-        ? (['with', 'without'] as const)
-        : (['without', 'with'] as const);
-      const rates = { [first]: await rateOf(first), [second]: await rateOf(second) };
-      ratios.push(rates.with! / rates.without!);
-    }
+    const { result, writes } = await whileWriting(
+      { directory, keys: KEYS, valueBytes: 8 },
+      async () => {
+        const rounds: Record<'with' | 'without', Span>[] = [];
+        await sleep(WARM_UP_MS);
+        for (let round = 0; round < given.rounds; round++) {
+          // Whatever grows faster or slower meanwhile counts for both.
+          if (round % 2 === 0)
+            rounds.push({ with: await turn('with'), without: await turn('without') });
+          else rounds.push({ without: await turn('without'), with: await turn('with') });
+        }
+        return rounds;
+      },
+    );
     if (pages.exitCode !== null) throw new Error('the pages have ended');
+    return result.map((round) => writes.perSecond(round.with) / writes.perSecond(round.without));
   } finally {
     child.kill('SIGCONT');
-    await writes.end();
     await stopProcess(pages);
   }
-  return ratios;
 }
 
 /** From a click on "Crash" until another node wears the star; the old one is back in the end. */

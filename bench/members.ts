@@ -2,7 +2,7 @@
  * What does a change of members cost whoever writes? Under full load nodes are replaced, a follower and the leader in
  * turns, and then the whole majority.
  *
- * npm run bench:members -- --keys 300000 --changes 6
+ * npm run bench:members -- --keys 1000000 --value-size 8 --changes 6
  *
  * Each change is one command, which makes and starts the new nodes on the same cores. The pause is the longest time
  * without an acknowledgement around the moment in which the next configuration began; the log of a node tells that.
@@ -17,9 +17,10 @@ import { connectTo, fillKeys, runScript, withSystem } from './bench-run.js';
 import { runOmnikv } from './omnikv/omnikv-system.js';
 import { besideNode, nodeStartMs } from './node-start.js';
 import { median } from './report.js';
+import { WARM_UP_MS } from './system.js';
 import { omnikvAlone } from './systems.js';
 import { reportTargets, say, type Target } from './targets.js';
-import { nowMs, Writes } from './writes.js';
+import { nowMs, whileWriting, type Span, type Writes } from './writes.js';
 
 const FILL_CONCURRENCY = 256;
 const BASELINE_MS = 3_000;
@@ -33,12 +34,25 @@ const MAX_SILENCE = 2;
 const NODE_STARTS = 9;
 /** On two cores, where the command and the new node compile their code meanwhile. */
 const MIN_RATE_SHARE = 0.6;
+/** From typing to voting with a million keys, by the size of their values. */
+const MAX_JOIN_MS = new Map([
+  [8, 4_000],
+  [1_024, 15_000],
+]);
+const JOIN_KEYS = 1_000_000;
+
+interface Command {
+  readonly replaced: Replaced;
+  readonly before: Span;
+  readonly during: Span;
+  /** When the next configuration began; the last one, if there were several. */
+  readonly changedMs: number;
+}
 
 interface Change {
   readonly replaced: Replaced;
-  readonly members: readonly number[];
-  /** From typing the command to its end. */
-  readonly tookMs: number;
+  /** From typing the command until the new node votes. */
+  readonly joinMs: number;
   /** Around the moment in which the next configuration began. */
   readonly pauseMs: number;
   /** In as much time, before the command: the median of several. */
@@ -47,6 +61,7 @@ interface Change {
   readonly longestSilenceMs: number;
   /** Acknowledged writes during the command, of those in as much time before. */
   readonly rateShare: number;
+  readonly perSecondBefore: number;
 }
 
 /** The first node's word for it. */
@@ -71,65 +86,72 @@ async function majorityOf(directory: string): Promise<readonly string[]> {
   return members.slice(0, Math.floor(members.length / 2) + 1).map(String);
 }
 
-async function replace(directory: string, writes: Writes, replaced: Replaced): Promise<Change> {
+async function replace(directory: string, replaced: Replaced): Promise<Command> {
   const selectors = replaced === 'majority' ? await majorityOf(directory) : [replaced];
   const beforeMs = nowMs();
   await sleep(BASELINE_MS);
   const startedMs = nowMs();
   const answer = await runOmnikv(directory, 'member', 'replace', ...selectors, '--json');
-  const endedMs = nowMs();
-  const { members, configurationId } = JSON.parse(answer) as {
-    readonly members: readonly number[];
-    readonly configurationId: number;
-  };
+  const during = { fromMs: startedMs, toMs: nowMs() };
+  const { configurationId } = JSON.parse(answer) as { readonly configurationId: number };
   const changedMs = await enteredAtMs(directory, configurationId);
-  const rate = (fromMs: number, toMs: number): number =>
-    writes.count(fromMs, toMs) / (toMs - fromMs);
-  const change: Change = {
-    ...{ replaced, members, tookMs: endedMs - startedMs },
-    pauseMs: writes.silence(changedMs - AROUND_CHANGE_MS, changedMs + AROUND_CHANGE_MS),
-    usualPauseMs: median(
-      Array.from({ length: Math.floor(BASELINE_MS / (2 * AROUND_CHANGE_MS)) }, (_, i) => {
-        const fromMs = beforeMs + i * 2 * AROUND_CHANGE_MS;
-        return writes.silence(fromMs, fromMs + 2 * AROUND_CHANGE_MS);
-      }),
-    ),
-    longestSilenceMs: writes.silence(startedMs, endedMs),
-    rateShare: rate(startedMs, endedMs) / rate(beforeMs, startedMs),
-  };
-  say(JSON.stringify(change));
-  return change;
+  say(`${replaced}: replaced after ${((changedMs - startedMs) / 1_000).toFixed(1)} s`);
+  return { replaced, before: { fromMs: beforeMs, toMs: startedMs }, during, changedMs };
 }
 
-async function fill(address: string, keys: number): Promise<void> {
-  const options = { address, concurrency: FILL_CONCURRENCY, valueBytes: 8 };
+function changeOf({ replaced, before, during, changedMs }: Command, writes: Writes): Change {
+  const pauseAround = (atMs: number): number =>
+    writes.silenceMs({ fromMs: atMs - AROUND_CHANGE_MS, toMs: atMs + AROUND_CHANGE_MS });
+  return {
+    replaced,
+    joinMs: changedMs - during.fromMs,
+    pauseMs: pauseAround(changedMs),
+    usualPauseMs: median(
+      Array.from({ length: Math.floor(BASELINE_MS / (2 * AROUND_CHANGE_MS)) }, (_, i) =>
+        pauseAround(before.fromMs + (2 * i + 1) * AROUND_CHANGE_MS),
+      ),
+    ),
+    longestSilenceMs: writes.silenceMs(during),
+    rateShare: writes.perSecond(during) / writes.perSecond(before),
+    perSecondBefore: writes.perSecond(before),
+  };
+}
+
+interface Data {
+  readonly keys: number;
+  readonly valueBytes: number;
+}
+
+async function fill(address: string, { keys, valueBytes }: Data): Promise<void> {
+  const options = { address, concurrency: FILL_CONCURRENCY, valueBytes };
   const driver = await connectTo(omnikvAlone, options);
   await fillKeys(driver, { from: 0, to: keys, concurrency: FILL_CONCURRENCY });
   await driver.close();
 }
 
 await runScript('bench:members', async () => {
-  const given = readArguments({ keys: '300000', changes: '6' });
-  const keys = given.count('keys');
+  const given = readArguments({ keys: `${JOIN_KEYS}`, 'value-size': '8', changes: '6' });
+  const data = { keys: given.count('keys'), valueBytes: given.count('value-size') };
   const nodeMs: number[] = [];
   for (let i = 0; i < NODE_STARTS; i++) nodeMs.push(await nodeStartMs());
   const changes = await withSystem(omnikvAlone, 3, async ({ address }, directory) => {
-    await fill(address, keys);
-    const writes = await Writes.begin(directory, keys);
-    const measured: Change[] = [];
-    for (let i = 0; i < given.count('changes'); i++) {
-      measured.push(await replace(directory, writes, i % 2 === 0 ? 'random' : 'leader'));
-    }
-    measured.push(await replace(directory, writes, 'majority'));
-    await writes.end();
-    return measured;
+    await fill(address, data);
+    const { result, writes } = await whileWriting({ directory, ...data }, async () => {
+      await sleep(WARM_UP_MS);
+      const commands: Command[] = [];
+      for (let i = 0; i < given.count('changes'); i++) {
+        commands.push(await replace(directory, i % 2 === 0 ? 'random' : 'leader'));
+      }
+      return [...commands, await replace(directory, 'majority')];
+    });
+    return result.map((command) => changeOf(command, writes));
   });
-  reportTargets({ targets: targetsOf(changes, keys, nodeMs), figures: changes }, given.isJson);
+  reportTargets({ targets: targetsOf(changes, data, nodeMs), figures: changes }, given.isJson);
 });
 
 function targetsOf(
   changes: readonly Change[],
-  keys: number,
+  { keys, valueBytes }: Data,
   nodeMs: readonly number[],
 ): readonly Target[] {
   const medianOf = (figure: (change: Change) => number): number => median(changes.map(figure));
@@ -138,6 +160,8 @@ function targetsOf(
   const longest = Math.max(...changes.map((change) => change.pauseMs));
   const silence = Math.max(...changes.map(({ longestSilenceMs }) => longestSilenceMs));
   const share = medianOf(({ rateShare }) => rateShare);
+  const joinMs = median(changes.slice(0, -1).map((change) => change.joinMs));
+  const maxJoinMs = keys === JOIN_KEYS ? MAX_JOIN_MS.get(valueBytes) : undefined;
   return [
     besideNode('pause of writes at a change, median', [pauseMs], nodeMs, MAX_MEDIAN_PAUSE),
     besideNode('the longest of them', [longest], nodeMs, MAX_PAUSE),
@@ -161,8 +185,14 @@ function targetsOf(
       holds: undefined,
     },
     {
-      what: `member replace with ${keys.toLocaleString('en')} keys, from typing to its end`,
-      measured: `${(medianOf(({ tookMs }) => tookMs) / 1_000).toFixed(1)} s`,
+      what: `from typing to voting, ${keys.toLocaleString('en')} values of ${valueBytes} bytes`,
+      measured: `${(joinMs / 1_000).toFixed(1)} s`,
+      target: maxJoinMs === undefined ? '' : `≤ ${maxJoinMs / 1_000} s`,
+      holds: maxJoinMs === undefined ? undefined : joinMs <= maxJoinMs,
+    },
+    {
+      what: 'writes a second where nothing changes',
+      measured: medianOf(({ perSecondBefore }) => perSecondBefore).toFixed(0),
       target: '',
       holds: undefined,
     },

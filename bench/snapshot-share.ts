@@ -6,7 +6,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowMs, Writes } from './writes.js';
+import { WARM_UP_MS } from './system.js';
+import { nowMs, whileWriting, type Span } from './writes.js';
 
 const SAMPLE_MS = 250;
 /** A file that has its name is still read back, and the log loses its beginning. */
@@ -20,9 +21,7 @@ export interface SnapshotShare {
   readonly snapshotSeconds: number;
 }
 
-interface Sample {
-  readonly puts: number;
-  readonly tookMs: number;
+interface Sample extends Span {
   readonly isMaking: boolean;
 }
 
@@ -31,16 +30,8 @@ export async function measureShare(
   keys: number,
   seconds: number,
 ): Promise<SnapshotShare> {
-  const writes = await Writes.begin(directory, keys);
-  const samples: Sample[] = [];
-  for (const endMs = nowMs() + seconds * 1_000; nowMs() < endMs;) {
-    const fromMs = nowMs();
-    await sleep(SAMPLE_MS);
-    const isMaking = await isMadeIn(directory);
-    const toMs = nowMs();
-    samples.push({ puts: writes.count(fromMs, toMs), tookMs: toMs - fromMs, isMaking });
-  }
-  await writes.end();
+  const load = { directory, keys, valueBytes: 8 };
+  const { result: samples, writes } = await whileWriting(load, () => watch(directory, seconds));
   const during = samples.filter(({ isMaking }) => isMaking);
   const without = samples.filter((_, at) => {
     return !samples
@@ -48,8 +39,8 @@ export async function measureShare(
       .some((near) => near.isMaking);
   });
   return {
-    whole: rateOf(samples) / rateOf(without),
-    during: rateOf(during) / rateOf(without),
+    whole: writes.perSecond(...samples) / writes.perSecond(...without),
+    during: writes.perSecond(...during) / writes.perSecond(...without),
     snapshotSeconds: (during.length * SAMPLE_MS) / 1_000,
   };
 }
@@ -62,7 +53,14 @@ async function isMadeIn(directory: string): Promise<boolean> {
   return false;
 }
 
-function rateOf(samples: readonly Sample[]): number {
-  const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0);
-  return sum(samples.map(({ puts }) => puts)) / sum(samples.map(({ tookMs }) => tookMs));
+async function watch(directory: string, seconds: number): Promise<readonly Sample[]> {
+  await sleep(WARM_UP_MS);
+  const samples: Sample[] = [];
+  for (const endMs = nowMs() + seconds * 1_000; nowMs() < endMs;) {
+    const fromMs = nowMs();
+    await sleep(SAMPLE_MS);
+    const isMaking = await isMadeIn(directory);
+    samples.push({ fromMs, toMs: nowMs(), isMaking });
+  }
+  return samples;
 }

@@ -1,54 +1,80 @@
 /**
- * Writes that go on while something happens to the cluster, and when each was acknowledged.
+ * Writes that go on while something happens to the cluster, and when they were acknowledged.
  *
- * They find new nodes by themselves.
+ * They come from a process of their own, and find new nodes by themselves.
  */
 
-import { connectToCluster, findCluster } from '#dist/core/cluster/index.js';
-import { keyName } from './keys.js';
-
-const CONCURRENCY = 256;
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 
 /** By the clock that the nodes' logs have, too. */
 export const nowMs = (): number => performance.timeOrigin + performance.now();
 
+export interface WriteLoad {
+  readonly directory: string;
+  readonly keys: number;
+  /** 8: numbers. */
+  readonly valueBytes: number;
+}
+
+/** The acknowledgements of one millisecond. */
+export interface Burst {
+  readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Rejects if a write fails. */
+export async function whileWriting<Result>(
+  load: WriteLoad,
+  act: () => Promise<Result>,
+): Promise<{ readonly result: Result; readonly writes: Writes }> {
+  const child = fork(new URL('./writes-process.js', import.meta.url), [JSON.stringify(load)]);
+  const ended = once(child, 'exit').then(() => {
+    throw new Error('the writers ended without a result');
+  });
+  try {
+    await Promise.race([once(child, 'message'), ended]);
+    const result = await Promise.race([act(), ended]);
+    child.send('end');
+    const [bursts] = (await Promise.race([once(child, 'message'), ended])) as [readonly Burst[]];
+    return { result, writes: new Writes(bursts) };
+  } finally {
+    child.kill('SIGKILL');
+  }
+}
+
 export class Writes {
-  readonly #ackedAtMs: number[] = [];
-  #isOver = false;
-  #ended: Promise<unknown> = Promise.resolve();
+  readonly #bursts: readonly Burst[];
 
-  static async begin(directory: string, keys: number): Promise<Writes> {
-    const client = await connectToCluster(findCluster({ directory }), { deadlineMs: 30_000 });
-    const writes = new Writes();
-    let sequence = 0;
-    const caller = async (): Promise<void> => {
-      while (!writes.#isOver) {
-        const next = sequence++;
-        await client.put(keyName(next % keys), BigInt(next));
-        writes.#ackedAtMs.push(nowMs());
-      }
-    };
-    const callers = Array.from({ length: CONCURRENCY }, caller);
-    writes.#ended = Promise.all(callers).finally(() => client.close());
-    return writes;
+  constructor(bursts: readonly Burst[]) {
+    this.#bursts = bursts;
   }
 
-  async end(): Promise<void> {
-    this.#isOver = true;
-    await this.#ended;
+  /** In all these spans together. */
+  perSecond(...spans: readonly Span[]): number {
+    const count = spans.flatMap((span) => this.#within(span)).reduce((n, b) => n + b.count, 0);
+    return (1_000 * count) / spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0);
   }
 
-  count(fromMs: number, toMs: number): number {
-    return this.#between(fromMs, toMs).length;
+  /** The longest time without an acknowledgement that reaches into the span: all of it. */
+  silenceMs({ fromMs, toMs }: Span): number {
+    let longestMs = 0;
+    let sinceMs = fromMs;
+    for (const { firstMs, lastMs } of this.#bursts) {
+      if (firstMs > fromMs) longestMs = Math.max(longestMs, firstMs - sinceMs);
+      if (lastMs >= toMs) return longestMs;
+      sinceMs = lastMs;
+    }
+    return Math.max(longestMs, toMs - sinceMs);
   }
 
-  /** The longest time without an acknowledgement. */
-  silence(fromMs: number, toMs: number): number {
-    const times = [fromMs, ...this.#between(fromMs, toMs), toMs];
-    return times.reduce((longest, at, i) => Math.max(longest, at - (times[i - 1] ?? at)), 0);
-  }
-
-  #between(fromMs: number, toMs: number): readonly number[] {
-    return this.#ackedAtMs.filter((at) => at >= fromMs && at <= toMs);
+  #within({ fromMs, toMs }: Span): readonly Burst[] {
+    return this.#bursts.filter(({ firstMs }) => firstMs >= fromMs && firstMs < toMs);
   }
 }
