@@ -28,7 +28,10 @@ export const MAX_SYNC_BYTES = 1 * MiB;
 /** One AcceptDecide. */
 export const MAX_CHUNK_BYTES = 1 * MiB;
 /** One chunk of a decided transfer: it is read in one turn of the event loop, for whoever asks from far behind (R8). */
-export const MAX_TRANSFER_BYTES = 256 * KiB;
+export const MAX_TRANSFER_BYTES = 2 * MiB;
+export const MAX_TRANSFER_ENTRIES = 8_192;
+/** The same until the link has shown that it carries more (X11). */
+export const MIN_TRANSFER_BYTES = 256 * KiB;
 /** Bytes in flight to one follower before the leader waits for its Accepted (R3, R10). */
 export const MAX_INFLIGHT_BYTES = 8 * MiB;
 export const MIN_INFLIGHT_BYTES = 64 * KiB;
@@ -167,7 +170,7 @@ export const MAX_FROZEN_BYTES = 64 * MiB;
 export const SNAPSHOT_RETRY_MS = 5_000;
 /** The same for one that is fetched: without it the node is behind, and a quorum may need it. */
 export const FETCH_RETRY_MS = 2_000;
-/** So much log may lie behind a snapshot that somebody fetches, or as much as it is large (X9). */
+/** So much log may lie behind a snapshot that somebody fetches, or twice its size (X9). */
 export const MAX_LOG_BEHIND_SERVED_BYTES = 256 * MiB;
 /** A snapshot stays the newest one for this long after somebody has asked for a part of it (X9). */
 export const SERVED_PATIENCE_MS = 10_000;
@@ -178,13 +181,17 @@ export const CHUNK_PATIENCE_MS = 1_000;
 /** It grows with a node that is late and the only one, up to this: its snapshot stays that long (X9). */
 export const MAX_CHUNK_PATIENCE_MS = 8_000;
 export const CHUNKS_PER_SOURCE = 4;
-export const MAX_CHUNKS_UNDER_WAY = 16;
+export const MAX_CHUNKS_UNDER_WAY = 32;
 /**
  * One piece of a snapshot; a larger item stands alone. It is made in one turn of the event loop and
  * written at once: the log waits for the one and for the other (R8).
  */
 export const SNAPSHOT_CHUNK_BYTES = 128 * KiB;
-/** Those of earlier versions are larger. */
+/** So much of a snapshot is read at once, and written at once if somebody waits for it. */
+export const SNAPSHOT_RUN_BYTES = MiB;
+/** How long a snapshot that hurries makes chunks before the event loop gets its turn (R8). */
+export const SNAPSHOT_SLICE_MS = 3;
+/** Chunks of earlier versions are larger. */
 export const MAX_SNAPSHOT_CHUNK_BYTES = MiB;
 export const MAX_SNAPSHOT_CHUNK_ITEMS = 16_384;
 /** Sessions and one-shots are objects, and take longer than rows: no turn of the event loop may. */

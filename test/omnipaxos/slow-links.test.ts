@@ -53,3 +53,26 @@ test.each(CASES)(
     expect(cluster.leaderChanges).toHaveLength(1);
   },
 );
+
+test('X11: over a quick link the chunks of a transfer grow: small ones would never reach the end of a busy log', () => {
+  const cluster = new Cluster({ seed: 7, nodes: 3, entryBytes: ENTRY_BYTES });
+  const leader = cluster.waitForLeader();
+  const behind = cluster.followersOf(leader)[0]!.pid;
+  const counts: number[] = [];
+  cluster.network.busyUs = ({ to, body }) => {
+    if (to === behind && body.kind === 'decidedEntries') counts.push(body.entries.length);
+    return 0;
+  };
+  cluster.isolate(behind);
+  for (let i = 0; i < ENTRY_COUNT; i += BATCH) {
+    cluster.decide(
+      leader.pid,
+      Array.from({ length: BATCH }, (_, k) => `${i + k}`),
+    );
+  }
+  cluster.healAll();
+  cluster.isolate(leader.pid);
+  cluster.waitForLeader();
+  cluster.runUntil('five chunks', () => counts.length >= 5);
+  expect(counts.slice(0, 5)).toEqual([26, 52, 104, 209, 209]);
+});

@@ -2,7 +2,7 @@
  * A replica whose members change while clients wait for answers (M6 to M9).
  */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { increment, ReplicaWorld } from '../support/replica-world.js';
 
 const majorities = { flexibleQuorum: undefined };
@@ -28,6 +28,16 @@ describe('a replica whose members change', () => {
     expect(leader.replies.get(before)?.kind).toBe('executed');
     expect(leader.replies.get(after)?.kind).toBe('executed');
     expect(leader.replica.configuration).toMatchObject({ configurationId: 2, members });
+  });
+
+  it('sorts no keys once it is no member: it only seems to rest, while the others work', () => {
+    const { world, leader } = settledWorld();
+    const [gone, staying] = world.followers(leader);
+    leader.replica.reconfigure({ ends: 1, members: [leader.pid, staying!.pid], ...majorities });
+    world.ticks(70);
+    const sorts = [gone!, staying!].map(({ stateMachine }) => vi.spyOn(stateMachine, 'sortKeys'));
+    world.ticks(70);
+    expect(sorts.map(({ mock }) => mock.calls.length > 0)).toEqual([false, true]);
   });
 
   it('sends clients on at once where it is no member any more', () => {

@@ -227,27 +227,27 @@ it('takes no snapshot that it cannot read: once the log names one, there is no w
 
 describe('an offer', () => {
   const log = { decidedIdx: 3 };
-  const begin = (layout: number): Snapshots => {
+  const begin = (layout: number, send: (to: number) => void = () => undefined): Snapshots => {
     const consensus = {
       getDecidedIdx: () => log.decidedIdx,
       getCurrentLeader: () => undefined,
     } as unknown as Consensus;
     const snapshots = new Snapshots({
-      ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2]) },
+      ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2, leader]) },
       settings: { store: STORE, clusterId: '0'.repeat(32) },
       ports: {
         clock: { nowMs: () => 0 },
         scheduler: { defer: (run) => run(), after: () => ({ cancel: () => undefined }) },
         logger: silentLogger,
       },
-      ...{ canSendTo: () => true, send: () => undefined, input: (run) => run() },
+      ...{ canSendTo: () => true, send, input: (run) => run() },
       ...{ onFailure: () => expect.unreachable(), onSkipped: () => undefined },
     });
     const offer = offerOf(7);
     const snapshot = { ...offer.snapshot, layout };
     snapshots.handleEvent({
       ...{ kind: 'snapshotOffered', from: 2, isNeeded: true },
-      offer: { ...offer, snapshot },
+      offer: { ...offer, snapshot, decidedRound: { ...ZERO_BALLOT, pid: leader } },
     });
     return snapshots;
   };
@@ -259,6 +259,12 @@ describe('an offer', () => {
     log.decidedIdx = 9;
     snapshots.look(true);
     expect(snapshots.fetched).toBeUndefined();
+  });
+
+  it('is not taken from the leader, also by a node that joins and follows nobody', () => {
+    const asked = new Set<number>();
+    begin(SNAPSHOT_LAYOUT, (to) => asked.add(to));
+    expect([...asked]).toEqual([2]);
   });
 
   it('of a layout that a later version writes is not taken: no start could load it (D4)', () => {

@@ -67,7 +67,7 @@ it('X9: keeps it the newest one while somebody asks, unless the log grows too lo
   expect(source.isServing(50, 1_000 + MAX_LOG_BEHIND_SERVED_BYTES, false)).toBe(false);
 });
 
-it('X9: keeps it for who follows the log behind it, unless the next one cannot wait', () => {
+it('X9: keeps it for who follows the log behind it, although nobody fetches it', () => {
   const { source } = newSource();
   source.followed(50);
   expect(source.isServing(50 + SERVED_PATIENCE_MS, 1_000, true)).toBe(true);

@@ -182,6 +182,25 @@ describe('a replica', () => {
     expect(stateOf(asked!).compactedIdx).toBeGreaterThan(compactedIdx);
   });
 
+  it('X9: makes one that somebody waits for, although a node asks for the last one without end', () => {
+    const world = new ReplicaWorld(3, DISTANCES);
+    const leader = world.elect();
+    const [behind] = world.followers(leader);
+    world.crash(behind!.pid);
+    fill(world, 100);
+    world.chunkMs = 3_000;
+    world.silence(world.followers(leader).at(-1)!.pid, behind!.pid);
+    world.restart(behind!.pid);
+    world.until(() => world.relayed.some(({ message }) => message.kind === 'chunk'));
+    const kinds: string[] = [];
+    leader.replica.submit(
+      { reply: (_id, { kind }) => kinds.push(kind) },
+      { id: 1, deadlineMs: 5_000, body: { kind: 'snapshot' }, commandBytes: undefined },
+    );
+    world.ticks(50);
+    expect(kinds).toEqual(['snapshotMade']);
+  });
+
   it('X9: fetches no other one while whoever gave it sends the log, unless that one is gone', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     const [behind] = world.followers(world.elect());

@@ -15,12 +15,12 @@ const POINT_BYTES = 1_000;
 const TEXT = 'x'.repeat(100_000);
 
 /** A state of twenty chunks, and a snapshot that goes on when `next` is called; that gives the pause. */
-function begun(): {
+function begun(isOnHold = (): boolean => false): {
   readonly snapshotter: Snapshotter;
   readonly next: () => number;
   /** Of snapshots that have begun. */
   readonly created: readonly number[];
-  readonly disk: { freeBytes: number };
+  readonly disk: { freeBytes: number; writeCount: number; abandonedCount: number };
 } {
   const stateMachine = new KvStateMachine();
   stateMachine.apply(0, { kind: 'configure', sessionLimit: 1, oneShotLimit: 1 });
@@ -32,16 +32,19 @@ function begun(): {
   }
   const pauses: { readonly ms: number; readonly run: () => void }[] = [];
   const created: number[] = [];
-  const disk = { freeBytes: Infinity };
+  const disk = { freeBytes: Infinity, writeCount: 0, abandonedCount: 0 };
   const store: Pick<SnapshotStore, 'create' | 'reserve' | 'hasRoomFor'> = {
     reserve: () => undefined,
     hasRoomFor: (sizeBytes) => sizeBytes <= disk.freeBytes,
     create: (snapshotIdx) => {
       created.push(snapshotIdx);
       return {
-        write: (_chunk, done) => done(undefined),
+        write: (_chunks, done) => {
+          disk.writeCount += 1;
+          done(undefined);
+        },
         finish: (done) => done(undefined),
-        abandon: () => undefined,
+        abandon: () => (disk.abandonedCount += 1),
       };
     },
   };
@@ -63,7 +66,8 @@ function begun(): {
       },
       logger: silentLogger,
     },
-    isOnHold: () => false,
+    isOnHold,
+    isFetched: isOnHold,
     onFinished: () => undefined,
     onFailure: (error) => {
       throw error;
@@ -98,6 +102,36 @@ describe('the making of a snapshot', () => {
     snapshotter.request({ atLeastIdx: 1, done: () => undefined });
     next();
     expect([next(), next()]).toEqual([0, 0]);
+  });
+
+  it('writes many chunks at once when it hurries: one by one it would be slower than the log', () => {
+    const { snapshotter, next, disk } = begun();
+    snapshotter.request({ atLeastIdx: 1, done: () => undefined });
+    while (snapshotter.isWaiting) next();
+    expect(disk.writeCount).toBe(4);
+  });
+
+  it('ends if somebody begins to fetch the last one, and begins anew after that (X9)', () => {
+    let isFetched = false;
+    const { snapshotter, created, disk } = begun(() => isFetched);
+    snapshotter.look(0, true);
+    expect(disk.abandonedCount).toBe(0);
+    isFetched = true;
+    snapshotter.look(10, true);
+    expect([disk.abandonedCount, created.length]).toEqual([1, 1]);
+    isFetched = false;
+    snapshotter.look(20, true);
+    expect(created).toHaveLength(2);
+  });
+
+  it('goes on all the same if the disk is nearly full, or somebody waits for it (X9)', () => {
+    let isFetched = false;
+    const { snapshotter, disk } = begun(() => isFetched);
+    isFetched = true;
+    snapshotter.look(0, false);
+    snapshotter.request({ atLeastIdx: 1, done: () => undefined });
+    snapshotter.look(10, true);
+    expect(disk.abandonedCount).toBe(0);
   });
 
   it('is safe from the log while the disk has room for its rest (D35)', () => {

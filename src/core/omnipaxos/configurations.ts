@@ -29,6 +29,7 @@ import type { ReadOutcome } from './reads.js';
 import { checkNextMembers, nextConfiguration, type NextMembers } from './reconfiguration.js';
 import type { MeasuredEntries, ReplicatedLog } from './replicated-log.js';
 import type { StopSigns } from './stop-sign.js';
+import { TransferPace } from './transfer-pace.js';
 
 interface ConfigurationsOptions<T> {
   readonly protocol: OmniPaxosOptions<T>;
@@ -87,7 +88,8 @@ export class Configurations<T> {
 
   tick(): void {
     this.#ticks += 1;
-    const { electionTickTimeout } = this.#context;
+    const { electionTickTimeout, transferPace } = this.#context;
+    transferPace.tick();
     if (this.#ticks % electionTickTimeout === 0) {
       this.#decidedIdxs = [...this.#decidedIdxs.slice(1), this.#log.decidedIdx];
     }
@@ -257,6 +259,7 @@ export class Configurations<T> {
         ...{ pid, members, priority, electionTickTimeout, promise, isHurried },
       }),
       asked: new Map(),
+      transferPace: new TransferPace(electionTickTimeout),
       electionTickTimeout,
       resendMessageTickTimeout:
         protocol.resendMessageTickTimeout ?? DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,

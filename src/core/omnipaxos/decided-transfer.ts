@@ -11,11 +11,11 @@ import type { LogIndex, Pid } from './ballot.js';
 import type { DecidedEntries, DecidedRequest, SnapshotInfo, SnapshotOffer } from './messages.js';
 import type { ProtocolContext } from './protocol-context.js';
 import type { ReplicatedLog } from './replicated-log.js';
-import { MAX_TRANSFER_BYTES } from '../limits.js';
+import { MAX_TRANSFER_ENTRIES } from '../limits.js';
 
 /** Sends decided entries from `fromIdx` on, as many as one chunk holds; nothing if there are none. */
 export function sendChunk<T>(context: ProtocolContext<T>, to: Pid, fromIdx: LogIndex): void {
-  const { log } = context;
+  const { log, transferPace } = context;
   if (fromIdx >= log.decidedIdx) return;
   // Who has nothing yet takes in a state faster than all that led to it.
   if (fromIdx < log.compactedIdx || (fromIdx === 0 && log.snapshot !== undefined)) {
@@ -23,7 +23,11 @@ export function sendChunk<T>(context: ProtocolContext<T>, to: Pid, fromIdx: LogI
     return;
   }
   const { decidedIdx, decidedRound } = log;
-  const chunk = log.entries(fromIdx, decidedIdx, MAX_TRANSFER_BYTES);
+  const maxBytes = transferPace.maxBytes(to, fromIdx);
+  const toIdx = Math.min(decidedIdx, fromIdx + MAX_TRANSFER_ENTRIES);
+  const chunk = log.entries(fromIdx, toIdx, maxBytes);
+  const endIdx = fromIdx + chunk.length;
+  transferPace.sent(to, { endIdx, maxBytes, isFull: endIdx < toIdx });
   // One configuration ends at a time, and always at the end of the receiver's log (X10).
   const stopSignAt = chunk.findIndex((entry) => log.isStopSign(entry));
   const entries = stopSignAt < 0 ? chunk : chunk.slice(0, stopSignAt + 1);

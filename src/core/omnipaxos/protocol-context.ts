@@ -9,6 +9,7 @@ import type { LeaderElection } from './leader-election.js';
 import type { Outbox } from './outbox.js';
 import type { Members } from './members.js';
 import type { ReplicatedLog } from './replicated-log.js';
+import type { TransferPace } from './transfer-pace.js';
 
 /** What has changed in this server's part, for logs and screens. Only `snapshotOffered` asks for something. */
 export type ProtocolEvent =
@@ -59,6 +60,7 @@ export interface ProtocolContext<T> {
   readonly election: LeaderElection;
   /** The last question to each server (L8). */
   readonly asked: Map<Pid, Asked>;
+  readonly transferPace: TransferPace;
   readonly electionTickTimeout: number;
   readonly resendMessageTickTimeout: number;
   readonly emit: (event: ProtocolEvent) => void;

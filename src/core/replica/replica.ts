@@ -132,6 +132,10 @@ export class Replica {
     return this.#consensus.getConfiguration();
   }
 
+  get isMember(): boolean {
+    return this.configuration?.members.includes(this.#options.pid) === true;
+  }
+
   /** See `Snapshots.fetched`. */
   get fetched(): number | undefined {
     return this.#snapshots?.fetched;
@@ -231,8 +235,9 @@ export class Replica {
       const held = this.#decideDelay.takeHeld();
       if (held.length > 0) this.#options.handlers.onMessages(held);
       this.#rest.tick(this.appliedIdx);
-      // Sorting at rest spares the first scan of a large store the wait.
-      this.#isSorted = this.isAtRest && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
+      // Sorting at rest spares the first scan of a large store the wait. A node that is no member only seems to rest.
+      const maySort = this.isAtRest && this.isMember;
+      this.#isSorted = maySort && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
       this.#snapshots?.look(this.#diskRoom() === 'enough');
       this.#ticksSinceCheck += 1;
       if (this.#ticksSinceCheck < DEADLINE_CHECK_TICKS) return;
@@ -455,7 +460,9 @@ export class Replica {
         this.#proposer.endPending('the leader lost its quorum before the request was decided');
         break;
       case 'configurationEntered':
-        this.#enterConfiguration(event.configuration);
+        if (event.configuration.members.includes(this.#options.pid)) break;
+        // Nobody takes anything from this node any more; a member may have proposed it again (H11).
+        this.#proposer.endPending('this node was removed before the request was decided');
         break;
       case 'becameLeader':
       case 'ready':
@@ -467,13 +474,6 @@ export class Replica {
         break;
     }
     this.#options.handlers.onEvent?.(event);
-  }
-
-  #enterConfiguration({ members }: Configuration): void {
-    // Nobody takes anything from this node any more; a member may have proposed it again (H11).
-    if (!members.includes(this.#options.pid)) {
-      this.#proposer.endPending('this node was removed before the request was decided');
-    }
   }
 
   #repeatPending(): void {

@@ -25,6 +25,7 @@ import {
   readChunkHeader,
 } from '../wire/snapshot-codec.js';
 import { crc32OfRange } from '../wire/checksum.js';
+import { ChunkRun } from './chunk-run.js';
 
 export interface SnapshotFetcherOptions {
   readonly store: SnapshotStore;
@@ -33,7 +34,7 @@ export interface SnapshotFetcherOptions {
   /** It takes no other's place. */
   readonly isFirst: boolean;
   readonly connected: ReadonlySet<number>;
-  /** 0: not known. */
+  /** As far as it is known. */
   readonly leader: () => number;
   readonly send: (to: number, message: ChunkRequest) => void;
   /**
@@ -54,6 +55,7 @@ interface Asked {
 export class SnapshotFetcher {
   readonly #options: SnapshotFetcherOptions;
   readonly #writer: SnapshotWriter;
+  readonly #run = new ChunkRun();
   /** Chunks that are on their way, by number. */
   readonly #asked = new Map<number, Asked>();
   /** Chunks that came before their turn. */
@@ -63,7 +65,8 @@ export class SnapshotFetcher {
   readonly #silent = new Set<number>();
   /** Of those who were late: over a slow link, asking again makes the rest later still. */
   readonly #patienceMs = new Map<number, number>();
-  readonly #positions: number[] = [];
+  /** So many chunks are written, or being written. */
+  #takenCount = 0;
   #position = 0;
   #digest = 0;
   #givenBy: number;
@@ -120,7 +123,7 @@ export class SnapshotFetcher {
       this.#patienceMs.set(to, Math.min(2 * patienceMs, MAX_CHUNK_PATIENCE_MS));
     }
     const { chunkCount } = this.#options.offer.snapshot;
-    const first = this.#positions.length;
+    const first = this.#takenCount;
     const end = Math.min(chunkCount, first + MAX_CHUNKS_UNDER_WAY);
     for (let number = first; number < end; number++) {
       if (this.#asked.has(number) || this.#early.has(number)) continue;
@@ -138,7 +141,7 @@ export class SnapshotFetcher {
     this.#asked.delete(number);
     this.#silent.delete(from);
     if (bytes === undefined || !isChunk(bytes, { snapshotIdx, number })) this.#without.add(from);
-    else if (number >= this.#positions.length) {
+    else if (number >= this.#takenCount) {
       this.#early.set(number, bytes);
       this.#givenBy = from;
     }
@@ -202,17 +205,20 @@ export class SnapshotFetcher {
   }
 
   #writeNext(): void {
-    const number = this.#positions.length;
-    const chunk = this.#early.get(number);
-    if (this.#isWriting || chunk === undefined) return;
-    this.#early.delete(number);
-    if (number === 0 && !this.#readHead(chunk)) return;
-    this.#positions.push(this.#position);
-    this.#position += chunk.length;
-    const isLast = this.#positions.length === this.#options.offer.snapshot.chunkCount;
-    if (!isLast) this.#digest = nextDigest(this.#digest, readChunkHeader(chunk)!.bodyCrc);
+    if (this.#isWriting || !this.#early.has(this.#takenCount)) return;
+    let isLast = false;
+    while (!isLast && !this.#run.isFull && this.#early.has(this.#takenCount)) {
+      const number = this.#takenCount++;
+      const chunk = this.#early.get(number)!;
+      this.#early.delete(number);
+      if (number === 0 && !this.#readHead(chunk)) return;
+      this.#position += chunk.length;
+      this.#run.add(chunk);
+      isLast = this.#takenCount === this.#options.offer.snapshot.chunkCount;
+      if (!isLast) this.#digest = nextDigest(this.#digest, readChunkHeader(chunk)!.bodyCrc);
+    }
     this.#isWriting = true;
-    this.#writer.write(chunk, (error) => {
+    this.#writer.write(this.#run.take(), (error) => {
       if (this.#isEnded) return;
       this.#isWriting = false;
       if (error !== undefined) this.#giveUp(error);

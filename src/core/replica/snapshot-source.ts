@@ -49,14 +49,14 @@ export class SnapshotSource {
   }
 
   /**
-   * True while the snapshot must stay the newest one, unless the log has grown too long behind it. `canWait`: also for
+   * True while the snapshot must stay the newest one, unless the log has grown too long behind it. `orLog`: also for
    * who has it already, and follows the log.
    */
-  isServing(nowMs: number, loggedBytes: number, canWait: boolean): boolean {
+  isServing(nowMs: number, loggedBytes: number, orLog: boolean): boolean {
     const snapshot = this.#snapshot;
-    const neededAtMs = canWait ? Math.max(this.#askedAtMs, this.#followedAtMs) : this.#askedAtMs;
+    const neededAtMs = orLog ? Math.max(this.#askedAtMs, this.#followedAtMs) : this.#askedAtMs;
     if (snapshot === undefined || nowMs - neededAtMs > SERVED_PATIENCE_MS) return false;
-    const mostBytes = Math.max(MAX_LOG_BEHIND_SERVED_BYTES, snapshot.info.sizeBytes);
+    const mostBytes = Math.max(MAX_LOG_BEHIND_SERVED_BYTES, 2 * snapshot.info.sizeBytes);
     return loggedBytes - snapshot.loggedBytes < mostBytes;
   }
 

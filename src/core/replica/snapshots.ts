@@ -84,9 +84,11 @@ export class Snapshots {
       ...{ consensus: options.consensus, stateMachine: options.stateMachine },
       isOnHold: (loggedBytes, canWait) => {
         if (this.#fetcher !== undefined) return true;
-        if (canWait) this.#keepLogForFollowers();
-        return this.#source.isServing(options.ports.clock.nowMs(), loggedBytes, canWait);
+        if (!canWait) return false;
+        this.#keepLogForFollowers();
+        return this.#source.isServing(options.ports.clock.nowMs(), loggedBytes, true);
       },
+      isFetched: (bytes) => this.#source.isServing(options.ports.clock.nowMs(), bytes, false),
       onFinished: (snapshot, keptFromIdx) => {
         options.input(() => this.#publish(snapshot, keptFromIdx));
       },
@@ -240,7 +242,8 @@ export class Snapshots {
     };
     this.#fetcher = new SnapshotFetcher({
       ...{ store: settings.store, offer, offeredBy: from, isFirst, connected, send },
-      leader: () => consensus.getCurrentLeader()?.pid ?? 0,
+      // A node that joins follows nobody, but the offer tells whose round it is.
+      leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
       onDone: (givenBy, configuration) => {
         input(() => {
           ended();

@@ -5,8 +5,8 @@
  * point, and all nodes choose the same ones without a word: so their snapshots are equal, byte for
  * byte, but for one that had to wait. The sum is part of the snapshot and outlives restarts and leaders.
  *
- * One chunk at a time, with a pause after each, so that clients hardly notice. A full disk ends the
- * snapshot and not the node (D35).
+ * One chunk at a time, with a pause after each, so that clients hardly notice; several in a hurry. A full disk
+ * ends the snapshot and not the node (D35).
  */
 
 import { errorIdOf } from '../errors.js';
@@ -18,11 +18,13 @@ import {
   SNAPSHOT_PAUSE_MS,
   SNAPSHOT_POINT_BYTES,
   SNAPSHOT_RETRY_MS,
+  SNAPSHOT_SLICE_MS,
 } from '../limits.js';
 import type { FrozenState } from '../kv/frozen-state.js';
 import type { SnapshotInfo } from '../omnipaxos/messages.js';
 import type { SnapshotStore, SnapshotWriter } from '../storage/snapshot-store.js';
 import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../wire/snapshot-codec.js';
+import { ChunkRun } from './chunk-run.js';
 import type { Consensus } from './consensus.js';
 import type { ReplicaPorts } from './replica-options.js';
 import type { StateMachine } from './state-machine.js';
@@ -48,6 +50,8 @@ export interface SnapshotterOptions {
   readonly ports: ReplicaPorts;
   /** True while another snapshot than the newest one would do harm. `canWait`: the next point is as good. */
   readonly isOnHold: (loggedBytes: number, canWait: boolean) => boolean;
+  /** True while another node fetches the newest one. */
+  readonly isFetched: (loggedBytes: number) => boolean;
   /** Entries from `keptFromIdx` on are to stay in the log. */
   readonly onFinished: (snapshot: FinishedSnapshot, keptFromIdx: number) => void;
   /** A disk that has failed ends the node (D17). */
@@ -80,6 +84,7 @@ const START: Mark = { idx: 0, loggedBytes: 0 };
 interface Making {
   readonly frozen: FrozenState;
   readonly encoder: SnapshotEncoder;
+  readonly run: ChunkRun;
   readonly writer: SnapshotWriter;
   readonly loggedBytes: number;
   readonly contentBytes: number;
@@ -185,10 +190,21 @@ export class Snapshotter {
     if (this.#requests.length > 0) this.#begin();
     this.#reserveRoom();
     this.#isUrgent = !hasDiskReserve;
+    this.#endIfInTheWay();
     if (hasDiskReserve && this.#isDue && !this.#isFarBehind) this.#begin(true);
     if (hasDiskReserve || nowMs < this.#retryAtMs || !this.#wouldFreeMuch) return;
     this.#retryAtMs = nowMs + SNAPSHOT_RETRY_MS;
     this.#begin();
+  }
+
+  /** One under way would take the last one, and the log behind it, from somebody who has begun to fetch that (X9). */
+  #endIfInTheWay(): void {
+    if (this.#making === undefined || this.#isAwaited) return;
+    if (this.#options.isFetched(this.#loggedBytes)) this.end();
+  }
+
+  get #isAwaited(): boolean {
+    return this.#isUrgent || this.#requests.length > 0;
   }
 
   /** For the next one. What one under way has written is taken already, and the old file gives as much back. */
@@ -270,6 +286,7 @@ export class Snapshotter {
     this.#making = {
       frozen,
       encoder: new SnapshotEncoder(snapshotIdx),
+      run: new ChunkRun(),
       writer: store.create(snapshotIdx),
       loggedBytes: this.#loggedBytes,
       contentBytes: stateMachine.contentBytes,
@@ -284,19 +301,20 @@ export class Snapshotter {
   #writeNext(making: Making): void {
     const { clock, scheduler } = this.#options.ports;
     const startedAtMs = clock.nowMs();
-    const { frozen, encoder, loggedBytes } = making;
-    const part = frozen.next();
-    const { clusterId } = this.#options;
-    let chunk: Uint8Array;
-    if (part === undefined) chunk = encoder.end();
-    else chunk = encoder.encode(part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part);
-    making.positions.push(making.sizeBytes);
-    making.sizeBytes += chunk.length;
-    const pauseMs = this.#pauseAfter(clock.nowMs() - startedAtMs, making);
-    making.writer.write(chunk, (error) => {
+    const isInHurry = this.#isInHurry(making);
+    let isLast: boolean;
+    let tookMs: number;
+    do {
+      isLast = this.#addChunk(making);
+      tookMs = clock.nowMs() - startedAtMs;
+    } while (isInHurry && !isLast && !making.run.isFull && tookMs < SNAPSHOT_SLICE_MS);
+    const pauseMs = isInHurry
+      ? 2 * tookMs
+      : Math.max(SNAPSHOT_PAUSE_MS, SNAPSHOT_PAUSE_FACTOR * tookMs);
+    making.writer.write(making.run.take(), (error) => {
       if (this.#making !== making) return;
       if (error !== undefined) this.#giveUp(error);
-      else if (part === undefined) this.#finish(making);
+      else if (isLast) this.#finish(making);
       else {
         scheduler.after(pauseMs, () => {
           if (this.#making === making) this.#writeNext(making);
@@ -305,13 +323,24 @@ export class Snapshotter {
     });
   }
 
+  /** True if it was the last one. */
+  #addChunk(making: Making): boolean {
+    const { frozen, encoder, loggedBytes } = making;
+    const part = frozen.next();
+    const { clusterId } = this.#options;
+    let chunk: Uint8Array;
+    if (part === undefined) chunk = encoder.end();
+    else chunk = encoder.encode(part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part);
+    making.positions.push(making.sizeBytes);
+    making.sizeBytes += chunk.length;
+    making.run.add(chunk);
+    return part === undefined;
+  }
+
   /** Clients get most of the time and of the disk, unless too much comes together meanwhile. */
-  #pauseAfter(tookMs: number, { frozen, loggedBytes }: Making): number {
+  #isInHurry({ frozen, loggedBytes }: Making): boolean {
     const mostBytes = Math.max(frozen.keptBytes, this.#loggedBytes - loggedBytes);
-    const isAwaited = this.#isUrgent || this.#requests.length > 0;
-    return isAwaited || mostBytes > MAX_FROZEN_BYTES
-      ? 2 * tookMs
-      : Math.max(SNAPSHOT_PAUSE_MS, SNAPSHOT_PAUSE_FACTOR * tookMs);
+    return this.#isAwaited || mostBytes > MAX_FROZEN_BYTES;
   }
 
   #finish(making: Making): void {

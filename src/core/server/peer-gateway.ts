@@ -72,6 +72,8 @@ export function sendRelay(links: Links, to: number, message: SideMessage): void 
   const isHeldUp = frame.length > SMALL_ANSWER_BYTES && links.waitingBytes(to) > RELAY_SHARE_BYTES;
   const isAnswer = message.kind === 'reply';
   links.send(to, isAnswer && isHeldUp ? encodeRelay(askAgain(message.reply.id)) : frame);
+  // The next chunk waits until the kernel has taken this one.
+  if (message.kind === 'chunk') links.flush();
 }
 
 export function canRelayTo(links: Links, to: number): boolean {

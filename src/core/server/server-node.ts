@@ -93,7 +93,7 @@ export class ServerNode {
     const dataPath = options.layout.nodeDataDirectory(config.omniPaxos.pid);
     this.#hasJoined = readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true;
     this.#replica = this.#buildReplica();
-    if (!this.#isMember) this.#modestStart.begin();
+    if (!this.#replica.isMember) this.#modestStart.begin();
     this.#links = this.#buildLinks();
     this.#faults = new FaultLoader({
       pid: config.omniPaxos.pid,
@@ -229,7 +229,7 @@ export class ServerNode {
         onEvent: (event) => {
           if (event.kind === 'configurationEntered') this.#keepLinks();
           const hasLearned = event.kind === 'decidedTransfer' && event.isLast;
-          if (hasLearned || this.#isMember) this.#modestStart.end();
+          if (hasLearned || this.#replica.isMember) this.#modestStart.end();
         },
         onFatal,
       },
@@ -316,11 +316,6 @@ export class ServerNode {
     return this.#hasJoined ? undefined : this.#options.config.omniPaxos.membership;
   }
 
-  get #isMember(): boolean {
-    const { pid } = this.#options.config.omniPaxos;
-    return this.#replica.configuration?.members.includes(pid) === true;
-  }
-
   /** With the members. While it learns it may know none but old ones, so with those whom its file names, too. */
   #keepLinks(): void {
     const { pid, peers } = this.#options.config.omniPaxos;
@@ -345,6 +340,7 @@ export class ServerNode {
 
   #describeStatus(): string {
     const { config, version } = this.#options;
+    const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const status: NodeStatus = {
       ...describeProtocol(this.#replica.status(), this.#links),
       osPid: process.pid,
@@ -356,11 +352,12 @@ export class ServerNode {
       relaysThrough: this.#replica.relaysThrough ?? null,
       configuration: this.#replica.configuration ?? null,
       fetched: this.#replica.fetched ?? null,
+      isLoading,
       recovered: this.#recovered,
       isDiskFull: this.#replica.isDiskFull,
       loopDelay: this.#loopDelay.summary(),
       disk: this.#storage.diskSpace,
-      digest: this.#digest.read(this.#replica.isAtRest),
+      digest: isLoading ? undefined : this.#digest.read(this.#replica.isAtRest),
     };
     return JSON.stringify(status);
   }

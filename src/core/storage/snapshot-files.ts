@@ -7,6 +7,7 @@
  */
 
 import { assert } from '../assert.js';
+import { SNAPSHOT_RUN_BYTES } from '../limits.js';
 import type { LogIndex } from '../omnipaxos/ballot.js';
 import type { FileSystem, LargeFile, LargeFiles, Logger } from '../platform/ports.js';
 import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
@@ -70,6 +71,7 @@ export class SnapshotFiles {
     const status = withIo(path, 'looking at', () => fileSystem.status(path));
     if (status === undefined) throw missingSnapshot(path);
     const file = withIo(path, 'opening', () => this.#open(path));
+    const ahead = new ReadAhead(file, status.sizeBytes);
     let readCount = 0;
     let isClosed = false;
     // Never under a read: its number may be another file's by then.
@@ -84,19 +86,12 @@ export class SnapshotFiles {
     return {
       sizeBytes: status.sizeBytes,
       read: (position, length, done) => {
-        let found: Uint8Array = new Uint8Array(0);
-        const work = reading((ended) =>
-          file.read(position, new Uint8Array(length), (error, bytes) => {
-            found = bytes;
-            ended(error);
-          }),
-        );
         readCount += 1;
-        calls.run(work, (error) => {
+        calls.run(ahead.covering(position, length), (error) => {
           readCount -= 1;
           if (error !== undefined && !calls.hasEnded) failed(error);
           closeUnread();
-          done(error && ioError(path, 'reading', error), found);
+          done(error && ioError(path, 'reading', error), ahead.bytesAt(position, length));
         });
       },
       close: () => {
@@ -136,6 +131,38 @@ export class SnapshotFiles {
   }
 }
 
-function* reading(call: DiskCall): Generator<DiskCall, void> {
-  yield call;
+/** Reads more than it is asked for: the next chunks are wanted next, and no page cache has them. */
+class ReadAhead {
+  readonly #file: LargeFile;
+  readonly #sizeBytes: number;
+  #position = 0;
+  #lastAsked = 0;
+  /** Never written over: views of it were given out. */
+  #bytes: Uint8Array = new Uint8Array(0);
+
+  constructor(file: LargeFile, sizeBytes: number) {
+    this.#file = file;
+    this.#sizeBytes = sizeBytes;
+  }
+
+  *covering(position: number, length: number): Generator<DiskCall, void> {
+    // Two nodes that fetch different parts would throw away what was read for each other.
+    const isOnward =
+      position >= this.#lastAsked && position - this.#lastAsked <= SNAPSHOT_RUN_BYTES;
+    this.#lastAsked = position;
+    if (this.bytesAt(position, length).length === length) return;
+    const aheadBytes = isOnward ? Math.min(SNAPSHOT_RUN_BYTES, this.#sizeBytes - position) : 0;
+    yield (done) =>
+      this.#file.read(position, new Uint8Array(Math.max(length, aheadBytes)), (error, bytes) => {
+        this.#position = position;
+        this.#bytes = bytes;
+        done(error);
+      });
+  }
+
+  /** As much of it as was read. */
+  bytesAt(position: number, length: number): Uint8Array {
+    const from = position - this.#position;
+    return from < 0 ? new Uint8Array(0) : this.#bytes.subarray(from, from + length);
+  }
 }

@@ -41,7 +41,7 @@ export interface SnapshotStore {
 
 /** One call at a time. */
 export interface SnapshotWriter {
-  /** Appends it. Its bytes may not change until `done`. */
+  /** Appends one chunk, or several. The bytes may not change until `done`. */
   write(chunk: Uint8Array, done: SnapshotDone): void;
 
   /** Brings the file to the disk under its name, and reads it back (D28). Nothing follows. */

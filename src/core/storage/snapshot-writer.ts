@@ -123,6 +123,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
         found.read(chunk.position, memory.subarray(0, chunk.sizeBytes), (error, bytes) => {
           done(error ?? this.#differenceOf(chunk, bytes));
         });
+      if (this.#isGivenUp()) return;
     }
     this.#closeOrThrow();
   }

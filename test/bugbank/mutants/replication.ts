@@ -241,9 +241,9 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/core/omnipaxos/decided-transfer.ts',
         find: `const { decidedIdx, decidedRound } = log;
-  const chunk`,
+  const maxBytes`,
         replace: `const { decidedIdx, promise: decidedRound } = log;
-  const chunk`,
+  const maxBytes`,
       },
     ],
     async kill(load) {

@@ -19,6 +19,7 @@ import { moveLeader } from '../nodes/move-leader.js';
 import { waitUntilGone } from '../nodes/node-process.js';
 import { stopNodes } from '../nodes/stop-nodes.js';
 import { learnedOf } from '../picture/cluster-picture.js';
+import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from './in-force.js';
 import { joiningPids, makeNode, retireNode } from './make-node.js';
 
@@ -218,6 +219,7 @@ class Change {
   readonly #added: readonly number[];
   /** Those of them that run. */
   readonly #joining: JoiningNode[] = [];
+  readonly #applyWatch = new ApplyWatch();
   #wasProposed = false;
   #problem = SILENT;
   /** Shown last, of each new node: under load the log grows while it is learned. */
@@ -250,6 +252,7 @@ class Change {
         }
         const areUp = this.#added.every((pid) => answerOf(answers, pid) !== undefined);
         if (inForce === undefined || isChanged || leader === undefined || !areUp) return undefined;
+        if (this.#isAnyApplying(answers)) return undefined;
         await this.#propose(inForce, (next) =>
           client.reconfigure(next, { deadlineMs: ATTEMPT_MS }),
         );
@@ -279,6 +282,15 @@ class Change {
       if (node.kind === 'refused') throw node.error;
       this.#joining.push(node);
     }
+  }
+
+  /** All of them have answered. */
+  #isAnyApplying(answers: readonly NodeAnswer[]): boolean {
+    const behind = this.#added.filter((pid) => {
+      return this.#applyWatch.isBehind(pid, answerOf(answers, pid)!.status!);
+    });
+    if (behind.length > 0) this.#problem = `node ${behind.join(', ')} is still applying the log`;
+    return behind.length > 0;
   }
 
   #isAsWanted({ members }: Configuration): boolean {

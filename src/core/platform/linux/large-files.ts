@@ -9,6 +9,7 @@
 import * as fs from 'node:fs';
 
 import { assert } from '../../assert.js';
+import { SNAPSHOT_RUN_BYTES } from '../../limits.js';
 import { alignedMemory } from '../aligned-memory.js';
 import type { LargeFile, LargeFiles, ReadDone } from '../ports.js';
 import { readFully, type ReadOnce } from '../read-fully.js';
@@ -18,7 +19,7 @@ import { alignUp, BLOCK_BYTES, ifTaken, openDirectly } from './direct-access.js'
 type Done = (error: Error | undefined) => void;
 
 /** What one system call writes or reads at most: small pieces leave the disk to the log between. */
-const STAGE_BYTES = 1_048_576;
+const STAGE_BYTES = SNAPSHOT_RUN_BYTES + BLOCK_BYTES;
 
 class DirectLargeFile implements LargeFile {
   readonly #descriptor: number;
