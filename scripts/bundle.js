@@ -4,7 +4,7 @@
  *
  * - The short path (src/cli/short-path.ts) must hold nothing but our own code.
  * - A node (src/core/server/main.ts) takes along what it needs; its bundle lies beside its entry, from
- *   where both find the package.
+ *   where both find the package. It is CommonJS, which Node loads without starting the threads for files (S14).
  * - Who alone imports a package takes it in: zod loads in 8 ms instead of 53, execa in 17 instead of 75.
  * - The command line (dist/command-line/) is all commands in one graph, whose files are as few as what
  *   they share allows: a command loads some dozens instead of two hundred, in 0.1 s less. oclif is one of
@@ -40,7 +40,8 @@ async function bundle(from, to, external = /^node:/) {
   });
   const { output } = await build.generate({
     file: inRoot(to),
-    format: 'esm',
+    format: to.endsWith('.cjs') ? 'cjs' : 'esm',
+    strict: to.endsWith('.cjs'),
     codeSplitting: false,
     comments: { legal: true, annotation: false, jsdoc: false },
   });
@@ -196,7 +197,7 @@ function inAscii(code) {
 
 const foreign = await bundle('dist/cli/short-path.js', 'dist/short-path.js');
 if (foreign.length > 0) throw new Error(`the short path loads ${foreign.join(', ')}`);
-await bundle('dist/core/server/main.js', 'dist/core/server/main.bundle.js');
+await bundle('dist/core/server/main.js', 'dist/core/server/main.bundle.cjs');
 await takeInPackages('dist/core/cluster/cli-lock.js');
 await takeInPackages('dist/core/cluster/execa.js');
 await takeInPackages('dist/core/config/config-schema.js');

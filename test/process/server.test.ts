@@ -5,17 +5,19 @@
 import {
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import type { Value } from '../../src/core/kv/value.js';
+import { systemKind } from '../../src/core/platform/system.js';
 import { ServerCluster } from '../support/server-process.js';
 
 let directory = '';
@@ -54,6 +56,21 @@ describe('a node process', () => {
     await cluster.start(1, '--recover');
     expect((await client.get('key'))?.value).toEqual(number(5n));
   });
+
+  // From 19 on there is no lower priority.
+  it.runIf(systemKind() === 'linux' && getPriority() < 19)(
+    'lets its loop and the threads that write go before those of the engine (S14)',
+    async () => {
+      await init(1);
+      const { child } = await cluster.start(1);
+      await cluster.client().put('key', number(5n));
+      const nices = readdirSync(`/proc/${child.pid}/task`).map((id) => getPriority(Number(id)));
+      expect(getPriority(child.pid)).toBe(getPriority());
+      // The loop, and four threads for files.
+      expect(nices.filter((nice) => nice === getPriority()).length).toBeGreaterThanOrEqual(5);
+      expect(Math.max(...nices)).toBeGreaterThan(getPriority());
+    },
+  );
 
   it('loses nothing acknowledged at SIGKILL of all nodes (S2)', async () => {
     await init(3);

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 
 const BUILT = [
   'dist/core/index.js',
-  'dist/core/server/main.bundle.js',
+  'dist/core/server/main.bundle.cjs',
   'dist/cjs/index.js',
   'dist/short-path.js',
   'dist/page/page.js',

@@ -16,7 +16,7 @@ import { initCluster } from '../../src/core/cluster/index.js';
 import { openHandle, type Client } from '../../src/core/client/index.js';
 import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
 
-const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.js', import.meta.url));
+const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.cjs', import.meta.url));
 const WAIT = { timeout: 60_000, interval: 10 };
 
 export interface ServerProcess {

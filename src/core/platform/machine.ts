@@ -20,6 +20,7 @@ import { networkDiskOf } from './linux/network-disk.js';
 import { readOpenFileLimit } from './linux/open-file-limit.js';
 import { linuxProcesses } from './linux/processes.js';
 import { setModest } from './linux/session-priority.js';
+import { lowerOtherThreads } from './linux/thread-priority.js';
 import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports.js';
 import { NamedDirectoryGuard } from './portable/directory-guard.js';
 import { readNamedGuards } from './portable/held-directories.js';
@@ -48,6 +49,8 @@ export interface Machine {
    * has nothing that could be taken back, this does nothing.
    */
   setModest(isModest: boolean): boolean;
+  /** The event loop goes before all other threads that this process has now, if the system can tell them apart. */
+  lowerOtherThreads(): void;
   /** For paths without links. */
   newMountCheck(): (path: string) => boolean;
   /** The kind of network disk that a directory lies on; undefined: none that we know. */
@@ -73,6 +76,7 @@ const linux: Machine = {
   openFileLimit: readOpenFileLimit,
   closeInheritedFiles,
   setModest: (isModest) => setModest(process.pid, isModest),
+  lowerOtherThreads: () => lowerOtherThreads(process.pid),
   newMountCheck() {
     const mounted = readMountPoints();
     return (path) => mounted.has(path);
@@ -97,6 +101,7 @@ function createPortable(): Machine {
     // Nothing tells which of them are Node's own. On macOS, Node passes none on to its children.
     closeInheritedFiles: () => undefined,
     setModest: () => true,
+    lowerOtherThreads: () => undefined,
     newMountCheck: () => (path) => lstatSync(path).dev !== lstatSync(dirname(path)).dev,
     networkDiskOf: () => undefined,
     holderCommand: 'lsof +D data',

@@ -54,6 +54,8 @@ function readValues(args: readonly string[]) {
 
 function usage(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: ['node dist/core/server/main.js --dir CLUSTER --node PID [--recover] [--ipc]'],
+    suggestions: [
+      'node dist/core/server/main.bundle.cjs --dir CLUSTER --node PID [--recover] [--ipc]',
+    ],
   });
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * The node process. Spawned by the cluster commands, or by hand:
- * `node dist/core/server/main.js --dir CLUSTER --node PID [--recover] [--ipc]`.
+ * `node dist/core/server/main.bundle.cjs --dir CLUSTER --node PID [--recover] [--ipc]`.
  *
  * It loads no command line framework. Every way to end is here or in fatal.ts: a signal, the end of
  * the parent's channel, or an error, which ends it at once (D17).
@@ -15,7 +15,7 @@ import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../limits.js';
 import { FileLogger } from '../platform/file-logger.js';
 import { machine } from '../platform/machine.js';
 import { nodeFileSystem } from '../platform/node-file-system.js';
-import { parseServerArguments, type ServerArguments } from './arguments.js';
+import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
@@ -34,7 +34,8 @@ const fatal = new FatalHandler({
   exit: (status) => process.exit(status),
 });
 
-async function run(args: ServerArguments): Promise<void> {
+async function run(): Promise<void> {
+  const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid } = args;
   const fileSystem = nodeFileSystem;
   const layout = new ClusterLayout({ directory, fileSystem });
@@ -100,6 +101,8 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
 
 // A node inherits nothing from the process that starts it (S10).
 machine.closeInheritedFiles();
+// Before the first asynchronous call starts the threads that write the log (S14).
+machine.lowerOtherThreads();
 // Before any file is created: nobody else may read or write the data (D1).
 process.umask(0o077);
 process.on('SIGTERM', () => stop('SIGTERM'));
@@ -111,8 +114,4 @@ for (const signal of ['SIGHUP', 'SIGUSR1'] as const) {
 }
 process.on('uncaughtException', fatal.end);
 process.on('unhandledRejection', fatal.end);
-try {
-  await run(parseServerArguments(process.argv.slice(2)));
-} catch (error) {
-  fatal.end(error);
-}
+run().catch(fatal.end);

@@ -18,12 +18,17 @@ import type { ProcessIdentity } from '../../platform/processes.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically, writing } from '../cluster-files.js';
 import type { Cluster } from '../find-cluster.js';
 
-/**
- * What bounds a node's memory, for at least as much speed (docs/benchmark.md, "Memory"): a young
- * generation of at most 2 × 8 MB, which V8 would let grow to 2 × 16 and not give back; and one arena
- * of malloc instead of one for each thread of V8's and libuv's pools.
- */
-const NODE_ARGUMENTS = ['--max-semi-space-size=8'];
+/** docs/benchmark.md has the figures, under "Memory". */
+const NODE_ARGUMENTS = [
+  // V8 would let the young generation grow to 2 × 16 MB, and not give that back.
+  '--max-semi-space-size=8',
+  // Buffers count towards this limit. Left to V8 it is so low that large values cause several full collections a second.
+  '--initial-old-space-size=64',
+  // One thread compiles, and the event loop collects young garbage without waiting for it (S14).
+  '--v8-pool-size=1',
+  '--no-parallel-scavenge',
+];
+/** One arena of malloc takes less memory than one for each thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
 /**
  * All that a node takes over from the command's environment, besides OMNIKV_…; some builds of Node do
@@ -121,7 +126,7 @@ function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
 function serverEntry(): string {
   const isSource = import.meta.url.endsWith('.ts');
   const path = isSource
-    ? '../../../../dist/core/server/main.bundle.js'
-    : '../../server/main.bundle.js';
+    ? '../../../../dist/core/server/main.bundle.cjs'
+    : '../../server/main.bundle.cjs';
   return fileURLToPath(new URL(path, import.meta.url));
 }
