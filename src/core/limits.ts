@@ -32,7 +32,7 @@ export const MAX_TRANSFER_BYTES = 2 * MiB;
 export const MAX_TRANSFER_ENTRIES = 8_192;
 /** The same until the link has shown that it carries more (X11). */
 export const MIN_TRANSFER_BYTES = 256 * KiB;
-/** Bytes in flight to one follower before the leader waits for its Accepted (R3, R10). */
+/** Bytes in flight to one follower before the leader waits for its Accepted (R3, R10), or it for its own disk (X12). */
 export const MAX_INFLIGHT_BYTES = 8 * MiB;
 export const MIN_INFLIGHT_BYTES = 64 * KiB;
 /** Proposals that wait for a leader in the core. */

@@ -18,7 +18,10 @@ interface Held<T> {
 
 interface OutboxOptions<T> {
   readonly pid: Pid;
-  readonly log: Pick<ReplicatedLog<T>, 'lastPosition' | 'ownBallotPosition'>;
+  readonly log: Pick<
+    ReplicatedLog<T>,
+    'lastPosition' | 'ownBallotPosition' | 'fetchedPosition' | 'durablePosition'
+  >;
 }
 
 export class Outbox<T> {
@@ -35,6 +38,7 @@ export class Outbox<T> {
     const { configurationId } = this;
     const { pid } = this.#options;
     const after = this.#positionOf(WAITS_FOR[body.kind]);
+    if (body.kind === 'decidedRequest') this.#dropWaitingRequest(to);
     this.#held.push({ after, message: { configurationId, from: pid, to, body } });
   }
 
@@ -44,6 +48,16 @@ export class Outbox<T> {
     return released.map((held) => held.message);
   }
 
+  /** While the disk stalls it is repeated, and each copy would bring a chunk (X12). */
+  #dropWaitingRequest(to: Pid): void {
+    const { durablePosition } = this.#options.log;
+    this.#held = this.#held.filter(({ after, message }) => {
+      return (
+        after <= durablePosition || message.to !== to || message.body.kind !== 'decidedRequest'
+      );
+    });
+  }
+
   #positionOf(wait: Wait): StoragePosition {
     const { log } = this.#options;
     switch (wait) {
@@ -51,6 +65,8 @@ export class Outbox<T> {
         return log.lastPosition;
       case 'ownBallot':
         return log.ownBallotPosition;
+      case 'mostFetched':
+        return log.fetchedPosition;
       case 'nothing':
         return 0;
     }

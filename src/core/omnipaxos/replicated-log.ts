@@ -10,6 +10,7 @@
  */
 
 import { assert } from '../assert.js';
+import { MAX_INFLIGHT_BYTES } from '../limits.js';
 import type { Configuration } from '../membership.js';
 import { AcceptedLog } from './accepted-log.js';
 import {
@@ -60,6 +61,9 @@ export class ReplicatedLog<T> {
   #lastPosition: StoragePosition;
   #durablePosition: StoragePosition;
   #ownBallotPosition: StoragePosition = 0;
+  #fetchedPosition: StoragePosition = 0;
+  /** Of what decided transfers have brought behind that position. */
+  #fetchedBytes = 0;
   readonly #accepted: AcceptedLog;
   readonly #stopSigns: StopSigns<T>;
   #configuration: Configuration | undefined;
@@ -134,6 +138,10 @@ export class ReplicatedLog<T> {
   /** Messages that show an own ballot wait for the batch that made it the promise (P2). */
   get ownBallotPosition(): StoragePosition {
     return this.#ownBallotPosition;
+  }
+  /** Less than MAX_INFLIGHT_BYTES were fetched behind this batch (X12). */
+  get fetchedPosition(): StoragePosition {
+    return this.#fetchedPosition;
   }
   /** What this server may say it has accepted: entries and round are on its disk (P3). */
   get durableAccept(): { readonly acceptedRound: Ballot; readonly acceptedIdx: LogIndex } {
@@ -252,12 +260,17 @@ export class ReplicatedLog<T> {
     );
     if (fromIdx < endIdx) {
       const entries = slice.entries.slice(fromIdx - slice.firstIdx);
-      this.#appendOnPrefix(fromIdx, this.measure(entries));
+      const measured = this.measure(entries);
+      this.#appendOnPrefix(fromIdx, measured);
+      this.#fetchedBytes += measured.sizes.reduce((sum, size) => sum + size, 0);
       operations.push({ kind: 'appendOnPrefix', fromIdx, entries });
     }
     operations.push(...this.#raiseRounds(round));
     this.decide(endIdx);
     this.#submit([...operations, this.#decidedOperation()]);
+    if (this.#fetchedBytes < MAX_INFLIGHT_BYTES) return;
+    this.#fetchedPosition = this.#lastPosition;
+    this.#fetchedBytes = 0;
   }
 
   /**

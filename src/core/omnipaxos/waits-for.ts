@@ -12,6 +12,8 @@ export type Wait =
   | 'allWritten'
   /** The write that made this server's latest own ballot its promise: it may show that ballot. */
   | 'ownBallot'
+  /** All but the last megabytes of what was fetched: it brings more of that (X12). */
+  | 'mostFetched'
   /** It tells nothing that a power cut could take back. */
   | 'nothing';
 
@@ -35,8 +37,9 @@ export const WAITS_FOR: Readonly<Record<MessageBody<unknown>['kind'], Wait>> = {
   decidedEntries: 'ownBallot',
   snapshotOffer: 'ownBallot',
 
+  decidedRequest: 'mostFetched',
+
   // Only an elected leader asks, and no lower ballot decides without a disk that has promised its own (Q2).
   readConfirmation: 'nothing',
-  decidedRequest: 'nothing',
   proposalForward: 'nothing',
 };

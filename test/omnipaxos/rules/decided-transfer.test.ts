@@ -1,10 +1,11 @@
 /**
- * Decided transfer: X1, X2, X3, X5, and the first half of H18.
+ * Decided transfer: X1, X2, X3, X5, X12, and the first half of H18.
  *
  * Decided entries may come from any node; what they must not do is as important as what they do.
  */
 
 import { describe, expect, test } from 'vitest';
+import { MAX_INFLIGHT_BYTES } from '../../../src/core/limits.js';
 import { ZERO_BALLOT } from '../../../src/core/omnipaxos/ballot.js';
 import {
   acceptDecide,
@@ -212,5 +213,36 @@ describe('a lagging node', () => {
     expect(transferFrom(new StepNode().follow(n1, ['a'], 1), 1)).toEqual([]);
     expect(transferFrom(new StepNode(), 0)).toEqual([]);
     expect(ZERO_BALLOT.n).toBe(0);
+  });
+});
+
+describe.each([
+  ['a member', {}],
+  ['a new server', { pid: 4, peers: [1, 2, 3], protocol: { isJoining: true } }],
+])('X12: %s whose disk is slower than its link', (_who, options) => {
+  const newNode = (): StepNode =>
+    new StepNode({ ...options, flushes: 'whenTold', sizeOf: () => MAX_INFLIGHT_BYTES / 4 });
+  const give = (node: StepNode, fromIdx: number, entries = ['a']): StepNode =>
+    node.receive(1, { ...decidedEntries(n1, fromIdx, entries), decidedIdx: 100 });
+
+  /** Node 1 answers at once, for as long as it is asked. */
+  function serve(node: StepNode): StepNode {
+    const [request] = node.sentOf('decidedRequest', 1);
+    return request === undefined ? node : serve(give(node, request.fromIdx));
+  }
+
+  test('fetches no more than a bound ahead of it, and goes on with each flush', () => {
+    const node = serve(give(newNode(), 0));
+    expect(node.decidedIdx).toBe(4);
+    expect(serve(node.flush()).decidedIdx).toBe(8);
+  });
+
+  test('asks once when the disk is back, however often it wanted to', () => {
+    const node = serve(give(newNode(), 0));
+    for (let i = 0; i < 10 * ELECTION_TICKS; i++) {
+      give(node.tick().answerHeartbeats([1, 3]), 100, []);
+    }
+    expect(node.sentOf('decidedRequest', 1)).toEqual([]);
+    expect(node.flush().sentOf('decidedRequest', 1)).toMatchObject([{ fromIdx: 4 }]);
   });
 });
