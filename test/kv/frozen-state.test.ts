@@ -13,11 +13,12 @@ import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import type { Value } from '../../src/core/kv/value.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
 import {
+  crc32OfChunk,
   decodeChunk,
   SnapshotEncoder,
   type SnapshotPart,
 } from '../../src/core/wire/snapshot-codec.js';
-import { crc32OfRange } from '../../src/core/wire/checksum.js';
+import { crc32, crc32OfRange } from '../../src/core/wire/checksum.js';
 import { readU32, writeU32 } from '../../src/core/storage/little-endian.js';
 import { aCommand, nonceOf } from './arbitraries.js';
 
@@ -115,6 +116,38 @@ describe('a frozen state', () => {
         }
       }),
       { numRuns: 100 },
+    );
+  });
+
+  it.each([0, 1_023, 1_024, 4_095, 4_096, 8_999])(
+    'has the only text, or the only long key, among numbers, though it is deleted meanwhile: row %i',
+    (row) => {
+      for (const [key, value] of [
+        ['text', text(0)],
+        ['a key beside its record', number(1)],
+      ] as const) {
+        const [source, target] = [newStateMachine(), new KvStateMachine()];
+        for (let n = 0; n < 9_000; n++)
+          fresh(source, [n === row ? put(key, value) : put(`k${n}`, number(n))]);
+        const [digest, frozen] = [source.digest(), source.freeze()];
+        const operation = { kind: 'delete', keys: [key] } as const;
+        fresh(source, [{ kind: 'oneShot', nonce: nonceOf(1), floorIdx: 0, operation }]);
+        expect(source.get(key)).toBeUndefined();
+        load(target, chunksOf(frozen), frozen.snapshotIdx);
+        expect(target.digest()).toBe(digest);
+      }
+    },
+  );
+
+  it('has chunks whose headers give the checksum that reading back finds (D28)', () => {
+    fc.assert(
+      fc.property(fc.array(aCommand, { maxLength: 40 }), (commands) => {
+        const stateMachine = newStateMachine();
+        fresh(stateMachine, commands);
+        const chunks = chunksOf(stateMachine.freeze());
+        const checksum = chunks.reduce((seed, chunk) => crc32OfChunk(chunk, seed), 0);
+        expect(checksum).toBe(crc32(Buffer.concat(chunks)));
+      }),
     );
   });
 

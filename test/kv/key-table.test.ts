@@ -155,3 +155,24 @@ it('spreads keys that differ in one digit over pages and slots', () => {
     expect(Math.min(...counts)).toBeGreaterThan(0);
   }
 });
+
+describe('a table that is loaded', () => {
+  /** By how many pages each part of 300 keys let it grow. */
+  function loadParts(tested: Tested, keyCount: number): readonly number[] {
+    return Array.from({ length: keyCount / 300 }, (_, part) => {
+      const keys = Array.from({ length: 300 }, (_key, i) => `k${300 * part + i}`);
+      for (const key of keys) tested.model.set(key, tested.rows.add(key, VALUE, 0));
+      const before = tested.table.pageCount;
+      tested.table.growTowards(keyCount);
+      tested.table.addRows(keys.map((key) => tested.model.get(key)!));
+      return tested.table.pageCount - before;
+    });
+  }
+
+  it('grows by one page at a time, no further than it must, and finds all keys (R8)', () => {
+    const tested = new Tested({ pageSlots: 1_024 });
+    expect(Math.max(...loadParts(tested, 30_000))).toBe(1);
+    expect(tested.table.pageCount).toBe(64);
+    tested.check([...tested.model.keys(), 'absent']);
+  });
+});

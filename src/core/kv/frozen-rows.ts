@@ -11,6 +11,7 @@ import { SNAPSHOT_CHUNK_BYTES } from '../limits.js';
 import { RowValues, type EncodedValue } from './row-values.js';
 
 export const RECORD_BYTES = 32;
+const RECORD_INTS = RECORD_BYTES / Int32Array.BYTES_PER_ELEMENT;
 
 /** A key or a value that does not fit its record. */
 export interface BesideRecord {
@@ -32,12 +33,20 @@ export interface RowsPart {
 /** The rows of today. */
 export interface RowSource {
   readonly rowCount: number;
-  /** Into `records`, from `at` on. */
-  copyRecord(row: number, records: Uint8Array, at: number): void;
+  /** It becomes record number `at` of `records`. */
+  copyRecord(row: number, records: Int32Array, at: number): void;
   copyRecords(firstRow: number, records: Uint8Array): void;
   /** Undefined if the key is in the record. */
   keyBeside(row: number): string | undefined;
+  /** False: none of these rows has ever had a key or a value beside its record. */
+  mayHaveBeside(firstRow: number, endRow: number): boolean;
   readonly values: RowValues;
+}
+
+/** By the numbers of the records. A view for each of many rows would cost more than its bytes. */
+export function copyRecord(from: Int32Array, fromAt: number, to: Int32Array, toAt: number): void {
+  for (let i = 0; i < RECORD_INTS; i++)
+    to[toAt * RECORD_INTS + i] = from[fromAt * RECORD_INTS + i]!;
 }
 
 /** Changes are gathered for so many rows together: no list gets long, and a part needs only one. */
@@ -48,19 +57,20 @@ export class FrozenRows {
   readonly #source: RowSource;
   readonly #rowCount: number;
   /** By block; undefined if none of its rows has changed. */
-  readonly #kept: (KeptRows | undefined)[] = [];
+  readonly #kept: (KeptRows | undefined)[];
   readonly #keptValues = new RowValues();
   /** Of the last part. */
   #given: readonly BesideRecord[] = [];
   /** Of one part after the other: 30 MB of garbage would make the engine look at the whole heap. */
-  readonly #records: Uint8Array;
+  readonly #records: Int32Array;
   #keptBytes = 0;
   #nextRow = 0;
 
   constructor(source: RowSource) {
     this.#source = source;
     this.#rowCount = source.rowCount;
-    this.#records = new Uint8Array(Math.min(BLOCK_ROWS, source.rowCount) * RECORD_BYTES);
+    this.#records = new Int32Array(Math.min(BLOCK_ROWS, source.rowCount) * RECORD_INTS);
+    this.#kept = Array.from({ length: Math.ceil(source.rowCount / BLOCK_ROWS) });
   }
 
   /** What was put aside and is not given out yet: it would be garbage otherwise. */
@@ -87,9 +97,9 @@ export class FrozenRows {
     const blockEnd = Math.min((block + 1) * BLOCK_ROWS, this.#rowCount);
     const kept = this.#kept[block];
     const { beside, endRow } = this.#besideFrom(firstRow, blockEnd, kept);
-    const records = this.#records.subarray(0, (endRow - firstRow) * RECORD_BYTES);
+    const records = new Uint8Array(this.#records.buffer, 0, (endRow - firstRow) * RECORD_BYTES);
     this.#source.copyRecords(firstRow, records);
-    kept?.layOver(records, firstRow, endRow);
+    kept?.layOver(this.#records, firstRow, endRow);
     this.#nextRow = endRow;
     this.#given = beside;
     if (endRow === blockEnd) {
@@ -107,6 +117,7 @@ export class FrozenRows {
   ): { readonly beside: readonly BesideRecord[]; readonly endRow: number } {
     const beside: BesideRecord[] = [];
     const source = this.#source;
+    if (!source.mayHaveBeside(firstRow, blockEnd)) return { beside, endRow: blockEnd };
     let sizeBytes = 0;
     for (let row = firstRow; row < blockEnd; row++) {
       const isKept = kept?.has(row) === true;
@@ -126,7 +137,7 @@ class KeptRows {
   readonly #isKept = new Uint8Array(BLOCK_ROWS / 8);
   readonly #keys = new Map<number, string>();
   #rows = new Int32Array(FIRST_KEPT_ROWS);
-  #records = new Uint8Array(FIRST_KEPT_ROWS * RECORD_BYTES);
+  #records = new Int32Array(FIRST_KEPT_ROWS * RECORD_INTS);
   #count = 0;
   sizeBytes = 0;
 
@@ -145,7 +156,7 @@ class KeptRows {
     this.#isKept[at >> 3]! |= 1 << (at & 7);
     if (this.#count === this.#rows.length) this.#grow();
     this.#rows[this.#count] = row;
-    source.copyRecord(row, this.#records, this.#count * RECORD_BYTES);
+    source.copyRecord(row, this.#records, this.#count);
     this.#count += 1;
     const key = source.keyBeside(row);
     if (key !== undefined) this.#keys.set(row, key);
@@ -158,12 +169,10 @@ class KeptRows {
     return this.#keys.get(row);
   }
 
-  layOver(records: Uint8Array, firstRow: number, endRow: number): void {
+  layOver(records: Int32Array, firstRow: number, endRow: number): void {
     for (let i = 0; i < this.#count; i++) {
       const row = this.#rows[i]!;
-      if (row < firstRow || row >= endRow) continue;
-      const old = this.#records.subarray(i * RECORD_BYTES, (i + 1) * RECORD_BYTES);
-      records.set(old, (row - firstRow) * RECORD_BYTES);
+      if (row >= firstRow && row < endRow) copyRecord(this.#records, i, records, row - firstRow);
     }
   }
 
@@ -171,7 +180,7 @@ class KeptRows {
     const rows = new Int32Array(2 * this.#rows.length);
     rows.set(this.#rows);
     this.#rows = rows;
-    const records = new Uint8Array(2 * this.#records.length);
+    const records = new Int32Array(2 * this.#records.length);
     records.set(this.#records);
     this.#records = records;
   }

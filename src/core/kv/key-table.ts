@@ -23,6 +23,8 @@ const PAGE_SLOTS = 32_768;
  * there.
  */
 const MAX_FILL = 0.75;
+/** A little less, as some pages get more keys than others. */
+const PLANNED_FILL = 0.73;
 /**
  * Beyond this depth a page grows instead of splitting: keys that share a hash must not blow up the
  * directory.
@@ -67,6 +69,11 @@ export class KeyTable {
     return this.#size;
   }
 
+  /** Its memory goes by them. */
+  get pageCount(): number {
+    return new Set(this.#directory).size;
+  }
+
   /**
    * Looks up the keys that `find` will be asked for next, in this order. A single look-up waits for
    * memory twice: for a slot, and for the record. Here no key waits for the one before it, so many
@@ -97,11 +104,32 @@ export class KeyTable {
 
   /** The table must not hold the key. */
   add(key: string, row: number): void {
-    this.addHashed(this.#hash(key), row);
+    this.#addHashed(this.#hash(key), row);
   }
 
-  /** The same for a key whose `hashKey` is known. */
-  addHashed(hash: number, row: number): void {
+  /** The same for the keys in these rows, by `hashKey`. As in `readAhead`, many share one wait for memory. */
+  addRows(rows: readonly number[]): void {
+    const hashes = this.#aheadHashes;
+    this.#aheadKeys = NO_KEYS;
+    for (let from = 0; from < rows.length; from += MAX_AHEAD) {
+      const count = Math.min(MAX_AHEAD, rows.length - from);
+      for (let i = 0; i < count; i++) hashes[i] = this.#rows.hashOf(rows[from + i]!);
+      this.#readSlotsAhead(count);
+      for (let i = 0; i < count; i++) this.#addHashed(hashes[i]!, rows[from + i]!);
+    }
+  }
+
+  /** What it reads is stored only because the engine would drop the reads otherwise. */
+  #readSlotsAhead(count: number): void {
+    const [hashes, found, directory] = [this.#aheadHashes, this.#aheadRows, this.#directory];
+    const shift = 32 - this.#depth;
+    for (let i = 0; i < count; i++) {
+      const { slots } = directory[hashes[i]! >>> shift]!;
+      found[i] = slots[(hashes[i]! << 1) & (slots.length - 1)]!;
+    }
+  }
+
+  #addHashed(hash: number, row: number): void {
     let page = this.#pageOf(hash);
     while (page.count >= (page.slots.length / 2) * MAX_FILL) {
       if (page.slots.length < 2 * this.#pageSlots || page.depth === MAX_DEPTH) grow(page);
@@ -110,6 +138,18 @@ export class KeyTable {
     }
     place(page, hash, row);
     this.#size += 1;
+  }
+
+  /**
+   * Takes one step towards room for so many keys. Pages fill at the same pace, so in a table that is loaded they would
+   * all split within a few turns (R8), and every key would move about twice.
+   */
+  growTowards(keyCount: number): void {
+    const pageCount = keyCount / (this.#pageSlots * PLANNED_FILL);
+    const depth = this.#directory.reduce((least, page) => Math.min(least, page.depth), MAX_DEPTH);
+    if (2 ** depth >= pageCount || depth === MAX_DEPTH) return;
+    const at = this.#directory.findIndex((page) => page.depth === depth);
+    this.#split(this.#directory[at]!, at << (32 - this.#depth));
   }
 
   /** The table must hold the key in this row. */

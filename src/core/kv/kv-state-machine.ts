@@ -155,11 +155,11 @@ export class KvStateMachine {
   /** Takes in the next part of another state. The first one, its head, drops the state of now. */
   load(part: StatePart): void {
     if (part.kind === 'head') {
-      const { sessionLimit, oneShotLimit, fallenIdx, firstFreeRow } = part;
+      const { sessionLimit, oneShotLimit, fallenIdx } = part;
       this.#isLoading = true;
       this.#configuration = part.configuration;
       this.#store = new Store();
-      this.#store.rows.setFirstFree(firstFreeRow);
+      this.#store.expect(part);
       this.#tables = {
         sessions: new SessionTable(sessionLimit),
         oneShots: new OneShotTable(oneShotLimit, fallenIdx),

@@ -33,7 +33,7 @@ export class RowBlock {
   /** The block must not be full. */
   insert(index: number, row: number): void {
     assert(!this.isFull, 'a full block is split first');
-    this.#rows.copyWithin(index + 1, index, this.#count);
+    if (index < this.#count) this.#rows.copyWithin(index + 1, index, this.#count);
     this.#rows[index] = row;
     this.#count += 1;
   }

@@ -49,6 +49,12 @@ export class RowValues {
     return [...this.#slots.values()].reduce((sum, slots) => sum + slots.slabBytes, 0);
   }
 
+  /** False: none of these rows has ever had a value. */
+  mayHave(firstRow: number, endRow: number): boolean {
+    const pages = this.#pages.slice(firstRow >> PAGE_BITS, ((endRow - 1) >> PAGE_BITS) + 1);
+    return pages.some((page) => page !== undefined);
+  }
+
   /** No later change alters what it returns. */
   get(row: number): TextOrBytes | undefined {
     const form = this.#formOf(row);

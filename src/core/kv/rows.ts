@@ -17,9 +17,16 @@
 
 import { assert } from '../assert.js';
 import type { VersionedValue } from './command.js';
-import { FrozenRows, RECORD_BYTES, type RowsPart, type RowSource } from './frozen-rows.js';
+import {
+  copyRecord,
+  FrozenRows,
+  RECORD_BYTES,
+  type RowsPart,
+  type RowSource,
+} from './frozen-rows.js';
 import { hashKey, hashKeyBytes } from './key-hash.js';
 import { RowValues } from './row-values.js';
+import { shortAscii } from './short-ascii.js';
 import { compareKeys } from './utf8.js';
 import type { Value } from './value.js';
 
@@ -47,9 +54,10 @@ const BESIDE_BITS = 10;
 const BESIDE_ROWS = 1 << BESIDE_BITS;
 const BESIDE_MASK = BESIDE_ROWS - 1;
 
-/** Three views of the same records. */
+/** Views of the same records. */
 interface Page {
   readonly bytes: Uint8Array;
+  readonly ints: Int32Array;
   readonly versions: Float64Array;
   readonly numbers: BigUint64Array;
 }
@@ -160,7 +168,7 @@ export class Rows implements RowSource {
     const length = bytes[from + KEY_LENGTH_AT]!;
     if (length === FREE) return undefined;
     if (length === KEY_BESIDE) return this.keyBeside(row);
-    return String.fromCharCode(...bytes.subarray(from + KEY_AT, from + KEY_AT + length));
+    return shortAscii(bytes, from + KEY_AT, length);
   }
 
   remove(row: number): void {
@@ -195,11 +203,8 @@ export class Rows implements RowSource {
     this.#frozen = undefined;
   }
 
-  copyRecord(row: number, records: Uint8Array, at: number): void {
-    const { bytes } = this.#pageOf(row);
-    const from = (row & PAGE_MASK) * RECORD_BYTES;
-    // A view for each of many rows would cost more than the bytes.
-    for (let i = 0; i < RECORD_BYTES; i++) records[at + i] = bytes[from + i]!;
+  copyRecord(row: number, records: Int32Array, at: number): void {
+    copyRecord(this.#pageOf(row).ints, row & PAGE_MASK, records, at);
   }
 
   copyRecords(firstRow: number, records: Uint8Array): void {
@@ -214,6 +219,11 @@ export class Rows implements RowSource {
 
   keyBeside(row: number): string | undefined {
     return this.#keys[row >> BESIDE_BITS]?.[row & BESIDE_MASK];
+  }
+
+  mayHaveBeside(firstRow: number, endRow: number): boolean {
+    const pages = this.#keys.slice(firstRow >> BESIDE_BITS, ((endRow - 1) >> BESIDE_BITS) + 1);
+    return pages.some((page) => page !== undefined) || this.values.mayHave(firstRow, endRow);
   }
 
   /** Adds the rows of a part, which begins where these end. */
@@ -232,12 +242,15 @@ export class Rows implements RowSource {
     this.#firstFree = row;
   }
 
-  /** The hash of the row's key; undefined if the row is free. */
-  hashOf(row: number): number | undefined {
+  isFree(row: number): boolean {
+    return this.#pageOf(row).bytes[(row & PAGE_MASK) * RECORD_BYTES + KEY_LENGTH_AT] === FREE;
+  }
+
+  /** Of the key in a row that is not free. */
+  hashOf(row: number): number {
     const { bytes } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     const length = bytes[from + KEY_LENGTH_AT]!;
-    if (length === FREE) return undefined;
     if (length === KEY_BESIDE) return hashKey(this.keyBeside(row)!);
     return hashKeyBytes(bytes, from + KEY_AT, length);
   }
@@ -308,6 +321,7 @@ function makePage(rowCount: number): Page {
   const buffer = new ArrayBuffer(rowCount * RECORD_BYTES);
   return {
     bytes: new Uint8Array(buffer),
+    ints: new Int32Array(buffer),
     versions: new Float64Array(buffer),
     numbers: new BigUint64Array(buffer),
   };

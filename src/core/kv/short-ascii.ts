@@ -10,7 +10,7 @@ const { fromCharCode } = String;
 
 export const MAX_SHORT_ASCII = 12;
 
-/** The `length` bytes from `from` on: all below 0x80. For at most `MAX_SHORT_ASCII` bytes. */
+/** The `length` bytes from `from` on: a character for each. Quick for up to `MAX_SHORT_ASCII` bytes. */
 export function shortAscii(bytes: Uint8Array, from: number, length: number): string {
   const b = (i: number): number => bytes[from + i]!;
   switch (length) {

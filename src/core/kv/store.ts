@@ -11,6 +11,7 @@ import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
 import type { Condition, Operation } from '../operations/index.js';
 import type { OperationReply, VersionedValue } from './command.js';
 import type { RowsPart } from './frozen-rows.js';
+import type { StateHead } from './frozen-state.js';
 import { KeyTable, NO_ROW } from './key-table.js';
 import { OrderedKeys } from './ordered-keys.js';
 import { Rows } from './rows.js';
@@ -19,6 +20,8 @@ import { isEqualValue, isU64, valueSizeBytes, type Value } from './value.js';
 
 /** With fewer keys than this, the whole store is in the processor's cache. */
 const LARGE_SIZE = 32_768;
+/** For each part that is loaded: the table has its size after a sixth of them. */
+const GROWTH_STEPS = 2;
 
 /** Keys are ordered by their UTF-8 bytes. */
 export interface ScanBounds {
@@ -53,6 +56,7 @@ export class Store {
   readonly #rows = new Rows();
   readonly #table = new KeyTable(this.#rows);
   readonly #keys = new OrderedKeys(this.#rows);
+  #expectedCount = 0;
 
   /** Whether look-ups have to wait for memory. */
   get isLarge(): boolean {
@@ -127,16 +131,22 @@ export class Store {
     return this.#rows;
   }
 
+  /** Before the first `load`: what the other store's rows are like. */
+  expect({ rowCount, firstFreeRow }: Pick<StateHead, 'rowCount' | 'firstFreeRow'>): void {
+    this.#expectedCount = rowCount;
+    this.#rows.setFirstFree(firstFreeRow);
+  }
+
   /** Adds the rows of another store, part by part, in their order. */
   load(part: RowsPart): void {
     const rows = this.#rows;
     rows.load(part);
-    for (let row = part.firstRow; row < rows.rowCount; row++) {
-      const hash = rows.hashOf(row);
-      if (hash === undefined) continue;
-      this.#table.addHashed(hash, row);
-      this.#keys.added(row, this.size);
-    }
+    for (let i = 0; i < GROWTH_STEPS; i++) this.#table.growTowards(this.#expectedCount);
+    const taken: number[] = [];
+    for (let row = part.firstRow; row < rows.rowCount; row++)
+      if (!rows.isFree(row)) taken.push(row);
+    this.#table.addRows(taken);
+    for (const row of taken) this.#keys.added(row, this.size);
   }
 
   #set(key: string, value: Value, version: number): void {

@@ -69,6 +69,11 @@ export function readUtf8(bytes: Uint8Array, from: number, to: number): string | 
   }
 }
 
+/** Makes no string of ASCII. */
+export function isUtf8(bytes: Uint8Array): boolean {
+  return isAscii(bytes, 0, bytes.length) || readUtf8(bytes, 0, bytes.length) !== undefined;
+}
+
 function isAscii(bytes: Uint8Array, from: number, to: number): boolean {
   let bits = 0;
   for (let i = from; i < to; i++) bits |= bytes[i]!;

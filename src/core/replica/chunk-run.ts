@@ -6,25 +6,29 @@
  */
 
 import { SNAPSHOT_CHUNK_BYTES, SNAPSHOT_RUN_BYTES } from '../limits.js';
+import type { SnapshotDone, SnapshotWriter } from '../storage/snapshot-store.js';
 import { ByteWriter } from '../wire/byte-writer.js';
+import { crc32OfChunk } from '../wire/snapshot-codec.js';
 
 export class ChunkRun {
   readonly #writer = new ByteWriter(new Uint8Array(0));
+  #checksum = 0;
 
   /** The next chunk may not fit. */
   get isFull(): boolean {
     return this.#writer.sizeBytes + SNAPSHOT_CHUNK_BYTES > SNAPSHOT_RUN_BYTES;
   }
 
-  /** Copies it. */
+  /** Copies it. It was just made, or checked. */
   add(chunk: Uint8Array): void {
     this.#writer.fixedBytes(chunk);
+    this.#checksum = crc32OfChunk(chunk, this.#checksum);
   }
 
-  /** The next run is written over it. */
-  take(): Uint8Array {
-    const bytes = this.#writer.view(0);
+  /** The next run is written over this one, so nothing may be added until `done`. */
+  writeTo(file: SnapshotWriter, done: SnapshotDone): void {
+    file.write(this.#writer.view(0), done, this.#checksum);
     this.#writer.rewind(0);
-    return bytes;
+    this.#checksum = 0;
   }
 }

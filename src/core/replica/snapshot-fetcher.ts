@@ -218,7 +218,7 @@ export class SnapshotFetcher {
       if (!isLast) this.#digest = nextDigest(this.#digest, readChunkHeader(chunk)!.bodyCrc);
     }
     this.#isWriting = true;
-    this.#writer.write(this.#run.take(), (error) => {
+    this.#run.writeTo(this.#writer, (error) => {
       if (this.#isEnded) return;
       this.#isWriting = false;
       if (error !== undefined) this.#giveUp(error);

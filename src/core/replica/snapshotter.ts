@@ -311,7 +311,7 @@ export class Snapshotter {
     const pauseMs = isInHurry
       ? 2 * tookMs
       : Math.max(SNAPSHOT_PAUSE_MS, SNAPSHOT_PAUSE_FACTOR * tookMs);
-    making.writer.write(making.run.take(), (error) => {
+    making.run.writeTo(making.writer, (error) => {
       if (this.#making !== making) return;
       if (error !== undefined) this.#giveUp(error);
       else if (isLast) this.#finish(making);

@@ -41,8 +41,8 @@ export interface SnapshotStore {
 
 /** One call at a time. */
 export interface SnapshotWriter {
-  /** Appends one chunk, or several. The bytes may not change until `done`. */
-  write(chunk: Uint8Array, done: SnapshotDone): void;
+  /** Appends one chunk, or several. The bytes may not change until `done`. `checksum`: their CRC-32, if it is known. */
+  write(chunk: Uint8Array, done: SnapshotDone, checksum?: number): void;
 
   /** Brings the file to the disk under its name, and reads it back (D28). Nothing follows. */
   finish(done: SnapshotDone): void;

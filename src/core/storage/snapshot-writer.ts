@@ -60,9 +60,9 @@ export class FileSnapshotWriter implements SnapshotWriter {
     return this.#isOver;
   }
 
-  write(chunk: Uint8Array, done: SnapshotDone): void {
+  write(chunk: Uint8Array, done: SnapshotDone, checksum = crc32(chunk)): void {
     const { length: sizeBytes } = chunk;
-    this.#chunks.push({ position: this.#sizeBytes, sizeBytes, checksum: crc32(chunk) });
+    this.#chunks.push({ position: this.#sizeBytes, sizeBytes, checksum });
     this.#sizeBytes += sizeBytes;
     this.#largestChunkBytes = Math.max(this.#largestChunkBytes, sizeBytes);
     this.#run(this.#writing(chunk), done);

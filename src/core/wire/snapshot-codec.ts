@@ -23,11 +23,11 @@ import type { BesideRecord, RowsPart } from '../kv/frozen-rows.js';
 import type { StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/nonce.js';
 import type { EncodedValue } from '../kv/row-values.js';
-import { readUtf8 } from '../kv/utf8.js';
+import { isUtf8 } from '../kv/utf8.js';
 import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNK_ITEMS, MAX_VALUE_BYTES } from '../limits.js';
 import { readU32, type ByteReader } from './byte-reader.js';
 import { ByteWriter, writeU32 } from './byte-writer.js';
-import { crc32, crc32OfRange } from './checksum.js';
+import { crc32, crc32OfRange, joinCrc32 } from './checksum.js';
 import { configuration } from './command-codec.js';
 import { DecodeFailure } from './decode-failure.js';
 import { decodeAll, protocolError, type Decoded } from './decoded.js';
@@ -167,6 +167,14 @@ export function nextDigest(digest: number, bodyCrc: number): number {
   const bytes = new Uint8Array(4);
   writeU32(bytes, 0, bodyCrc);
   return crc32(bytes, digest);
+}
+
+/** `crc32(chunk, seed)` of a chunk that is intact, without reading its body again. */
+export function crc32OfChunk(chunk: Uint8Array, seed: number): number {
+  const bodyBytes = readU32(chunk, 0);
+  const withHeader = crc32OfRange(chunk, 0, CHUNK_HEADER_BYTES, seed);
+  const withBody = joinCrc32(withHeader, readU32(chunk, BODY_CRC_AT), bodyBytes);
+  return crc32OfRange(chunk, CHUNK_HEADER_BYTES + bodyBytes, chunk.length, withBody);
 }
 
 /** The header at `offset`, where at least CHUNK_HEADER_BYTES follow. Undefined if it is damaged. */
@@ -336,7 +344,7 @@ function readEncodedValue(reader: ByteReader): EncodedValue {
   }
   const bytes = reader.view(MAX_VALUE_BYTES, 'value');
   if (kind === VALUE_KIND.bytes) return { kind: 'bytes', bytes };
-  if (readUtf8(bytes, 0, bytes.length) === undefined) throw new DecodeFailure('text is not UTF-8');
+  if (!isUtf8(bytes)) throw new DecodeFailure('text is not UTF-8');
   return { kind: 'text', bytes };
 }
 

@@ -19,7 +19,7 @@ import { ensureDirectory, removeIfThere, writeFileAtomically, writing } from '..
 import type { Cluster } from '../find-cluster.js';
 
 /** docs/benchmark.md has the figures, under "Memory". */
-const NODE_ARGUMENTS = [
+export const NODE_ARGUMENTS = [
   // V8 would let the young generation grow to 2 × 16 MB, and not give that back.
   '--max-semi-space-size=8',
   // Buffers count towards this limit. Left to V8 it is so low that large values cause several full collections a second.
@@ -27,6 +27,8 @@ const NODE_ARGUMENTS = [
   // One thread compiles, and the event loop collects young garbage without waiting for it (S14).
   '--v8-pool-size=1',
   '--no-parallel-scavenge',
+  // V8 takes the rows of a chunk for long-lived, and each young collection then copies what the dead ones point to (R8).
+  '--no-allocation-site-pretenuring',
 ];
 /** One arena of malloc takes less memory than one for each thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
