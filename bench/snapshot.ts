@@ -3,29 +3,35 @@
  * the disk and a restart. Then clients write for some time: what do they lose to snapshots? And how long does one hold up
  * the event loop at a time?
  *
- * npm run bench:snapshot -- --keys 300000 --after 1,4 --seconds 60
+ * npm run bench:snapshot -- --keys 1000000 --after 1,4 --seconds 60
  *
  * The history grows with each round and the state does not, so neither may the disk and the restart.
  */
 
+import { execFileSync } from 'node:child_process';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { NODE_ARGUMENTS } from '#dist/core/cluster/nodes/spawn-node.js';
 import { readArguments } from './bench-options.js';
 import { connectTo, fillKeys, runScript, withSystem } from './bench-run.js';
 import { median } from './report.js';
-import { restartOne } from './restart-node.js';
+import { restartBehindSnapshot } from './snapshot-restarts.js';
 import { measureShare, type SnapshotShare } from './snapshot-share.js';
-import { snapshotTurnMs } from './snapshot-turns.js';
+import type { Turns } from './snapshot-turns.js';
 import { omnikvAlone } from './systems.js';
 import { reportTargets, say, type Target } from './targets.js';
 
 const CONCURRENCY = 256;
-/** Each at another distance from the last snapshot: what came since then is replayed. */
-const RESTARTS = 5;
 /** Of the state, and beside it: segments that are being written or kept for followers. */
 const MAX_DISK_FACTOR = 2;
 const MAX_DISK_BESIDE_BYTES = 100e6;
 const MAX_RESTART_GROWTH = 1.2;
+/** By the number of keys. */
+const MAX_RESTART_MS = new Map([
+  [1_000_000, 1_500],
+  [10_000_000, 6_000],
+]);
 const MAX_TURN_MS = 10;
 /** Puts with snapshots in between, and while one is made: of those without. */
 const MIN_SHARE = 0.97;
@@ -48,7 +54,7 @@ async function sizesOf(directory: string): Promise<readonly number[]> {
 const sumOf = (sizes: readonly number[]): number => sizes.reduce((sum, size) => sum + size, 0);
 
 await runScript('bench:snapshot', async () => {
-  const given = readArguments({ keys: '300000', after: '1,4', seconds: '60' });
+  const given = readArguments({ keys: '1000000', after: '1,4', seconds: '60' });
   const keys = given.count('keys');
   const measuredRounds = given.list('after').map(Number);
   const { rounds, share } = await withSystem(omnikvAlone, 3, async ({ address }, directory) => {
@@ -64,11 +70,7 @@ await runScript('bench:snapshot', async () => {
       await write(keys);
       const tookMs = performance.now() - startedMs;
       if (!measuredRounds.includes(round)) continue;
-      const restarts: number[] = [];
-      for (let i = 0; i < RESTARTS; i++) {
-        await write(keys / RESTARTS);
-        restarts.push((await restartOne(directory, 'follower')).restartMs);
-      }
+      const restarts = await restartBehindSnapshot(directory, keys, write);
       const snapshots = await sizesOf(join(directory, 'data/node1/snap'));
       const figures: Round = {
         puts: round * keys,
@@ -83,21 +85,31 @@ await runScript('bench:snapshot', async () => {
     const seconds = given.count('seconds');
     return { rounds: measured, share: await measureShare(directory, keys, seconds) };
   });
-  const turnMs = snapshotTurnMs(keys);
+  const turns = measureTurns(keys);
   reportTargets(
-    { targets: targetsOf(rounds, share, turnMs), figures: { rounds, share } },
+    { targets: targetsOf(keys, rounds, share, turns), figures: { rounds, share } },
     given.isJson,
   );
 });
 
+function measureTurns(keys: number): Turns {
+  const script = fileURLToPath(new URL('./snapshot-turns.js', import.meta.url));
+  const words = [...NODE_ARGUMENTS, script, String(keys)];
+  return JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' })) as Turns;
+}
+
 function targetsOf(
+  keys: number,
   rounds: readonly Round[],
   share: SnapshotShare,
-  turnMs: number,
+  turns: Turns,
 ): readonly Target[] {
-  const [first, last] = [rounds[0]!, rounds.at(-1)!];
+  const last = rounds.at(-1)!;
   const mostBytes = MAX_DISK_FACTOR * last.stateBytes + MAX_DISK_BESIDE_BYTES;
-  const growth = last.restartMs / first.restartMs;
+  const restartsMs = rounds.map(({ restartMs }) => restartMs);
+  const slowestMs = Math.max(...restartsMs);
+  const growth = slowestMs / Math.min(...restartsMs);
+  const mostMs = MAX_RESTART_MS.get(keys);
   const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
   const puts = last.puts.toLocaleString('en');
   return [
@@ -108,7 +120,13 @@ function targetsOf(
       holds: last.diskBytes <= mostBytes,
     },
     {
-      what: `restart after ${puts} puts, of that after ${first.puts.toLocaleString('en')}`,
+      what: `restart after ${rounds.map((round) => round.puts / 1e6).join(', ')} million puts`,
+      measured: `${restartsMs.map((ms) => (ms / 1_000).toFixed(2)).join(', ')} s`,
+      target: mostMs === undefined ? '' : `≤ ${mostMs / 1_000} s`,
+      holds: mostMs === undefined ? undefined : slowestMs <= mostMs,
+    },
+    {
+      what: 'the slowest of them, of the quickest',
       measured: growth.toFixed(2),
       target: `≤ ${MAX_RESTART_GROWTH}`,
       holds: growth <= MAX_RESTART_GROWTH,
@@ -125,11 +143,16 @@ function targetsOf(
       target: `≥ ${MIN_SHARE_DURING}`,
       holds: share.during >= MIN_SHARE_DURING,
     },
-    {
-      what: 'longest turn of the event loop for a snapshot',
-      measured: `${turnMs.toFixed(1)} ms`,
-      target: `≤ ${MAX_TURN_MS} ms`,
-      holds: turnMs <= MAX_TURN_MS,
-    },
+    turnTarget('made', turns.makingMs),
+    turnTarget('loaded', turns.loadingMs),
   ];
+}
+
+function turnTarget(verb: string, turnMs: number): Target {
+  return {
+    what: `longest turn of the event loop while one is ${verb}`,
+    measured: `${turnMs.toFixed(1)} ms`,
+    target: `≤ ${MAX_TURN_MS} ms`,
+    holds: turnMs <= MAX_TURN_MS,
+  };
 }
