@@ -51,6 +51,8 @@ export class KeyTable {
   #directory: Page[];
   #depth = 1;
   #size = 0;
+  /** Of the page that split last: fresh memory takes longer than the rest of a split. */
+  #spareSlots: Int32Array | undefined;
   /** Rows that were looked up ahead, and how many of them `find` has already used. */
   #aheadKeys = NO_KEYS;
   #aheadAt = 0;
@@ -200,12 +202,20 @@ export class KeyTable {
       this.#directory = this.#directory.flatMap((each) => [each, each]);
       this.#depth += 1;
     }
-    const halves = [0, 1].map(() => makePage(page.depth + 1, this.#pageSlots)) as [Page, Page];
+    const depth = page.depth + 1;
+    const halves = [this.#newPage(depth), this.#newPage(depth)] as const;
     moveAll(page.slots, (itsHash) => halves[((itsHash >>> (31 - page.depth)) & 1) as 0 | 1]);
     const span = 2 ** (this.#depth - page.depth);
     const from = page.depth === 0 ? 0 : (hash >>> (32 - page.depth)) * span;
     this.#directory.fill(halves[0], from, from + span / 2);
     this.#directory.fill(halves[1], from + span / 2, from + span);
+    if (page.slots.length === 2 * this.#pageSlots) this.#spareSlots = page.slots;
+  }
+
+  #newPage(depth: number): Page {
+    const slots = this.#spareSlots?.fill(0);
+    this.#spareSlots = undefined;
+    return slots === undefined ? makePage(depth, this.#pageSlots) : { depth, slots, count: 0 };
   }
 }
 

@@ -20,8 +20,6 @@ import { isEqualValue, isU64, valueSizeBytes, type Value } from './value.js';
 
 /** With fewer keys than this, the whole store is in the processor's cache. */
 const LARGE_SIZE = 32_768;
-/** For each part that is loaded: the table has its size after a sixth of them. */
-const GROWTH_STEPS = 2;
 
 /** Keys are ordered by their UTF-8 bytes. */
 export interface ScanBounds {
@@ -141,7 +139,7 @@ export class Store {
   load(part: RowsPart): void {
     const rows = this.#rows;
     rows.load(part);
-    for (let i = 0; i < GROWTH_STEPS; i++) this.#table.growTowards(this.#expectedCount);
+    this.#table.growTowards(this.#expectedCount);
     const taken: number[] = [];
     for (let row = part.firstRow; row < rows.rowCount; row++)
       if (!rows.isFree(row)) taken.push(row);
