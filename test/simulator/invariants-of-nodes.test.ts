@@ -7,7 +7,8 @@ import { describe, expect, it } from 'vitest';
 import { AssertionError } from '../../src/core/assert.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine, type CommandReply } from '../../src/core/kv/index.js';
-import { MAX_CHUNK_BYTES, MAX_UNDECIDED_BYTES } from '../../src/core/limits.js';
+import { MAX_CHUNK_BYTES, MAX_TRANSFER_BYTES, MAX_UNDECIDED_BYTES } from '../../src/core/limits.js';
+import { checkMessageSize } from '../../src/core/simulator/invariants/queue-limits.js';
 import type { MessageBody } from '../../src/core/omnipaxos/messages.js';
 import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
 import {
@@ -267,6 +268,15 @@ describe(`12: ${INVARIANTS[12]}`, () => {
     expect(send(cluster, 1, { ...body, entries: [large, large] })).toBe(12);
     const forward = { kind: 'proposalForward', entries: Array(9).fill(large) } as const;
     expect(send(cluster, 1, forward)).toBe(12);
+  });
+
+  it('a chunk of a transfer only beyond its own limit (X11)', () => {
+    const half = new Uint8Array(MAX_TRANSFER_BYTES / 2);
+    const body = { kind: 'decidedEntries', firstIdx: 0, decidedIdx: 3, decidedRound: N1 } as const;
+    const check = (...entries: Uint8Array[]) =>
+      brokenBy(() => checkMessageSize(1, { ...body, entries }));
+    expect(check(half, half)).toBeUndefined();
+    expect(check(half, half, new Uint8Array(1))).toBe(12);
   });
 });
 

@@ -2,7 +2,12 @@
  * Limits (12): what waits, and what one message carries, stays within limits.ts (R1).
  */
 
-import { MAX_CHUNK_BYTES, MAX_UNDECIDED_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
+import {
+  MAX_CHUNK_BYTES,
+  MAX_TRANSFER_BYTES,
+  MAX_UNDECIDED_BYTES,
+  MAX_WAITING_REQUESTS,
+} from '../../limits.js';
 import type { MessageBody } from '../../omnipaxos/messages.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
@@ -33,8 +38,10 @@ export function checkMessageSize(pid: number, body: MessageBody<Uint8Array>): vo
       mustFit(pid, 'bytes of an AcceptSync', sizeOf(body.entries), MAX_UNDECIDED_BYTES);
       break;
     case 'acceptDecide':
-    case 'decidedEntries':
       mustFit(pid, `bytes of ${body.kind}`, sizeOf(body.entries), MAX_CHUNK_BYTES);
+      break;
+    case 'decidedEntries':
+      mustFit(pid, `bytes of ${body.kind}`, sizeOf(body.entries), MAX_TRANSFER_BYTES);
       break;
     case 'proposalForward':
       mustFit(pid, 'bytes of a forward', sizeOf(body.entries), MAX_UNDECIDED_BYTES);
