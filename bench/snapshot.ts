@@ -15,8 +15,7 @@ import { fileURLToPath } from 'node:url';
 import { NODE_ARGUMENTS } from '#dist/core/cluster/nodes/spawn-node.js';
 import { readArguments } from './bench-options.js';
 import { connectTo, fillKeys, runScript, withSystem } from './bench-run.js';
-import { median } from './report.js';
-import { restartBehindSnapshot } from './snapshot-restarts.js';
+import { keepStops, restartInTurns } from './snapshot-restarts.js';
 import { measureShare, type SnapshotShare } from './snapshot-share.js';
 import type { Turns } from './snapshot-turns.js';
 import { omnikvAlone } from './systems.js';
@@ -58,7 +57,8 @@ await runScript('bench:snapshot', async () => {
   const keys = given.count('keys');
   const measuredRounds = given.list('after').map(Number);
   const { rounds, share } = await withSystem(omnikvAlone, 3, async ({ address }, directory) => {
-    const measured: Round[] = [];
+    const measured: Omit<Round, 'restartMs'>[] = [];
+    const stops: (readonly string[])[] = [];
     const write = async (count: number): Promise<void> => {
       const options = { address, concurrency: CONCURRENCY, valueBytes: 8 };
       const driver = await connectTo(omnikvAlone, options);
@@ -70,20 +70,23 @@ await runScript('bench:snapshot', async () => {
       await write(keys);
       const tookMs = performance.now() - startedMs;
       if (!measuredRounds.includes(round)) continue;
-      const restarts = await restartBehindSnapshot(directory, keys, write);
+      stops.push(await keepStops(directory, keys, write));
       const snapshots = await sizesOf(join(directory, 'data/node1/snap'));
-      const figures: Round = {
+      const figures = {
         puts: round * keys,
         putsPerSecond: (keys / tookMs) * 1_000,
         diskBytes: sumOf(await sizesOf(join(directory, 'data/node1/log'))) + sumOf(snapshots),
         stateBytes: Math.max(0, ...snapshots),
-        restartMs: median(restarts),
       };
       measured.push(figures);
       say(JSON.stringify(figures));
     }
-    const seconds = given.count('seconds');
-    return { rounds: measured, share: await measureShare(directory, keys, seconds) };
+    const found = await measureShare(directory, keys, given.count('seconds'));
+    const restartsMs = await restartInTurns(directory, stops);
+    return {
+      rounds: measured.map((round, i) => ({ ...round, restartMs: restartsMs[i]! })),
+      share: found,
+    };
   });
   const turns = measureTurns(keys);
   reportTargets(
