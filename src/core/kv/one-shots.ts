@@ -29,6 +29,8 @@ export class OneShotTable {
   readonly #limit: number;
   /** In the order of execution, and so of their indices. */
   readonly #byNonce = new Map<string, OneShot>();
+  /** One for all drops: a new one would walk over the places of thousands that were dropped before. */
+  #oldestFirst: Iterator<OneShot, undefined> | undefined;
   #replyBytes = 0;
   /** The highest index of a one-shot that was dropped; -1 if none was. */
   #fallenIdx: number;
@@ -89,13 +91,12 @@ export class OneShotTable {
   }
 
   #dropOldest(): void {
-    for (const oldest of this.#byNonce.values()) {
-      assert(oldest.index > this.#fallenIdx, 'one-shots fall out in log order');
-      this.#byNonce.delete(oldest.nonce);
-      this.#replyBytes -= replySizeBytes(oldest.reply);
-      this.#fallenIdx = oldest.index;
-      return;
-    }
+    const oldest = (this.#oldestFirst ??= this.#byNonce.values()).next().value;
+    assert(oldest !== undefined, 'a full table has an oldest one-shot');
+    assert(oldest.index > this.#fallenIdx, 'one-shots fall out in log order');
+    this.#byNonce.delete(oldest.nonce);
+    this.#replyBytes -= replySizeBytes(oldest.reply);
+    this.#fallenIdx = oldest.index;
   }
 }
 
