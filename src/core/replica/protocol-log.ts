@@ -5,6 +5,7 @@
 import { formatBallot } from '../omnipaxos/ballot.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
 import type { Logger } from '../platform/ports.js';
+import type { ReplicaPorts } from './replica-options.js';
 
 type BallotEvent = Extract<ProtocolEvent, { readonly ballot: unknown }>;
 
@@ -18,7 +19,28 @@ const EVENT_NAMES: Readonly<Record<BallotEvent['kind'], string>> = {
   leaderKnown: 'leader-known',
 };
 
-export function logProtocolEvent(logger: Logger, event: ProtocolEvent): void {
+/** A node that learns gets entries a hundred times a second, and those lines would push all others out. */
+const TRANSFER_LINE_MS = 1_000;
+
+export class ProtocolLog {
+  readonly #ports: Pick<ReplicaPorts, 'clock' | 'logger'>;
+  #nextTransferAtMs = 0;
+
+  constructor(ports: Pick<ReplicaPorts, 'clock' | 'logger'>) {
+    this.#ports = ports;
+  }
+
+  write(event: ProtocolEvent): void {
+    if (event.kind === 'decidedTransfer') {
+      const nowMs = this.#ports.clock.nowMs();
+      if (nowMs < this.#nextTransferAtMs) return;
+      this.#nextTransferAtMs = nowMs + TRANSFER_LINE_MS;
+    }
+    writeLine(this.#ports.logger, event);
+  }
+}
+
+function writeLine(logger: Logger, event: ProtocolEvent): void {
   switch (event.kind) {
     case 'decidedTransfer':
       logger.info('decided-transfer', { from: event.from, toIdx: event.toIdx });

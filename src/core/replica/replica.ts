@@ -27,7 +27,7 @@ import { dispositionOf, isAdopted, SERVE } from './leadership.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './proposer.js';
 import { MessageGate } from './message-gate.js';
 import { proposeMembers } from './propose-members.js';
-import { logProtocolEvent } from './protocol-log.js';
+import { ProtocolLog } from './protocol-log.js';
 import { Reader } from './reader.js';
 import { Relay } from './relay.js';
 import type { ReplicaOptions } from './replica-options.js';
@@ -53,6 +53,7 @@ export class Replica {
   readonly #handOver: HandOver;
   readonly #relay: Relay;
   readonly #messageGate: MessageGate;
+  readonly #protocolLog: ProtocolLog;
   readonly #decideDelay = new DecideDelay();
   readonly #diskRoom: () => DiskRoom;
   readonly #connected = new Set<number>();
@@ -72,6 +73,7 @@ export class Replica {
     const { pid, consensus, stateMachine, storage } = options;
     this.#options = options;
     this.#consensus = consensus;
+    this.#protocolLog = new ProtocolLog(options.ports);
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     this.#proposer = new Proposer({
       consensus,
@@ -280,9 +282,7 @@ export class Replica {
   reconfigure(change: Reconfiguration): Refusal | undefined {
     let refusal: Refusal | undefined = { ...SHUTTING_DOWN, leader: this.leaderHint };
     if (this.#state !== 'running' || this.#isLeaving) return refusal;
-    this.#input(() => {
-      refusal = proposeMembers(this.#consensus, change);
-    });
+    this.#input(() => (refusal = proposeMembers(this.#consensus, change)));
     return refusal;
   }
 
@@ -447,7 +447,7 @@ export class Replica {
   }
 
   #handleEvent(event: ProtocolEvent): void {
-    logProtocolEvent(this.#options.ports.logger, event);
+    this.#protocolLog.write(event);
     this.#snapshots?.handleEvent(event);
     switch (event.kind) {
       case 'leaderKnown':

@@ -1,0 +1,21 @@
+/** What a node writes into its log of the protocol. */
+
+import { expect, it, vi } from 'vitest';
+
+import { ZERO_BALLOT } from '../../src/core/omnipaxos/ballot.js';
+import { silentLogger } from '../../src/core/platform/file-logger.js';
+import { ProtocolLog } from '../../src/core/replica/protocol-log.js';
+import { ManualScheduler } from '../support/manual-scheduler.js';
+
+it('a node that learns says so once a second, and leaves out nothing else', () => {
+  const clock = new ManualScheduler();
+  const info = vi.fn<(event: string) => void>();
+  const log = new ProtocolLog({ clock, logger: { ...silentLogger, info } });
+  for (let toIdx = 0; toIdx < 300; toIdx++) {
+    log.write({ kind: 'decidedTransfer', from: 1 + (toIdx % 3), toIdx });
+    log.write({ kind: 'leaderKnown', ballot: ZERO_BALLOT });
+    clock.advance(10);
+  }
+  const countOf = (name: string) => info.mock.calls.filter(([event]) => event === name).length;
+  expect([countOf('decided-transfer'), countOf('leader-known')]).toEqual([3, 300]);
+});
