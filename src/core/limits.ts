@@ -86,8 +86,8 @@ export const RELAY_FOR_OTHERS_MS = 3_000;
 export const RELAY_SUSPICION_MS = 2_000;
 /** Requests that a node has passed on and that have no answer yet (R1). */
 export const MAX_RELAYED_REQUESTS = 4_096;
-/** How long entries are applied before the event loop gets its turn (R8). */
-export const APPLY_SLICE_MS = 10;
+/** How long entries are applied, or a snapshot is made or loaded, before the event loop gets its turn (R8). */
+export const SLICE_MS = 3;
 /** How many new keys are sorted into the key order before the event loop gets its turn (R8). */
 export const KEY_SORT_SLICE = 1_024;
 /** How many items scans give before the event loop gets its turn (R8): about 5 ms. */
@@ -189,13 +189,11 @@ export const MAX_CHUNKS_UNDER_WAY = 32;
 export const SNAPSHOT_CHUNK_BYTES = 128 * KiB;
 /** So much of a snapshot is read at once, and written at once if somebody waits for it. */
 export const SNAPSHOT_RUN_BYTES = MiB;
-/** How long a snapshot that hurries makes chunks before the event loop gets its turn (R8). */
-export const SNAPSHOT_SLICE_MS = 3;
 /** Chunks of earlier versions are larger. */
 export const MAX_SNAPSHOT_CHUNK_BYTES = MiB;
 export const MAX_SNAPSHOT_CHUNK_ITEMS = 16_384;
 /** Sessions and one-shots are objects, and take longer than rows: no turn of the event loop may. */
-export const MAX_SNAPSHOT_TABLE_ITEMS = 4_096;
+export const MAX_SNAPSHOT_TABLE_ITEMS = 256;
 
 /** Segments (D16, D19). */
 export const DEFAULT_SEGMENT_BYTES = 8 * MiB;

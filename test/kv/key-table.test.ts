@@ -156,23 +156,18 @@ it('spreads keys that differ in one digit over pages and slots', () => {
   }
 });
 
-describe('a table that is loaded', () => {
-  /** By how many pages each part of 300 keys let it grow. */
-  function loadParts(tested: Tested, keyCount: number): readonly number[] {
-    return Array.from({ length: keyCount / 300 }, (_, part) => {
-      const keys = Array.from({ length: 300 }, (_key, i) => `k${300 * part + i}`);
-      for (const key of keys) tested.model.set(key, tested.rows.add(key, VALUE, 0));
-      const before = tested.table.pageCount;
-      tested.table.growTowards(keyCount);
-      tested.table.addRows(keys.map((key) => tested.model.get(key)!));
-      return tested.table.pageCount - before;
-    });
-  }
-
-  it('grows by one page at a time, no further than it must, and finds all keys (R8)', () => {
-    const tested = new Tested({ pageSlots: 1_024 });
-    expect(Math.max(...loadParts(tested, 30_000))).toBe(1);
-    expect(tested.table.pageCount).toBe(64);
+it('a table that is loaded has the pages it needs at once, splits none, and may grow later (R8)', () => {
+  const tested = new Tested({ pageSlots: 1_024 });
+  const load = (from: number): void => {
+    const keys = Array.from({ length: 30_000 }, (_, i) => `k${from + i}`);
+    for (const key of keys) tested.model.set(key, tested.rows.add(key, VALUE, 0));
+    tested.table.addRows(keys.map((key) => tested.model.get(key)!));
     tested.check([...tested.model.keys(), 'absent']);
-  });
+  };
+  tested.table.reserve(30_000);
+  expect(tested.table.pageCount).toBe(64);
+  load(0);
+  expect(tested.table.pageCount).toBe(64);
+  load(30_000);
+  expect(tested.table.pageCount).toBe(128);
 });

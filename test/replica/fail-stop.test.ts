@@ -15,7 +15,7 @@ import { increment, put, ReplicaWorld } from '../support/replica-world.js';
 function logOf(entries: readonly Uint8Array[]): Consensus {
   const log: Pick<Consensus, 'getDecidedIdx' | 'readDecided'> = {
     getDecidedIdx: () => entries.length,
-    readDecided: (fromIdx) => entries.slice(fromIdx, fromIdx + 10),
+    readDecided: (fromIdx) => entries.slice(fromIdx, fromIdx + 500),
   };
   return log as Consensus;
 }
@@ -91,14 +91,14 @@ describe('the applier', () => {
     expect(() => applier.applySlice()).toThrow(/decided entry 1 is no command/);
   });
 
-  it('gives the event loop its turn while it catches up (R8)', () => {
+  it('gives the event loop its turn while it catches up, however much it has read (R8)', () => {
     const entry = encodeCommand({
       kind: 'oneShot',
       nonce: new Uint8Array(16),
       floorIdx: 0,
       operation: increment('n'),
     });
-    const entries = [limits, ...Array.from({ length: 99 }, () => entry)];
+    const entries = [limits, ...Array.from({ length: 999 }, () => entry)];
     const stateMachine = new KvStateMachine();
     let nowMs = 0;
     const clock = { nowMs: () => (nowMs += 4) };
@@ -112,7 +112,7 @@ describe('the applier', () => {
     expect(applier.applySlice()).toBe(true);
     expect(stateMachine.appliedIdx).toBeLessThan(100);
     while (applier.applySlice());
-    expect(stateMachine.appliedIdx).toBe(100);
+    expect(stateMachine.appliedIdx).toBe(1_000);
   });
 });
 

@@ -8,7 +8,7 @@
 import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
 import type { Configuration } from '../membership.js';
 import type { CommandReply } from './command.js';
-import type { FrozenRows, RowsPart } from './frozen-rows.js';
+import { RECORD_BYTES, type FrozenRows, type RowsPart } from './frozen-rows.js';
 import { replySizeBytes, type OneShot } from './one-shots.js';
 import type { Session } from './sessions.js';
 
@@ -60,6 +60,41 @@ export class FrozenState {
   /** Takes a millisecond or two. Undefined behind the last part. */
   next(): StatePart | undefined {
     return this.#parts.next().value;
+  }
+}
+
+/** Smaller parts that hold the same, each with at most so many sessions, one-shots or rows. */
+export function* splitPart(part: StatePart, count: number): Generator<StatePart, undefined> {
+  switch (part.kind) {
+    case 'head':
+      yield part;
+      return;
+    case 'sessions':
+      for (let at = 0; at < part.sessions.length; at += count) {
+        yield { kind: 'sessions', sessions: part.sessions.slice(at, at + count) };
+      }
+      return;
+    case 'oneShots':
+      for (let at = 0; at < part.oneShots.length; at += count) {
+        yield { kind: 'oneShots', oneShots: part.oneShots.slice(at, at + count) };
+      }
+      return;
+    case 'rows':
+      yield* splitRows(part, count);
+  }
+}
+
+function* splitRows({ firstRow, records, beside }: RowsPart, count: number): Generator<RowsPart> {
+  let besideEnd = 0;
+  for (let at = 0; at * RECORD_BYTES < records.length; at += count) {
+    const besideFrom = besideEnd;
+    while (besideEnd < beside.length && beside[besideEnd]!.row < firstRow + at + count) besideEnd++;
+    yield {
+      kind: 'rows',
+      firstRow: firstRow + at,
+      records: records.subarray(at * RECORD_BYTES, (at + count) * RECORD_BYTES),
+      beside: beside.slice(besideFrom, besideEnd),
+    };
   }
 }
 

@@ -143,15 +143,15 @@ export class KeyTable {
   }
 
   /**
-   * Takes one step towards room for so many keys. Pages fill at the same pace, so in a table that is loaded they would
+   * Gives an empty table the pages for so many keys. Pages fill at the same pace, so in a table that is loaded they would
    * all split within a few turns (R8), and every key would move about twice.
    */
-  growTowards(keyCount: number): void {
+  reserve(keyCount: number): void {
+    assert(this.#size === 0, 'room is reserved before the first key');
     const pageCount = keyCount / (this.#pageSlots * PLANNED_FILL);
-    const depth = this.#directory.reduce((least, page) => Math.min(least, page.depth), MAX_DEPTH);
-    if (2 ** depth >= pageCount || depth === MAX_DEPTH) return;
-    const at = this.#directory.findIndex((page) => page.depth === depth);
-    this.#split(this.#directory[at]!, at << (32 - this.#depth));
+    if (pageCount <= 1) return;
+    this.#depth = Math.min(Math.ceil(Math.log2(pageCount)), MAX_DEPTH);
+    this.#directory = Array.from({ length: 2 ** this.#depth }, () => this.#newPage(this.#depth));
   }
 
   /** The table must hold the key in this row. */

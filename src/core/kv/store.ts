@@ -54,7 +54,6 @@ export class Store {
   readonly #rows = new Rows();
   readonly #table = new KeyTable(this.#rows);
   readonly #keys = new OrderedKeys(this.#rows);
-  #expectedCount = 0;
 
   /** Whether look-ups have to wait for memory. */
   get isLarge(): boolean {
@@ -131,7 +130,7 @@ export class Store {
 
   /** Before the first `load`: what the other store's rows are like. */
   expect({ rowCount, firstFreeRow }: Pick<StateHead, 'rowCount' | 'firstFreeRow'>): void {
-    this.#expectedCount = rowCount;
+    this.#table.reserve(rowCount);
     this.#rows.setFirstFree(firstFreeRow);
   }
 
@@ -139,7 +138,6 @@ export class Store {
   load(part: RowsPart): void {
     const rows = this.#rows;
     rows.load(part);
-    this.#table.growTowards(this.#expectedCount);
     const taken: number[] = [];
     for (let row = part.firstRow; row < rows.rowCount; row++)
       if (!rows.isFree(row)) taken.push(row);

@@ -6,7 +6,7 @@
  */
 
 import { AssertionError } from '../assert.js';
-import { APPLY_SLICE_MS, MAX_CHUNK_BYTES } from '../limits.js';
+import { SLICE_MS } from '../limits.js';
 import type { Command, CommandReply } from '../kv/command.js';
 import type { Clock } from '../platform/ports.js';
 import { decodeCommand } from '../wire/command-codec.js';
@@ -17,6 +17,8 @@ import type { StateMachine } from './state-machine.js';
 
 /** So many entries are decoded before the first of them is applied. */
 const GROUP_SIZE = 64;
+/** Of the log at once. What a slice has no time for is read again. */
+const READ_BYTES = 16 * 1_024;
 
 /** Who waits for the entries of the log. */
 export interface AppliedListener {
@@ -46,18 +48,16 @@ export class Applier {
     if (snapshots?.isLoading === true) return false;
     const decidedIdx = consensus.getDecidedIdx();
     if (stateMachine.appliedIdx >= decidedIdx) return false;
-    const startedAtMs = clock.nowMs();
+    const endsAtMs = clock.nowMs() + SLICE_MS;
     while (stateMachine.appliedIdx < decidedIdx) {
-      this.#applyAll(consensus.readDecided(stateMachine.appliedIdx, MAX_CHUNK_BYTES / 4));
-      if (clock.nowMs() - startedAtMs >= APPLY_SLICE_MS) break;
+      const entries = consensus.readDecided(stateMachine.appliedIdx, READ_BYTES);
+      for (let from = 0; from < entries.length; from += GROUP_SIZE) {
+        this.#applyGroup(entries, from, Math.min(from + GROUP_SIZE, entries.length));
+        // After each group: until its code is compiled, a node takes twenty times as long.
+        if (clock.nowMs() >= endsAtMs) return stateMachine.appliedIdx < decidedIdx;
+      }
     }
-    return stateMachine.appliedIdx < decidedIdx;
-  }
-
-  #applyAll(entries: readonly Uint8Array[]): void {
-    for (let from = 0; from < entries.length; from += GROUP_SIZE) {
-      this.#applyGroup(entries, from, Math.min(from + GROUP_SIZE, entries.length));
-    }
+    return false;
   }
 
   #applyGroup(entries: readonly Uint8Array[], from: number, to: number): void {

@@ -1,8 +1,10 @@
 /**
- * Brings the state machine to where a snapshot ends, chunk by chunk, so that the node goes on
+ * Brings the state machine to where a snapshot ends, in slices of time, so that the node goes on
  * voting and accepting meanwhile (R8). Nobody reads the state before the last chunk is in (D26).
  */
 
+import { splitPart, type StatePart } from '../kv/frozen-state.js';
+import { SLICE_MS } from '../limits.js';
 import { corruptData } from '../storage/storage-errors.js';
 import type { SnapshotReader, SnapshotStore } from '../storage/snapshot-store.js';
 import {
@@ -13,11 +15,16 @@ import {
   type SnapshotEnd,
   type SnapshotPart,
 } from '../wire/snapshot-codec.js';
+import type { ReplicaPorts } from './replica-options.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 import type { StateMachine } from './state-machine.js';
 
+/** Between two looks at the clock. A node loads when it starts, with code that is not compiled yet. */
+const STEP_ITEMS = 128;
+
 export interface LoadOptions {
-  readonly store: SnapshotStore;
+  readonly store: Pick<SnapshotStore, 'open'>;
+  readonly ports: Pick<ReplicaPorts, 'clock' | 'scheduler'>;
   readonly stateMachine: StateMachine;
   readonly clusterId: string;
   readonly snapshotIdx: number;
@@ -33,6 +40,7 @@ export class SnapshotLoader {
   readonly #positions: number[] = [];
   readonly #decoder: SnapshotDecoder;
   #loggedBytes = 0;
+  #sliceEndsAtMs = 0;
   #isEnded = false;
 
   /** Begins at once. */
@@ -52,15 +60,22 @@ export class SnapshotLoader {
 
   #read(length: number, take: (bytes: Uint8Array) => void): void {
     this.#reader.read(this.#position, length, (error, bytes) => {
-      if (this.#isEnded) return;
-      try {
+      this.#slice(() => {
         if (error !== undefined) throw error;
         take(bytes);
-      } catch (failure) {
-        this.end();
-        this.#options.onFailure(failure as Error);
-      }
+      });
     });
+  }
+
+  #slice(run: () => void): void {
+    if (this.#isEnded) return;
+    this.#sliceEndsAtMs = this.#options.ports.clock.nowMs() + SLICE_MS;
+    try {
+      run();
+    } catch (failure) {
+      this.end();
+      this.#options.onFailure(failure as Error);
+    }
   }
 
   /** Each read ends with the header of the next chunk, which says how much to read then. */
@@ -78,9 +93,21 @@ export class SnapshotLoader {
         return;
       }
       if (part.kind === 'head') this.#loggedBytes = part.loggedBytes;
-      this.#options.stateMachine.load(part);
-      this.#expectChunk(bytes.subarray(sizeBytes));
+      this.#load(splitPart(part, STEP_ITEMS), bytes.subarray(sizeBytes));
     });
+  }
+
+  #load(steps: Iterator<StatePart, undefined>, nextHeader: Uint8Array): void {
+    const { stateMachine, ports } = this.#options;
+    do {
+      const { value: part } = steps.next();
+      if (part === undefined) {
+        this.#expectChunk(nextHeader);
+        return;
+      }
+      stateMachine.load(part);
+    } while (ports.clock.nowMs() < this.#sliceEndsAtMs);
+    ports.scheduler.defer(() => this.#slice(() => this.#load(steps, nextHeader)));
   }
 
   #partOf(chunk: Uint8Array): SnapshotPart {

@@ -215,10 +215,11 @@ export class Snapshots {
   }
 
   #load(snapshotIdx: number, keptFromIdx: number, done?: () => void): void {
-    const { settings, stateMachine, onFailure } = this.#options;
+    const { settings, stateMachine, ports, onFailure } = this.#options;
     this.#loadingIdx = snapshotIdx;
     this.#loader = new SnapshotLoader({
       ...{ store: settings.store, clusterId: settings.clusterId, stateMachine, snapshotIdx },
+      ports,
       onFailure,
       done: (loaded) => {
         this.#options.input(() => {

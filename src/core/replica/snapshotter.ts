@@ -14,11 +14,11 @@ import {
   KEPT_LOG_BYTES,
   LARGE_SNAPSHOT_BYTES,
   MAX_FROZEN_BYTES,
+  SLICE_MS,
   SNAPSHOT_PAUSE_FACTOR,
   SNAPSHOT_PAUSE_MS,
   SNAPSHOT_POINT_BYTES,
   SNAPSHOT_RETRY_MS,
-  SNAPSHOT_SLICE_MS,
 } from '../limits.js';
 import type { FrozenState } from '../kv/frozen-state.js';
 import type { SnapshotInfo } from '../omnipaxos/messages.js';
@@ -307,7 +307,7 @@ export class Snapshotter {
     do {
       isLast = this.#addChunk(making);
       tookMs = clock.nowMs() - startedAtMs;
-    } while (isInHurry && !isLast && !making.run.isFull && tookMs < SNAPSHOT_SLICE_MS);
+    } while (isInHurry && !isLast && !making.run.isFull && tookMs < SLICE_MS);
     const pauseMs = isInHurry
       ? 2 * tookMs
       : Math.max(SNAPSHOT_PAUSE_MS, SNAPSHOT_PAUSE_FACTOR * tookMs);

@@ -1,0 +1,56 @@
+/** A snapshot is loaded on a machine so slow that each step takes a whole slice. */
+
+import { expect, it, vi } from 'vitest';
+
+import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
+import { SLICE_MS } from '../../src/core/limits.js';
+import { SnapshotLoader } from '../../src/core/replica/snapshot-loader.js';
+import { HEAD, largeState, snapshotOf } from '../support/large-state.js';
+import { ManualScheduler } from '../support/manual-scheduler.js';
+import { MemorySnapshots } from '../support/memory-snapshots.js';
+
+const source = largeState();
+
+function beginLoading() {
+  const snapshotIdx = source.appliedIdx;
+  const scheduler = new ManualScheduler();
+  const store = new MemorySnapshots(scheduler, () => snapshotIdx);
+  store.files.set(snapshotIdx, snapshotOf(source).file);
+  let nowMs = 0;
+  const ports = { scheduler, clock: { nowMs: () => (nowMs += SLICE_MS) } };
+  const given = { stateMachine: new KvStateMachine(), done: vi.fn(), onFailure: vi.fn() };
+  const loader = new SnapshotLoader({ ...HEAD, ...given, store, ports, snapshotIdx });
+  return { ...given, loader, scheduler };
+}
+
+it('takes few keys a turn, and ends with the same state in every byte (R8)', () => {
+  const { stateMachine, scheduler, done } = beginLoading();
+  while (scheduler.hasDeferred) {
+    const before = stateMachine.keyCount;
+    scheduler.runDeferred();
+    expect(stateMachine.keyCount - before).toBeLessThanOrEqual(128);
+  }
+  expect(done).toHaveBeenCalledOnce();
+  expect(stateMachine.digest()).toBe(source.digest());
+  expect(snapshotOf(stateMachine).digest).toBe(snapshotOf(source).digest);
+});
+
+it('loads nothing more once it was ended in the middle of a chunk', () => {
+  const { stateMachine, scheduler, loader, done } = beginLoading();
+  while (stateMachine.keyCount === 0) scheduler.runDeferred();
+  const { keyCount } = stateMachine;
+  loader.end();
+  while (scheduler.hasDeferred) scheduler.runDeferred();
+  expect([stateMachine.keyCount, done.mock.calls]).toEqual([keyCount, []]);
+});
+
+it('reports a failure in the middle of a chunk once (D17)', () => {
+  const { stateMachine, scheduler, onFailure, done } = beginLoading();
+  while (stateMachine.keyCount === 0) scheduler.runDeferred();
+  const error = new RangeError('Array buffer allocation failed');
+  vi.spyOn(stateMachine, 'load').mockImplementation(() => {
+    throw error;
+  });
+  while (scheduler.hasDeferred) scheduler.runDeferred();
+  expect([onFailure.mock.calls, done.mock.calls]).toEqual([[[error]], []]);
+});

@@ -1,0 +1,43 @@
+/** A state with some of everything, in many chunks. */
+
+import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
+import type { Value } from '../../src/core/kv/value.js';
+import type { Operation } from '../../src/core/operations/index.js';
+import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
+
+export const HEAD = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };
+const KEY_COUNT = 9_001;
+
+export function largeState(): KvStateMachine {
+  const state = new KvStateMachine();
+  state.apply(0, { kind: 'configure', sessionLimit: 300, oneShotLimit: 700 });
+  while (state.appliedIdx < 10_000) applyNext(state);
+  return state;
+}
+
+/** What the entry is depends on its index alone. Neighbouring ones change rows far apart. */
+export function applyNext(state: KvStateMachine): void {
+  const idx = state.appliedIdx;
+  const nonce = new Uint8Array(Uint32Array.of(idx, 0, 0, 0).buffer);
+  if (idx % 29 === 0) state.apply(idx, { kind: 'register', nonce });
+  else state.apply(idx, { kind: 'oneShot', nonce, floorIdx: idx, operation: operationAt(idx) });
+}
+
+function operationAt(idx: number): Operation {
+  const n = idx < KEY_COUNT ? idx : (idx * 4_001) % KEY_COUNT;
+  const key = n % 3 === 0 ? `a key that is too long for its record ${n}` : `k${n}`;
+  if (idx % 7 === 0) return { kind: 'delete', keys: [key] };
+  const value: Value =
+    idx % 2 === 0 ? { kind: 'u64', value: BigInt(idx) } : { kind: 'text', value: `text ${idx}` };
+  return { kind: 'put', key, value, condition: undefined };
+}
+
+export function snapshotOf(state: KvStateMachine): { file: Uint8Array; digest: number } {
+  const frozen = state.freeze();
+  const encoder = new SnapshotEncoder(frozen.snapshotIdx);
+  const chunks: Uint8Array[] = [];
+  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
+    chunks.push(encoder.encode(part.kind === 'head' ? { ...part, ...HEAD } : part).slice());
+  }
+  return { file: Buffer.concat([...chunks, encoder.end()]), digest: encoder.digest };
+}
