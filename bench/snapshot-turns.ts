@@ -1,19 +1,18 @@
 /**
- * How long the making and the loading of a snapshot hold up the event loop at a time: the state of a node, without the
- * node, so that other processes count little.
- *
- * node snapshot-turns.js KEYS, with the options that a node has: most of a long turn is garbage collection.
+ * How long the making and the loading of a snapshot hold up the event loop at a time. Each is the first of its process:
+ * a node loads one when it starts, and then no code is compiled yet.
  */
 
-import { KvStateMachine } from '#dist/core/kv/kv-state-machine.js';
-import type { Value } from '#dist/core/kv/value.js';
-import { decodeChunk, SnapshotEncoder } from '#dist/core/wire/snapshot-codec.js';
-import { keyName } from './keys.js';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { NODE_ARGUMENTS } from '#dist/core/cluster/nodes/spawn-node.js';
 import { median } from './report.js';
 
-const SNAPSHOTS = 9;
-const TEXT =
-  'a value of some hundred bytes, as many programs store them: a name, a place, a date, and a note. ';
+const PROCESSES = 5;
+const SCRIPT = fileURLToPath(new URL('./snapshot-turns-process.js', import.meta.url));
 
 export interface Turns {
   readonly makingMs: number;
@@ -21,55 +20,20 @@ export interface Turns {
 }
 
 /** The worse of two states: texts have the most to encode in a chunk, numbers the most keys. */
-function snapshotTurns(keys: number): Turns {
-  const states = [textOf, numberOf].map((valueOf) => {
-    const stateMachine = filled(keys, valueOf);
-    return Array.from({ length: SNAPSHOTS }, () => longestTurns(stateMachine));
-  });
-  // The median of the snapshots: the first ones run code that is not compiled yet.
-  const worstOf = (figure: keyof Turns): number =>
-    Math.max(...states.map((snapshots) => median(snapshots.map((turns) => turns[figure]))));
-  return { makingMs: worstOf('makingMs'), loadingMs: worstOf('loadingMs') };
-}
-
-const textOf = (i: number): Value => ({ kind: 'text', value: TEXT + String(i) });
-const numberOf = (i: number): Value => ({ kind: 'u64', value: BigInt(i) });
-
-function filled(keys: number, valueOf: (i: number) => Value): KvStateMachine {
-  const stateMachine = new KvStateMachine();
-  const limits = { sessionLimit: 1_000, oneShotLimit: 1_000 };
-  stateMachine.apply(0, { kind: 'configure', ...limits });
-  for (let i = 1; i <= keys; i++) {
-    const nonce = new Uint8Array(16);
-    new DataView(nonce.buffer).setUint32(0, i);
-    const value = valueOf(i);
-    const operation = { kind: 'put', key: keyName(i), value, condition: undefined } as const;
-    stateMachine.apply(i, { kind: 'oneShot', nonce, floorIdx: i, operation });
+export function measureTurns(keys: number): Turns {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-bench-'));
+  const worstOf = (verb: string): number => {
+    const ofKinds = ['text', 'u64'].map((kind) => {
+      // With the options of a node: most of a long turn is garbage collection.
+      const words = [...NODE_ARGUMENTS, SCRIPT, verb, join(directory, kind), `${keys}`, kind];
+      const once = (): number => Number(execFileSync(process.execPath, words));
+      return median(Array.from({ length: PROCESSES }, once));
+    });
+    return Math.max(...ofKinds);
+  };
+  try {
+    return { makingMs: worstOf('make'), loadingMs: worstOf('load') };
+  } finally {
+    rmSync(directory, { recursive: true });
   }
-  return stateMachine;
 }
-
-function longestTurns(stateMachine: KvStateMachine): Turns {
-  const frozen = stateMachine.freeze();
-  const encoder = new SnapshotEncoder(frozen.snapshotIdx);
-  const copy = new KvStateMachine();
-  let [makingMs, loadingMs] = [0, 0];
-  for (;;) {
-    const startedMs = performance.now();
-    const part = frozen.next();
-    if (part === undefined) break;
-    const chunk = encoder.encode(
-      part.kind === 'head' ? { ...part, clusterId: '0'.repeat(32), loggedBytes: 1 } : part,
-    );
-    const madeMs = performance.now();
-    const decoded = decodeChunk(chunk);
-    if (!decoded.ok) throw new Error(decoded.error.reason);
-    if (decoded.value.kind !== 'end') copy.load(decoded.value);
-    makingMs = Math.max(makingMs, madeMs - startedMs);
-    loadingMs = Math.max(loadingMs, performance.now() - madeMs);
-  }
-  stateMachine.thaw();
-  return { makingMs, loadingMs };
-}
-
-process.stdout.write(JSON.stringify(snapshotTurns(Number(process.argv[2]))));

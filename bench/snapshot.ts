@@ -8,16 +8,13 @@
  * The history grows with each round and the state does not, so neither may the disk and the restart.
  */
 
-import { execFileSync } from 'node:child_process';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { NODE_ARGUMENTS } from '#dist/core/cluster/nodes/spawn-node.js';
 import { readArguments } from './bench-options.js';
 import { connectTo, fillKeys, runScript, withSystem } from './bench-run.js';
 import { keepStops, restartInTurns } from './snapshot-restarts.js';
 import { measureShare, type SnapshotShare } from './snapshot-share.js';
-import type { Turns } from './snapshot-turns.js';
+import { measureTurns, type Turns } from './snapshot-turns.js';
 import { omnikvAlone } from './systems.js';
 import { reportTargets, say, type Target } from './targets.js';
 
@@ -94,12 +91,6 @@ await runScript('bench:snapshot', async () => {
     given.isJson,
   );
 });
-
-function measureTurns(keys: number): Turns {
-  const script = fileURLToPath(new URL('./snapshot-turns.js', import.meta.url));
-  const words = [...NODE_ARGUMENTS, script, String(keys)];
-  return JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' })) as Turns;
-}
 
 function targetsOf(
   keys: number,
