@@ -20,8 +20,8 @@ export default class Verify extends LogCommand {
   static override readonly effect = 'reads';
   static override summary = 'Compare the states of all nodes, or check their log files.';
   static override description =
-    'Waits until the running nodes have applied the same entries, and compares their digests. Exit ' +
-    'status: 0 equal, 1 different, 2 cannot tell (writes go on, or a node does not answer). ' +
+    'Compares digests that all running nodes make at the same entry, of a store of any size, while writes go on. Exit ' +
+    'status: 0 equal, 1 different, 2 cannot tell (a node is behind or does not answer, or the time was too short). ' +
     '--files reads the log files, also of nodes that are down, and changes nothing: 65 is damage. ' +
     'A torn last write is none: a crash leaves it, and recovery cuts it.';
   static override examples = [

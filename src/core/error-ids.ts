@@ -347,7 +347,7 @@ const registry = {
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
     meaning: 'Nodes that have applied the same entries hold different states. This must never be.',
-    next: 'Stop the cluster, keep its directory as it is, and report it with the logs.',
+    next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, omnikv member replace takes the others out.',
   },
   OMNIKV_NOT_LINEARIZABLE: {
     exit: EXIT.failed,

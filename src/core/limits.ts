@@ -189,6 +189,8 @@ export const MAX_CHUNKS_UNDER_WAY = 32;
 export const SNAPSHOT_CHUNK_BYTES = 128 * KiB;
 /** So much of a snapshot is read at once, and written at once if somebody waits for it. */
 export const SNAPSHOT_RUN_BYTES = MiB;
+/** Of the last snapshots, so that nodes have one in common although some were skipped (D38). */
+export const KEPT_DIGESTS = 4;
 /** Chunks of earlier versions are larger. */
 export const MAX_SNAPSHOT_CHUNK_BYTES = MiB;
 export const MAX_SNAPSHOT_CHUNK_ITEMS = 16_384;

@@ -171,7 +171,7 @@ export class FakeCluster {
 
   #serve(node: FakeNode, body: ClientRequestBody): ServerReplyBody {
     const { machine } = this;
-    if (body.kind === 'ping') return { kind: 'pong' };
+    if (body.kind === 'ping' || body.kind === 'digest') return { kind: 'pong' };
     if (body.kind === 'status') return { kind: 'status', json: JSON.stringify({ pid: node.pid }) };
     const isLocal = 'consistency' in body && body.consistency === 'local';
     if (!isLocal && node.pid !== this.leader) return refused('OMNIKV_NOT_LEADER', this.leader);

@@ -47,6 +47,7 @@ function serve(body: ClientRequestBody): ServerReplyBody {
     case 'status':
       return { kind: 'status', json: JSON.stringify(STATUS) };
     case 'ping':
+    case 'digest':
       return { kind: 'pong' };
     case 'reloadFaults':
       return { kind: 'faultsReloaded' };
@@ -144,6 +145,7 @@ it('R4: gets a hundred large values at once', async () => {
     },
     describeStatus: () => JSON.stringify(STATUS),
     reloadFaults: () => undefined,
+    requestDigest: () => undefined,
     reconfigure: () => undefined,
   });
   const node = world.node(1, [], {

@@ -197,7 +197,7 @@ describe('a frozen state', () => {
     fresh(stateMachine, [put('a', number(1)), put('b', number(2))]);
     const frozen = stateMachine.freeze();
     frozen.next();
-    stateMachine.thaw();
+    frozen.thaw();
     fresh(stateMachine, [put('a', number(3))]);
     expect(frozen.keptBytes).toBe(0);
   });

@@ -12,7 +12,7 @@ it('a node that learns says so once a second, and leaves out nothing else', () =
   const info = vi.fn<(event: string) => void>();
   const log = new ProtocolLog({ clock, logger: { ...silentLogger, info } });
   for (let toIdx = 0; toIdx < 300; toIdx++) {
-    log.write({ kind: 'decidedTransfer', from: 1 + (toIdx % 3), toIdx });
+    log.write({ kind: 'decidedTransfer', from: 1 + (toIdx % 3), toIdx, isLast: true });
     log.write({ kind: 'leaderKnown', ballot: ZERO_BALLOT });
     clock.advance(10);
   }

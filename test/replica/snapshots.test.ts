@@ -91,6 +91,21 @@ describe('a replica', () => {
     }
   });
 
+  it('D38: has the digests of the others, made for a snapshot or on request, also after a restart', () => {
+    const world = new ReplicaWorld(3, DISTANCES);
+    fill(world, 100);
+    world.crash(2);
+    world.restart(2);
+    const atIdx = world.elect().replica.appliedIdx + 70;
+    for (const { replica } of world.nodes) replica.snapshots!.digests.request(atIdx);
+    fill(world, 130);
+    world.ticks(10);
+    const [first, ...others] = world.nodes.map(({ replica }) => replica.snapshots!.digests.status);
+    expect(others).toEqual([first, first]);
+    const indices = first!.made.map(({ snapshotIdx }) => snapshotIdx);
+    expect(indices).toEqual(expect.arrayContaining([atIdx, stateOf(world.node(1)).snapshotIdx]));
+  });
+
   it('starts from its snapshot, alone and all of them together', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     fill(world, 150);

@@ -57,6 +57,7 @@ function setUp() {
     },
     describeStatus: () => '{"pid":1}',
     reloadFaults: () => reloads.push('reload'),
+    requestDigest: () => undefined,
     reconfigure: () => undefined,
   });
   const connection = new FakeConnection();

@@ -39,5 +39,6 @@ export function snapshotOf(state: KvStateMachine): { file: Uint8Array; digest: n
   for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
     chunks.push(encoder.encode(part.kind === 'head' ? { ...part, ...HEAD } : part).slice());
   }
+  frozen.thaw();
   return { file: Buffer.concat([...chunks, encoder.end()]), digest: encoder.digest };
 }

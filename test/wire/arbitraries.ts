@@ -146,6 +146,7 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: fc.constantFrom('status' as const, 'ping' as const, 'reloadFaults' as const) }),
   fc.record({ kind: fc.constant('handOver' as const), to: fc.oneof(pid, fc.constant(0)) }),
   fc.record({ kind: fc.constant('snapshot' as const) }),
+  fc.record({ kind: fc.constant('digest' as const), atIdx: uint }),
   fc.record({
     kind: fc.constant('reconfigure' as const),
     ends: uint,

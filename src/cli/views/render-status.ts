@@ -1,11 +1,12 @@
 /**
  * The state of a cluster as a table and as JSON.
  *
- * Health is the exit status of `status`: 0 healthy, 3 degraded, 69 no quorum.
+ * Health is the exit status of `status`: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
 import { candidatesOf, pictureOf } from '../../core/cluster/picture/cluster-picture.js';
 import type { ClusterStatus, NodeState } from '../../core/cluster/index.js';
+import { describeDifference } from '../../core/cluster/picture/compare-states.js';
 import { cutLinks } from '../../core/cluster/picture/situation.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
@@ -87,7 +88,13 @@ export function lostMajority(
 
 /** Undefined if the cluster is healthy. `dataDirectory`: a path that whoever reads this can use. */
 export function healthError(status: ClusterStatus, dataDirectory: string): OmnikvError | undefined {
-  if (status.health === 'healthy') return undefined;
+  if (status.difference !== undefined) {
+    return new OmnikvError('OMNIKV_STATES_DIFFER', describeDifference(status.difference));
+  }
+  return status.health === 'healthy' ? undefined : whatIsMissing(status, dataDirectory);
+}
+
+function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvError {
   const members = status.nodes.filter(({ standing }) => standing === 'member');
   const missing = members.filter((node) => node.state !== 'running').map((node) => node.pid);
   const down = pidsThatAre(status, 'down');

@@ -34,11 +34,7 @@ export function verifyError(report: VerifyReport): OmnikvError | undefined {
       return new OmnikvError('OMNIKV_STATES_DIFFER', reason);
     case 'undecided':
       return new OmnikvError('OMNIKV_UNDECIDED', reason, {
-        // All have applied the same: to wait brings no digest.
-        suggestions:
-          report.appliedIdx === undefined
-            ? ['omnikv status', 'omnikv verify --timeout 30s']
-            : ['omnikv verify --files checks the logs instead'],
+        suggestions: ['omnikv status', 'omnikv verify --timeout 5m'],
       });
   }
 }

@@ -66,7 +66,7 @@ export async function nodeSource(given: string): Promise<NodeSource> {
           yield part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
         }
       } finally {
-        stateMachine.thaw();
+        frozen.thaw();
       }
     },
     // It is all in memory.

@@ -56,6 +56,8 @@ export interface Client {
   ping(pid: number, options?: CallOptions): Promise<number>;
   /** Has one node read the faults of its links anew (`run/links.json`). OMNIKV_NODE_DOWN. */
   reloadFaults(pid: number, options?: CallOptions): Promise<void>;
+  /** The node makes a digest once it has applied so many entries, and shows it in its `status` (D38). */
+  requestDigest(pid: number, atIdx: number, options?: CallOptions): Promise<void>;
   /**
    * Has the leader hand over to another node (E8), and gives the pid of the one that leads then.
    * OMNIKV_NOT_HANDED_OVER: nobody took over in time, and the leader stays.

@@ -127,6 +127,10 @@ export class ClusterClient implements Client {
     );
   }
 
+  requestDigest(pid: number, atIdx: number, options: CallOptions = {}): Promise<void> {
+    return this.#ask({ kind: 'digest', atIdx }, 'pong', { ...options, node: pid }, () => undefined);
+  }
+
   reconfigure(change: Reconfiguration, options: CallOptions = {}): Promise<void> {
     const question = { kind: 'reconfigure', ...change } as const;
     return this.#ask(question, 'reconfiguring', options, () => undefined);

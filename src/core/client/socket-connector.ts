@@ -9,6 +9,7 @@ import type { Scheduler } from '../platform/ports.js';
 import { ClientConnection } from '../transport/client-connection.js';
 import type { ClientRequestBody } from '../wire/index.js';
 import {
+  DIGEST_VERSION,
   HAND_OVER_VERSION,
   MEMBERS_VERSION,
   RELAY_VERSION,
@@ -69,6 +70,7 @@ function neverOpened(
 function isUnderstood({ kind }: ClientRequestBody, version: number): boolean {
   if (kind === 'handOver') return version >= HAND_OVER_VERSION;
   if (kind === 'snapshot') return version >= SNAPSHOT_VERSION;
+  if (kind === 'digest') return version >= DIGEST_VERSION;
   if (kind === 'reconfigure') return version >= MEMBERS_VERSION;
   return kind !== 'reloadFaults' || version >= RELAY_VERSION;
 }

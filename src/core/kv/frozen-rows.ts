@@ -41,6 +41,8 @@ export interface RowSource {
   /** False: none of these rows has ever had a key or a value beside its record. */
   mayHaveBeside(firstRow: number, endRow: number): boolean;
   readonly values: RowValues;
+  /** They need not hear of changes any more. */
+  thaw(frozen: FrozenRows): void;
 }
 
 /** By the numbers of the records. A view for each of many rows would cost more than its bytes. */
@@ -76,6 +78,10 @@ export class FrozenRows {
   /** What was put aside and is not given out yet: it would be garbage otherwise. */
   get keptBytes(): number {
     return this.#keptBytes + this.#keptValues.sizeBytes;
+  }
+
+  thaw(): void {
+    this.#source.thaw(this);
   }
 
   /** The row is about to change. */

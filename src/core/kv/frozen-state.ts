@@ -61,6 +61,11 @@ export class FrozenState {
   next(): StatePart | undefined {
     return this.#parts.next().value;
   }
+
+  /** Nobody reads it any more. */
+  thaw(): void {
+    this.#rows.thaw();
+  }
 }
 
 /** Smaller parts that hold the same, each with at most so many sessions, one-shots or rows. */

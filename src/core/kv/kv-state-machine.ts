@@ -114,10 +114,7 @@ export class KvStateMachine {
     return digest.hex();
   }
 
-  /**
-   * The state of now, to be read part by part while entries are applied. One at a time: a newer one
-   * ends it, and so does `thaw`.
-   */
+  /** The state of now, to be read part by part while entries are applied. Changes cost more until it is thawed. */
   freeze(): FrozenState {
     const tables = this.#tables;
     assert(tables !== undefined && !this.#isLoading, 'there is a state that can be frozen');
@@ -137,11 +134,6 @@ export class KvStateMachine {
       oneShots: [...oneShots.oneShots()],
       rows: rows.freeze(),
     });
-  }
-
-  /** Nobody reads the frozen state any more. */
-  thaw(): void {
-    this.#store.rows.thaw();
   }
 
   /**

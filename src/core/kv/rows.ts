@@ -70,8 +70,8 @@ export class Rows implements RowSource {
   readonly values = new RowValues();
   #firstFree = NO_ROW;
   #count = 0;
-  /** While a snapshot is made: what must hear of a record before it changes. */
-  #frozen: FrozenRows | undefined;
+  /** While a snapshot or a digest is made: what must hear of a record before it changes. */
+  #frozen: readonly FrozenRows[] | undefined;
   #readAheadCount = 0;
   #keysLength = 0;
 
@@ -88,7 +88,7 @@ export class Rows implements RowSource {
   }
 
   set(row: number, value: Value, version: number): void {
-    this.#frozen?.keep(row);
+    this.#keep(row);
     const page = this.#pageOf(row);
     const word = (row & PAGE_MASK) * RECORD_WORDS;
     page.versions[word] = version;
@@ -172,7 +172,7 @@ export class Rows implements RowSource {
   }
 
   remove(row: number): void {
-    this.#frozen?.keep(row);
+    this.#keep(row);
     const { bytes, versions } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     bytes.fill(0, from, from + RECORD_BYTES);
@@ -192,15 +192,16 @@ export class Rows implements RowSource {
     return this.#firstFree;
   }
 
-  /** The rows of this moment, as long as nobody freezes them again. */
+  /** The rows of this moment, until they are thawed. */
   freeze(): FrozenRows {
-    this.#frozen = new FrozenRows(this);
-    return this.#frozen;
+    const frozen = new FrozenRows(this);
+    this.#frozen = [...(this.#frozen ?? []), frozen];
+    return frozen;
   }
 
-  /** Nobody reads the frozen rows any more. */
-  thaw(): void {
-    this.#frozen = undefined;
+  thaw(frozen: FrozenRows): void {
+    const others = this.#frozen?.filter((other) => other !== frozen);
+    this.#frozen = others?.length === 0 ? undefined : others;
   }
 
   copyRecord(row: number, records: Int32Array, at: number): void {
@@ -255,9 +256,14 @@ export class Rows implements RowSource {
     return hashKeyBytes(bytes, from + KEY_AT, length);
   }
 
+  #keep(row: number): void {
+    if (this.#frozen === undefined) return;
+    for (const frozen of this.#frozen) frozen.keep(row);
+  }
+
   #takeFree(): number {
     const row = this.#firstFree;
-    this.#frozen?.keep(row);
+    this.#keep(row);
     this.#firstFree = this.versionOf(row);
     return row;
   }

@@ -138,9 +138,8 @@ export class Replica {
     return this.configuration?.members.includes(this.#options.pid) === true;
   }
 
-  /** See `Snapshots.fetched`. */
-  get fetched(): number | undefined {
-    return this.#snapshots?.fetched;
+  get snapshots(): Pick<Snapshots, 'fetched' | 'digests'> | undefined {
+    return this.#snapshots;
   }
 
   /** Writes that were proposed and not applied. */

@@ -15,6 +15,7 @@ import type { ChunkMessage, ChunkRequest } from '../wire/relay-codec.js';
 import type { Consensus } from './consensus.js';
 import type { ReplicaPorts } from './replica-options.js';
 import { SNAPSHOT_LAYOUT } from '../wire/snapshot-codec.js';
+import { SnapshotDigests } from './snapshot-digests.js';
 import { SnapshotFetcher } from './snapshot-fetcher.js';
 import { SnapshotLoader } from './snapshot-loader.js';
 import { SnapshotSource } from './snapshot-source.js';
@@ -60,6 +61,7 @@ interface LogSource {
 }
 
 export class Snapshots {
+  readonly digests: SnapshotDigests;
   readonly #options: SnapshotsOptions;
   readonly #snapshotter: Snapshotter;
   readonly #source: SnapshotSource;
@@ -90,7 +92,15 @@ export class Snapshots {
       },
       isFetched: (bytes) => this.#source.isServing(options.ports.clock.nowMs(), bytes, false),
       onFinished: (snapshot, keptFromIdx) => {
+        this.digests.add(snapshot.info);
         options.input(() => this.#publish(snapshot, keptFromIdx));
+      },
+    });
+    this.digests = new SnapshotDigests({
+      ...{ stateMachine: options.stateMachine, ports: options.ports },
+      head: () => {
+        const { loggedBytes } = this.#snapshotter;
+        return this.isLoading ? undefined : { clusterId, loggedBytes };
       },
     });
   }
@@ -118,6 +128,7 @@ export class Snapshots {
   /** An entry of this size was applied, and the next one was not yet. */
   applied(sizeBytes: number): void {
     this.#snapshotter.applied(sizeBytes);
+    this.digests.look();
   }
 
   /** See `Snapshotter.request`. */
@@ -200,6 +211,7 @@ export class Snapshots {
   }
 
   end(): void {
+    this.digests.end();
     this.#snapshotter.end();
     this.#fetcher?.end();
     this.#loader?.end();

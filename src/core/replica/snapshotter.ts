@@ -172,6 +172,11 @@ export class Snapshotter {
     if (this.#requests.length > 0) this.#begin();
   }
 
+  /** The encoded size of all entries that were applied. */
+  get loggedBytes(): number {
+    return this.#loggedBytes;
+  }
+
   /** The next snapshot lets go of the log below. */
   get keptFromIdx(): number {
     return this.#marks[0].idx;
@@ -243,7 +248,7 @@ export class Snapshotter {
     const making = this.#making;
     if (making === undefined) return;
     this.#making = undefined;
-    this.#options.stateMachine.thaw();
+    making.frozen.thaw();
     making.writer.abandon();
   }
 
@@ -344,7 +349,7 @@ export class Snapshotter {
   }
 
   #finish(making: Making): void {
-    this.#options.stateMachine.thaw();
+    making.frozen.thaw();
     making.writer.finish((error) => {
       if (this.#making !== making) return;
       if (error !== undefined) {
@@ -371,11 +376,11 @@ export class Snapshotter {
   }
 
   #giveUp(error: Error): void {
-    const { ports, onFailure, stateMachine, pid } = this.#options;
+    const { ports, onFailure, pid } = this.#options;
     const making = this.#making;
     this.#making = undefined;
     this.#isDue = false;
-    stateMachine.thaw();
+    making?.frozen.thaw();
     if (errorIdOf(error) !== 'OMNIKV_DISK_FULL') {
       onFailure(error);
       return;

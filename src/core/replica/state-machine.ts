@@ -23,8 +23,6 @@ export interface StateMachine {
   scan(bounds: ScanBounds): ScanResult;
   /** See `KvStateMachine.freeze`. */
   freeze(): FrozenState;
-  /** Nobody reads the frozen state any more. */
-  thaw(): void;
   /** Takes in the next part of another state. Nothing may be read until `endLoading`. */
   load(part: StatePart): void;
   endLoading(appliedIdx: number): void;

@@ -18,6 +18,7 @@ export interface ClientGatewayOptions {
   /** The JSON of `NodeStatus`. */
   readonly describeStatus: () => string;
   readonly reloadFaults: () => void;
+  readonly requestDigest: (atIdx: number) => void;
   /** Gives the refusal; undefined if the members were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
 }
@@ -81,6 +82,10 @@ export class ClientGateway {
       case 'reloadFaults':
         this.#options.reloadFaults();
         connection.reply({ id, body: { kind: 'faultsReloaded' } });
+        break;
+      case 'digest':
+        this.#options.requestDigest(body.atIdx);
+        connection.reply({ id, body: { kind: 'pong' } });
         break;
       case 'handOver':
         this.#handOver(sink, request, body.to);

@@ -107,6 +107,7 @@ export class ServerNode {
       replica: this.#replica,
       describeStatus: () => this.#describeStatus(),
       reloadFaults: () => this.#faults.reload(),
+      requestDigest: (atIdx) => this.#replica.snapshots?.digests.request(atIdx),
       reconfigure: (change) => this.#reconfigure(change),
     });
     this.#socketServer = this.#buildSocketServer();
@@ -351,7 +352,9 @@ export class ServerNode {
       configDigest: config.digest,
       relaysThrough: this.#replica.relaysThrough ?? null,
       configuration: this.#replica.configuration ?? null,
-      fetched: this.#replica.fetched ?? null,
+      fetched: this.#replica.snapshots?.fetched ?? null,
+      snapshotIdx: this.#storage.state().snapshotIdx,
+      snapshotDigests: this.#replica.snapshots?.digests.status,
       isLoading,
       recovered: this.#recovered,
       isDiskFull: this.#replica.isDiskFull,

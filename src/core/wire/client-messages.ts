@@ -37,6 +37,8 @@ export type ClientRequestBody =
   | { readonly kind: 'reloadFaults' }
   /** Have a snapshot of everything that was acknowledged before. Since version 6. */
   | { readonly kind: 'snapshot' }
+  /** Make a digest when so many entries are applied; `status` will show it. The answer is `pong`. Since version 7. */
+  | { readonly kind: 'digest'; readonly atIdx: number }
   /** Propose other members (M6). Since version 6. */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 

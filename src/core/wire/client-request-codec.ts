@@ -5,6 +5,7 @@
  *     kind:    1 execute, command | 2 get, consistency, key | 3 scan, consistency, range
  *              4 status | 5 ping | 6 hand over, to (0: anybody) | 7 reload faults | 9 snapshot
  *              13 reconfigure, configuration that ends, members, (read quorum, write quorum)?
+ *              14 digest, index
  *     range:   prefix | from? | to? | limit | isReverse | isKeysOnly
  *
  * The command comes last in its request, so that its bytes, which are canonical, can go to the log as they are:
@@ -46,6 +47,7 @@ const REQUEST_KIND = {
   // 8 is RELAYABLE.
   snapshot: 9,
   reconfigure: 13,
+  digest: 14,
 } as const satisfies Record<ClientRequestBody['kind'], number>;
 
 /** Comes before the kind if the request may be relayed (X7). */
@@ -177,6 +179,9 @@ function writeBody(writer: ByteWriter, body: ClientRequestBody): void {
     case 'handOver':
       writer.uint(body.to);
       return;
+    case 'digest':
+      writer.uint(body.atIdx);
+      return;
     case 'reconfigure':
       reconfiguration.write(writer, body);
       return;
@@ -224,6 +229,8 @@ function readOtherBody(reader: ByteReader, kind: number): ClientRequestBody {
       return { kind: 'reloadFaults' };
     case REQUEST_KIND.snapshot:
       return { kind: 'snapshot' };
+    case REQUEST_KIND.digest:
+      return { kind: 'digest', atIdx: reader.uint() };
     case REQUEST_KIND.reconfigure:
       return { kind: 'reconfigure', ...reconfiguration.read(reader) };
     default:

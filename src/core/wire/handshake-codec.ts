@@ -28,15 +28,17 @@ import { MAX_MESSAGE_BYTES, writeMessage } from './message-text.js';
 
 /**
  * What this program speaks: an inclusive range. 3 adds the hand-over of the lead (E8), 4 relayed
- * requests (X7) and link faults, 5 the membership in the reply (M12), 6 snapshots (P9) and members that change (M6).
+ * requests (X7) and link faults, 5 the membership in the reply (M12), 6 snapshots (P9) and members that change (M6),
+ * 7 the request for a digest (D38).
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 6 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 7 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
 export const SNAPSHOT_VERSION = 6;
 /** Log and handshake know of members that come and go. */
 export const MEMBERS_VERSION = 6;
+export const DIGEST_VERSION = 7;
 export const CLUSTER_ID_BYTES = 16;
 
 export type ConnectionRole = 'peer' | 'client';

@@ -42,6 +42,7 @@ export {
   decodeHelloReply,
   encodeHello,
   encodeHelloReply,
+  DIGEST_VERSION,
   HAND_OVER_VERSION,
   MEMBERS_VERSION,
   PROTOCOL_VERSIONS,

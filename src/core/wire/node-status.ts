@@ -55,8 +55,25 @@ export interface NodeStatus {
   readonly disk?: DiskSpace;
   /** How late the event loop was in the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
-  /** Fingerprint of the state at `appliedIdx`. Equal on all nodes that have applied as much. */
+  /** Fingerprint of a small state at `appliedIdx`. Equal on all nodes that have applied as much, in any version. */
   readonly digest?: string;
+  /** Absent in earlier versions. */
+  readonly snapshotDigests?: SnapshotDigestsStatus;
+  /** The entries below are in its snapshot; 0: it has none. Absent in earlier versions. */
+  readonly snapshotIdx?: number;
+}
+
+export interface SnapshotDigest {
+  readonly snapshotIdx: number;
+  readonly digest: number;
+}
+
+/** Digests of the same index and format are equal on all nodes (D38). */
+export interface SnapshotDigestsStatus {
+  readonly format: number;
+  readonly made: readonly SnapshotDigest[];
+  /** Of the one that was requested, and is being made or lies ahead. */
+  readonly comingIdx: number | null;
 }
 
 export interface DiskSpace {

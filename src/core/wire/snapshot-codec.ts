@@ -37,6 +37,8 @@ import { readKey, VALUE_KIND, writeKey } from './value-codec.js';
 
 /** The number of the layout of records. */
 export const SNAPSHOT_LAYOUT = 1;
+/** Grows whenever the same state gets other chunks: digests of two formats are not compared (D38). */
+export const DIGEST_FORMAT = 1;
 export const CHUNK_HEADER_BYTES = 32;
 
 const optionalConfiguration = optional(configuration);

@@ -199,7 +199,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/core/kv/rows.ts',
         find: `const row = this.#firstFree;
-    this.#frozen?.keep(row);`,
+    this.#keep(row);`,
         replace: `const row = this.#firstFree;`,
       },
     ],

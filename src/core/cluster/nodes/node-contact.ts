@@ -37,6 +37,7 @@ export async function askUntil<Result>(
   judge: (
     answers: readonly NodeAnswer[],
     isOver: boolean,
+    contact: NodeContact,
   ) => Result | undefined | Promise<Result | undefined>,
 ): Promise<Result> {
   const startedAtMs = performance.now();
@@ -48,7 +49,7 @@ export async function askUntil<Result>(
       const askedAtMs = performance.now();
       const answers = await contact.ask(cluster.pids, Math.min(leftMs, MAX_ASK_MS));
       const restMs = restAfter(performance.now() - askedAtMs);
-      const result = await judge(answers, performance.now() >= deadlineMs);
+      const result = await judge(answers, performance.now() >= deadlineMs, contact);
       if (result !== undefined) return result;
       const pollMs = Math.max(POLL_MS, restMs, POLL_SHARE * (performance.now() - startedAtMs));
       await sleep(Math.min(pollMs, MAX_REST_MS, leftMs));
@@ -102,6 +103,13 @@ export class NodeContact {
     } finally {
       clearInterval(timer);
     }
+  }
+
+  /** Whether they have taken it, their next answers tell. */
+  async requestDigests(pids: readonly number[], atIdx: number): Promise<void> {
+    const client = await this.#connect();
+    const options = { deadlineMs: MAX_ASK_MS };
+    await Promise.allSettled(pids.map((pid) => client.requestDigest(pid, atIdx, options)));
   }
 
   close(): void {

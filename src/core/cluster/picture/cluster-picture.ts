@@ -10,6 +10,7 @@ import { compareBallots, parseBallot, ZERO_BALLOT, type Ballot } from '../../omn
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
 import type { Standing } from '../members/in-force.js';
 import type { ClusterStatus, NodeState, NodeView } from './cluster-status.js';
+import type { Difference } from './compare-states.js';
 import { isHeard, linksBetween, type LinkPicture } from './link-picture.js';
 import type { FlexibleQuorum } from '../../membership.js';
 
@@ -77,11 +78,12 @@ export interface ClusterPicture {
   /** The members: who joins or was removed counts for nothing that is said of the cluster. */
   readonly nodes: readonly NodePicture[];
   readonly outsiders: readonly OutsiderPicture[];
+  readonly difference: Difference | undefined;
   readonly links: readonly LinkPicture[];
 }
 
 export function pictureOf(status: ClusterStatus): ClusterPicture {
-  const { leader, quorum } = status;
+  const { leader, quorum, difference } = status;
   const views = status.nodes.filter(({ standing }) => standing === 'member');
   const links = linksBetween(views, status.faults);
   const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
@@ -89,7 +91,7 @@ export function pictureOf(status: ClusterStatus): ClusterPicture {
   const nodes = views.map((view) => nodeOf(view, facts));
   const outsiders = status.nodes.flatMap((view) => outsiderOf(view, decidedIdx));
   const configurationId = status.configuration?.configurationId;
-  return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders };
+  return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, difference };
 }
 
 function outsiderOf(view: NodeView, highestIdx: number): readonly OutsiderPicture[] {

@@ -19,6 +19,7 @@ import {
   standingOf,
   type Standing,
 } from '../members/in-force.js';
+import { differenceOf, DigestBook, type Difference } from './compare-states.js';
 
 /**
  * `starting`: spawned, does not hold its data yet. `stale`: a process is in the node's way that is
@@ -46,7 +47,7 @@ export interface NodeView {
   readonly isDataOpenToAll: boolean;
 }
 
-/** `degraded`: a leader serves, and a node is down, silent, cut off from another, or its disk full. */
+/** `degraded`: a leader serves, and a node is down, silent, cut off from another, its disk full, or its state another. */
 export type ClusterHealth = 'healthy' | 'degraded' | 'noQuorum';
 
 export interface ClusterStatus {
@@ -62,6 +63,8 @@ export interface ClusterStatus {
   /** Of the links, as `run/links.json` has them: also those of nodes that do not answer. */
   readonly faults: readonly DirectedFault[];
   readonly nodes: readonly NodeView[];
+  /** Set if members have applied the same entries and hold different states (D38). */
+  readonly difference?: Difference | undefined;
 }
 
 export async function collectStatus(
@@ -98,15 +101,18 @@ export async function describeAnswers(
   const hasEnoughNodes = runningCount === members.length || runningCount >= quorum.writeQuorumSize;
   const memberAnswers = answers.filter(({ pid }) => members.some((member) => member.pid === pid));
   const leader = hasEnoughNodes ? servingLeader(answers)?.pid : undefined;
+  const { differing } = new DigestBook().note(memberAnswers.flatMap(({ status }) => status ?? []));
+  const isWell = isWhole(memberAnswers) && differing === undefined;
   return {
     clusterId: cluster.clusterId,
-    health: leader === undefined ? 'noQuorum' : isWhole(memberAnswers) ? 'healthy' : 'degraded',
+    health: leader === undefined ? 'noQuorum' : isWell ? 'healthy' : 'degraded',
     leader,
     configuration,
     runningCount,
     quorum,
     faults: faultsIn(cluster),
     nodes,
+    difference: differing && differenceOf(differing),
   };
 }
 

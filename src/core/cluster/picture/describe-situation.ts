@@ -4,6 +4,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
+import { describeDifference } from './compare-states.js';
 import type { ClusterSituation, FullDisk, Remark } from './situation.js';
 
 export function describeSituation(situation: ClusterSituation): string {
@@ -65,6 +66,8 @@ export function describeCandidates(pids: readonly number[]): string {
 
 export function describeRemark(remark: Remark): string {
   switch (remark.kind) {
+    case 'statesDiffer':
+      return describeDifference(remark);
     case 'writesRefused':
       return `writes are refused: ${remark.disks.map(describeDisk).join(', ')}; free space there, and they resume by themselves`;
     case 'fullDisks': {

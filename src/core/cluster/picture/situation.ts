@@ -21,6 +21,7 @@ import {
   type ClusterPicture,
   type NodePicture,
 } from './cluster-picture.js';
+import type { Difference } from './compare-states.js';
 import { spareNodes } from './spare-nodes.js';
 
 export type ClusterSituation =
@@ -61,6 +62,7 @@ export interface FullDisk {
 }
 
 export type Remark =
+  | ({ readonly kind: 'statesDiffer' } & Difference)
   /** The leader's disk is full, or those of so many that too few are left to accept (D19). */
   | { readonly kind: 'writesRefused'; readonly disks: readonly FullDisk[] }
   | { readonly kind: 'fullDisks'; readonly disks: readonly FullDisk[] }
@@ -117,6 +119,8 @@ function remarksOn(picture: ClusterPicture, leader: NodePicture): Remark[] {
   const others = picture.nodes.filter((node) => node.pid !== leader.pid);
   const answering = others.filter((node) => node.isAnswering);
   const remarks: Remark[] = diskRemarks(picture, leader);
+  if (picture.difference !== undefined)
+    remarks.unshift({ kind: 'statesDiffer', ...picture.difference });
   for (const { pid, ballot } of answering.filter((node) => node.isLeader)) {
     remarks.push({ kind: 'oldLeader', pid, n: ballot?.n });
   }

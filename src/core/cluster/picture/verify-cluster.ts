@@ -1,16 +1,21 @@
 /**
  * Do all running nodes hold the same state? Their digests are compared at one applied index.
  *
- * Two nodes that applied equally much and differ are a verdict at once; that they are equal needs
- * an answer of every running node. Reads only, and what is not compared is named.
+ * Two nodes that applied equally much and differ are a verdict; that they are equal needs an answer
+ * of every running node. Reads only, and what is not compared is named. A small state has its digest
+ * in every answer. Otherwise all nodes are asked for one at the same index, while writes go on (D38).
  */
 
 import { OmnikvError } from '../../errors.js';
-import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS } from '../../limits.js';
 import type { Cluster } from '../find-cluster.js';
 import { askUntil, type NodeAnswer } from '../nodes/node-contact.js';
-
-const MOST_COMPARED = `${MAX_DIGEST_KEYS.toLocaleString('en')} keys or ${(MAX_DIGEST_KEYS * DIGEST_VALUE_LENGTH) / 1e6} MB of values`;
+import {
+  describeDifference,
+  differenceOf,
+  DigestBook,
+  nextDigestIdx,
+  type Comparison,
+} from './compare-states.js';
 
 export interface VerifiedNode {
   readonly pid: number;
@@ -26,43 +31,48 @@ export interface VerifyReport {
   /** Where the digests were compared; undefined if they could not be. */
   readonly appliedIdx: number | undefined;
   readonly nodes: readonly VerifiedNode[];
-  /** Why there is no verdict. */
+  /** Why they are not called equal. */
   readonly reason: string | undefined;
 }
 
-interface Look {
-  readonly verdict: VerifyReport['verdict'];
-  readonly appliedIdx?: number;
-  readonly reason?: string;
-}
-
 /**
- * Waits up to `timeoutMs` for one index. Throws `OMNIKV_UNREACHABLE` if fewer than two nodes run.
+ * Waits up to `timeoutMs` for digests of one index, with all that was applied when it began. Throws
+ * `OMNIKV_UNREACHABLE` if fewer than two nodes run.
  */
 export async function verifyCluster(
   cluster: Cluster,
   options: { readonly timeoutMs: number },
 ): Promise<VerifyReport> {
-  const seen = new DigestBook();
-  return await askUntil(cluster, options.timeoutMs, (answers, isOver) => {
+  const book = new DigestBook();
+  let fromIdx: number | undefined;
+  let lastIdx: number | undefined;
+  return await askUntil(cluster, options.timeoutMs, async (answers, isOver, contact) => {
     const nodes = answers.map(describe);
-    const look = lookAt(nodes, seen);
-    if (look.verdict === 'undecided' && !isOver) return undefined;
-    return { appliedIdx: undefined, reason: undefined, nodes, ...look };
+    const running = answers.filter(({ process }) => ['running', 'starting'].includes(process.kind));
+    if (running.length < Math.min(2, nodes.length)) throw tooFew(nodes);
+    const pids = running.map(({ pid }) => pid);
+    const statuses = running.flatMap(({ status }) => status ?? []);
+    const highestIdx = Math.max(0, ...statuses.map(({ appliedIdx }) => appliedIdx));
+    const growth = Math.max(0, highestIdx - (lastIdx ?? highestIdx));
+    lastIdx = highestIdx;
+    const { differing } = book.note(statuses);
+    if (statuses.length === running.length) fromIdx ??= highestIdx;
+    const shared = book.sharedBy(pids, fromIdx ?? Infinity);
+    // Who is the odd one out, only all of them can tell.
+    if (differing !== undefined && (shared !== undefined || isOver)) {
+      const reason = describeDifference(differenceOf(differing));
+      return { verdict: 'different', reason, ...compared(nodes, differing) };
+    }
+    if (shared !== undefined)
+      return { verdict: 'equal', reason: undefined, ...compared(nodes, shared) };
+    if (isOver)
+      return { verdict: 'undecided', appliedIdx: undefined, nodes, reason: whyUndecided(running) };
+    const able = statuses.filter(({ snapshotDigests }) => snapshotDigests !== undefined);
+    if (fromIdx !== undefined && able.length === running.length) {
+      await contact.requestDigests(pids, nextDigestIdx(able, { fromIdx, growth }));
+    }
+    return undefined;
   });
-}
-
-/** Every digest that was ever seen, by index: nodes under load pass the same ones in turn. */
-class DigestBook {
-  readonly #digests = new Map<number, Map<string, number>>();
-
-  /** The node that said otherwise at this index. */
-  contradict(appliedIdx: number, digest: string, pid: number): number | undefined {
-    const known = this.#digests.get(appliedIdx) ?? new Map<string, number>();
-    this.#digests.set(appliedIdx, known);
-    if (!known.has(digest)) known.set(digest, pid);
-    return [...known].find(([other]) => other !== digest)?.[1];
-  }
 }
 
 function describe({ pid, process, status, problem }: NodeAnswer): VerifiedNode {
@@ -75,33 +85,32 @@ function describe({ pid, process, status, problem }: NodeAnswer): VerifiedNode {
   };
 }
 
-function lookAt(nodes: readonly VerifiedNode[], seen: DigestBook): Look {
-  const running = nodes.filter(({ state }) => state === 'running' || state === 'starting');
-  if (running.length < Math.min(2, nodes.length)) throw tooFew(nodes);
-  for (const { pid, appliedIdx, digest } of running) {
-    if (appliedIdx === undefined || digest === undefined) continue;
-    const other = seen.contradict(appliedIdx, digest, pid);
-    if (other === undefined) continue;
-    const reason = `nodes ${Math.min(pid, other)} and ${Math.max(pid, other)} have applied 0..${appliedIdx} and differ`;
-    return { verdict: 'different', appliedIdx, reason };
-  }
-  const silent = running.find(({ appliedIdx }) => appliedIdx === undefined);
+function compared(nodes: readonly VerifiedNode[], { appliedIdx, digests }: Comparison) {
+  const atIdx = (node: VerifiedNode): VerifiedNode => {
+    const digest = digests.get(node.pid);
+    return digest === undefined ? { ...node, digest } : { ...node, digest, appliedIdx };
+  };
+  return { appliedIdx, nodes: nodes.map(atIdx) };
+}
+
+function whyUndecided(running: readonly NodeAnswer[]): string {
+  const silent = running.find(({ status }) => status === undefined);
   if (silent !== undefined) {
     const why = silent.problem === undefined ? '' : `: ${silent.problem}`;
-    return { verdict: 'undecided', reason: `node ${silent.pid} does not answer${why}` };
+    return `node ${silent.pid} does not answer${why}`;
   }
-  const indices = running.map(({ appliedIdx }) => appliedIdx ?? 0);
-  const [appliedIdx = 0] = indices;
-  if (indices.some((index) => index !== appliedIdx)) {
-    const range = `0..${Math.min(...indices)} to 0..${Math.max(...indices)}`;
-    return { verdict: 'undecided', reason: `the nodes have applied ${range}` };
+  const statuses = running.flatMap(({ status }) => status ?? []);
+  const formats = new Set(statuses.map(({ snapshotDigests }) => snapshotDigests?.format));
+  if (formats.size > 1 || formats.has(undefined)) {
+    return 'nodes of an earlier version compare only a small state at rest; omnikv restart --rolling brings all to this one';
   }
-  const mute = running.find(({ digest }) => digest === undefined);
-  if (mute !== undefined) {
-    const reason = `node ${mute.pid} gives no digest: more than ${MOST_COMPARED} would hold it up, and under load a twentieth of that`;
-    return { verdict: 'undecided', appliedIdx, reason };
-  }
-  return { verdict: 'equal', appliedIdx };
+  const busy = statuses.find(({ appliedIdx, snapshotDigests }) => {
+    return appliedIdx >= (snapshotDigests?.comingIdx ?? Infinity);
+  });
+  const indices = statuses.map(({ appliedIdx }) => appliedIdx);
+  const [lowestIdx, highestIdx] = [Math.min(...indices), Math.max(...indices)];
+  if (busy !== undefined || lowestIdx === highestIdx) return 'the digests are not made yet';
+  return `the nodes have applied 0..${lowestIdx} to 0..${highestIdx}`;
 }
 
 function tooFew(nodes: readonly VerifiedNode[]): OmnikvError {

@@ -68,7 +68,7 @@ export class SnapshotFold {
         part.kind === 'head' ? { ...part, clusterId, loggedBytes: this.#loggedBytes } : part;
       file.fixedBytes(encoder.encode(whole));
     }
-    this.#machine.thaw();
+    frozen.thaw();
     file.fixedBytes(encoder.end());
     return file.finish();
   }
