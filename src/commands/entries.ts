@@ -58,12 +58,14 @@ export default class Entries extends LogCommand {
   async #show(target: LogTarget, contents: LogContents): Promise<JsonObject> {
     const { entryToJson, entryToLine } = await import('../cli/views/log-entry.js');
     const { entries, segmentCount, recordCount, state, tornBytes } = contents;
-    const decidedIdx = state?.decidedIdx ?? 0;
-    const acceptedIdx = state?.acceptedIdx ?? 0;
+    const { decidedIdx = 0, acceptedIdx = 0, snapshotIdx = 0, compactedIdx = 0 } = state ?? {};
     this.output.line(
       `node ${target.pid}: decided 0..${decidedIdx}, accepted 0..${acceptedIdx}, ` +
         `${counted(recordCount, 'record')} in ${counted(segmentCount, 'segment')}`,
     );
+    if (snapshotIdx > 0) {
+      this.output.line(`a snapshot holds 0..${snapshotIdx}; the log begins at ${compactedIdx}`);
+    }
     const rows = entries.map((entry) => [
       String(entry.index),
       entry.index < decidedIdx ? 'decided' : 'accepted',
@@ -73,6 +75,13 @@ export default class Entries extends LogCommand {
     if (tornBytes > 0) this.output.note(`node ${target.pid}: the last write was torn`);
     const counts = { segmentCount, recordCount, decidedIdx, acceptedIdx, tornBytes };
     const { pid, isRunning } = target;
-    return { pid, isRunning, ...counts, entries: entries.map(entryToJson) };
+    return {
+      pid,
+      isRunning,
+      ...counts,
+      snapshotIdx,
+      compactedIdx,
+      entries: entries.map(entryToJson),
+    };
   }
 }

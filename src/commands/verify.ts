@@ -1,6 +1,6 @@
 /**
  * omnikv verify: do all running nodes hold the same state? 0 yes, 1 no, 2 cannot tell. With --files:
- * are the log files whole? It checks them as recovery would, and changes nothing.
+ * are log and snapshot whole? It checks them as recovery would, and changes nothing.
  */
 
 import { boolean } from '@oclif/core/flags';
@@ -18,11 +18,11 @@ import { OmnikvError } from '../core/errors.js';
 
 export default class Verify extends LogCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Compare the states of all nodes, or check their log files.';
+  static override summary = 'Compare the states of all nodes, or check their files.';
   static override description =
     'Compares digests that all running nodes make at the same entry, of a store of any size, while writes go on. Exit ' +
     'status: 0 equal, 1 different, 2 cannot tell (a node is behind or does not answer, or the time was too short). ' +
-    '--files reads the log files, also of nodes that are down, and changes nothing: 65 is damage. ' +
+    '--files reads logs and snapshots, also of nodes that are down, and changes nothing: 65 is damage. ' +
     'A torn last write is none: a crash leaves it, and recovery cuts it.';
   static override examples = [
     '<%= config.bin %> verify --timeout 30s --json',
@@ -33,7 +33,7 @@ export default class Verify extends LogCommand {
     nodes: nodesArgument({ isRequired: false, meaning: 'with --files, which nodes (all)' }),
   };
   static override flags = {
-    files: boolean({ description: 'check the log files instead' }),
+    files: boolean({ description: 'check logs and snapshots instead' }),
     timeout: timeoutFlag(),
   };
 
@@ -66,18 +66,21 @@ export default class Verify extends LogCommand {
   }
 
   async #verifyLog(target: LogTarget): Promise<{ answer: JsonObject; error?: OmnikvError }> {
-    const { verifyLog } = await import('../core/storage/index.js');
+    const { verifyFiles } = await import('../core/backup/index.js');
     const { pid, isRunning } = target;
     try {
-      const found = verifyLog(target.files);
+      const found = verifyFiles(target.files);
+      const { snapshotIdx } = found.state;
       const counts = [
         counted(found.entryCount, 'entry', 'entries'),
         counted(found.recordCount, 'record'),
         counted(found.segmentCount, 'segment'),
+        ...(snapshotIdx > 0 ? [`snapshot of 0..${snapshotIdx}`] : []),
       ];
       this.output.line(`node ${pid}: ${found.verdict}, ${counts.join(', ')}`);
       for (const { file, offset, what } of found.problems) {
-        this.output.line(`  ${file} at offset ${offset}: ${what}`);
+        const place = what.startsWith(file) ? '' : `${file} at offset ${offset}: `;
+        this.output.line(`  ${place}${what}`);
       }
       const answer = { pid, isRunning, ...found };
       if (found.verdict !== 'corrupt') return { answer };

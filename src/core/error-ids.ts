@@ -347,7 +347,7 @@ const registry = {
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
     meaning: 'Nodes that have applied the same entries hold different states. This must never be.',
-    next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, omnikv member replace takes the others out.',
+    next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, stop the other nodes, then omnikv member replace them.',
   },
   OMNIKV_NOT_LINEARIZABLE: {
     exit: EXIT.failed,

@@ -25,7 +25,7 @@ export interface LogRange {
 }
 
 export function gatherLog(items: Iterable<InspectedItem>, range: LogRange): LogContents {
-  const entries = new Map<number, Uint8Array>();
+  const entries: LogEntry[] = [];
   let segmentCount = 0;
   let recordCount = 0;
   let state: LogContents['state'];
@@ -41,9 +41,10 @@ export function gatherLog(items: Iterable<InspectedItem>, range: LogRange): LogC
     if (item.kind === 'end' && item.verdict === 'tornTail') tornBytes = item.tornBytes;
     if (item.kind === 'problem') problem = item;
   }
-  const sorted = [...entries].sort(([a], [b]) => a - b);
+  // Segments may still have entries that a snapshot has replaced, and some of them were never chosen.
+  const compactedIdx = state?.compactedIdx ?? 0;
   return {
-    entries: sorted.map(([index, bytes]) => ({ index, bytes })),
+    entries: entries.filter(({ index }) => index >= compactedIdx),
     segmentCount,
     recordCount,
     state,
@@ -53,18 +54,19 @@ export function gatherLog(items: Iterable<InspectedItem>, range: LogRange): LogC
 }
 
 function applyRecord(
-  entries: Map<number, Uint8Array>,
+  entries: LogEntry[],
   record: Inspected<'record'>['record'],
   range: LogRange,
 ): void {
   if (record.kind !== 'batch') return;
   for (const operation of record.operations) {
     if (operation.kind !== 'appendOnPrefix') continue;
-    for (const index of entries.keys()) if (index >= operation.fromIdx) entries.delete(index);
+    while ((entries.at(-1)?.index ?? -1) >= operation.fromIdx) entries.pop();
     operation.entries.forEach((bytes, at) => {
       const index = operation.fromIdx + at;
+      if (index < range.fromIdx || index >= range.toIdx) return;
       // A copy: the bytes are a view of the whole segment.
-      if (index >= range.fromIdx && index < range.toIdx) entries.set(index, Uint8Array.from(bytes));
+      entries.push({ index, bytes: Uint8Array.from(bytes) });
     });
   }
 }

@@ -7,3 +7,4 @@ export { readOpenSnapshot, readSnapshot, type ReadPart } from './read-snapshot.j
 export { restoreCluster } from './restore-cluster.js';
 export { backupSource } from './state-source.js';
 export { takeBackup } from './take-backup.js';
+export { verifyFiles } from './verify-files.js';

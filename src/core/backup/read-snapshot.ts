@@ -53,9 +53,13 @@ export function* readOpenSnapshot(file: FileHandle, path: string): Generator<Rea
 
 function notWhole(path: string, position: number, isShort: boolean): OmnikvError {
   if (position === 0) {
-    return new OmnikvError('OMNIKV_CORRUPT_DATA', `${path} is no file of omnikv backup`, {
-      suggestions: ['Name a file that omnikv backup has written.'],
-    });
+    return new OmnikvError(
+      'OMNIKV_CORRUPT_DATA',
+      `${path} is no file of omnikv backup, and no snapshot`,
+      {
+        suggestions: ['Name a file that omnikv backup has written.'],
+      },
+    );
   }
   return damaged(
     `${path} at offset ${position}: ${isShort ? 'the file ends too early' : 'damaged'}`,

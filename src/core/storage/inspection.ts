@@ -112,7 +112,7 @@ export function* inspectLog(options: InspectionOptions): Generator<InspectedItem
   } catch (error) {
     const problem = problemOf(error, file);
     if (problem === undefined) throw error;
-    yield problem;
+    yield { kind: 'problem', ...problem };
   }
 }
 
@@ -141,11 +141,11 @@ function readUnlessGone(
 }
 
 /** Damage is a result of the inspection. Anything else is an error. */
-function problemOf(error: unknown, file: string): InspectedItem | undefined {
+export function problemOf(error: unknown, file: string): LogProblem | undefined {
   const codes: readonly string[] = ['OMNIKV_CORRUPT_DATA', 'OMNIKV_IDENTITY_MISMATCH'];
   if (!(error instanceof OmnikvError) || !codes.includes(error.code)) return undefined;
   const offset = / at offset (\d+): /.exec(error.message)?.[1];
-  return { kind: 'problem', file, offset: Number(offset ?? 0), what: error.message };
+  return { file, offset: Number(offset ?? 0), what: error.message };
 }
 
 /** Its records, and how it ends. */

@@ -1,0 +1,50 @@
+/**
+ * Could a node start from its files? The log, and every byte of the snapshot that it names. Reads only (D31).
+ */
+
+import { OmnikvError } from '../errors.js';
+import { readIdentity, snapshotFile } from '../storage/index.js';
+import {
+  problemOf,
+  verifyLog,
+  type InspectionOptions,
+  type LogVerification,
+} from '../storage/inspection.js';
+import { corruptData, missingSnapshot } from '../storage/storage-errors.js';
+import { readSnapshot } from './read-snapshot.js';
+
+/** Damage is a verdict. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT, OMNIKV_IO. */
+export function verifyFiles(options: InspectionOptions): LogVerification {
+  for (let goneIdx = 0; ;) {
+    const log = verifyLog(options);
+    const { snapshotIdx } = log.state;
+    if (log.verdict === 'corrupt' || snapshotIdx === 0) return log;
+    const file = snapshotFile(options.path, snapshotIdx);
+    try {
+      if (snapshotIdx === goneIdx) throw missingSnapshot(file);
+      if (checkUnlessGone(options, snapshotIdx)) return log;
+    } catch (error) {
+      const problem = problemOf(error, file);
+      if (problem === undefined) throw error;
+      return { ...log, verdict: 'corrupt', problems: [...log.problems, problem] };
+    }
+    // A running node may have named a later one meanwhile.
+    goneIdx = snapshotIdx;
+  }
+}
+
+function checkUnlessGone(options: InspectionOptions, namedIdx: number): boolean {
+  const file = snapshotFile(options.path, namedIdx);
+  const { clusterId } = readIdentity(options);
+  try {
+    for (const { snapshotIdx, part } of readSnapshot(options.fileSystem, file)) {
+      if (part.kind !== 'head' || (snapshotIdx === namedIdx && part.clusterId === clusterId))
+        continue;
+      throw corruptData(file, 0, `it is snapshot ${snapshotIdx} of cluster ${part.clusterId}`);
+    }
+    return true;
+  } catch (error) {
+    if (error instanceof OmnikvError && options.fileSystem.status(file) === undefined) return false;
+    throw error;
+  }
+}
