@@ -51,4 +51,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [66, 1n],
   [67, 1n],
   [69, 20n],
+  [76, 1n],
 ]);

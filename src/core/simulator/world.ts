@@ -450,7 +450,11 @@ export class World {
   #leaderReady(pid: number, fields: unknown): void {
     const { ballot } = fields as { readonly ballot: string };
     const { configurationId = 0 } = parseBallot(ballot) ?? {};
+    const wasSettled = this.needed.isSettled;
     this.needed.leaderReady(configurationId);
+    // From this moment on they may go. By the time the nemesis takes one, the others have long caught up (M8).
+    const released = wasSettled ? [] : this.pids.filter((each) => this.needed.isReleased(each));
+    for (const each of released) this.invariants.onReleased(each);
     this.#memberMarks.leaderReady(configurationId, pid);
   }
 

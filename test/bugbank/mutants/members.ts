@@ -245,4 +245,47 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       assert.throws(() => node.omniPaxos.reconfigure({ members: [2, 4] }));
     },
   },
+  {
+    id: 75,
+    title: 'who is asked for entries that it lacks does not ask back',
+    takenFrom: 'X10: two nodes each had what the other lacked, and both waited',
+    unseenBySimulator: '119 seeds: every other way to the missing entries must be closed, too',
+    edits: [
+      {
+        file: 'src/core/omnipaxos/decided-transfer.ts',
+        find: `if (message.fromIdx > context.log.decidedIdx) requestDecided(context, from);`,
+        replace: `if (message.fromIdx > context.log.decidedIdx) return;`,
+      },
+    ],
+    async kill(load) {
+      const { node, ballot } = await newNode(load);
+      node.follow(ballot(1, 1), ['a', STOP], 1).sent();
+      node.receive(3, { kind: 'decidedRequest', fromIdx: 2 }, 2);
+      assert.equal(node.sentOf('decidedRequest', 3).length, 1);
+    },
+  },
+  {
+    id: 76,
+    title: 'the first leader of new members is ready before a quorum of them has the log',
+    takenFrom: 'M8: the removed nodes go, and one disk is left that has everything',
+    edits: [
+      {
+        file: 'src/core/omnipaxos/leader.ts',
+        find: `    if (this.#isReady || chosenIdx < this.#adopted.length) return;
+    if (!members.isAcceptQuorum(this.#acceptedIdxs.size)) return;`,
+        replace: `    const isHeld = chosenIdx >= this.#adopted.length && members.isAcceptQuorum(this.#acceptedIdxs.size);
+    const isFirst = this.ballot.configurationId > 1 && this.ballot.n === 1;
+    if (this.#isReady || !(isHeld || isFirst)) return;`,
+      },
+    ],
+    async kill(load) {
+      const { StepNode } = await loadSteps(load);
+      const node = new StepNode({ peers: [], protocol: { stopSigns } });
+      while (node.omniPaxos.getCurrentLeader()?.isReady !== true) node.tick(1);
+      node.append('a').receive(4, { kind: 'decidedRequest', fromIdx: 1 });
+      node.input(() => node.omniPaxos.reconfigure({ members: [2, 4] })).tick(1);
+      assert.equal(node.omniPaxos.getConfiguration()?.configurationId, 2);
+      assert.notEqual(node.omniPaxos.getCurrentLeader()?.isReady, true);
+    },
+  },
 ];

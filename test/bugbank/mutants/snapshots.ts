@@ -268,4 +268,29 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       assert.equal(node.omniPaxos.getAcceptedIdx(), 4);
     },
   },
+  {
+    id: 74,
+    title: 'a leader whose whole log is trimmed sends a follower nothing until the next write',
+    takenFrom: 'openraft #1828',
+    unseenBySimulator:
+      'its clients go on writing, and a node keeps log below its own snapshots (L7)',
+    edits: [
+      {
+        file: 'src/core/omnipaxos/leader.ts',
+        find: `      offerSnapshot(this.#context, pid);`,
+        replace: `      if (log.compactedIdx < log.acceptedIdx) offerSnapshot(this.#context, pid);`,
+      },
+    ],
+    async kill(load) {
+      const { StepNode, promise } = await loadSteps(load);
+      const node = new StepNode();
+      const n = node.leadAndBeReady();
+      node.append('a', 'b').receiveAllAccepted(1, n);
+      node.disk.snapshots.set(2, ['a', 'b']);
+      const info = { snapshotIdx: 2, layout: 1, digest: 7, chunkCount: 2, sizeBytes: 9 };
+      node.input(() => node.omniPaxos.compact(info, 2)).sent();
+      node.receive(3, promise(n));
+      assert.equal(node.sentOf('snapshotOffer', 3).length, 1);
+    },
+  },
 ];
