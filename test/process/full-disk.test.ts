@@ -115,4 +115,28 @@ describe.skipIf(!isMounted)('a full disk', () => {
     await cluster.ok('destroy', '--yes');
     expect(readdirSync(cluster.directory)).toEqual(['fill']);
   });
+
+  it('is not filled by a new node, which says so, waits, and joins once there is room (X13)', async () => {
+    const [value, fill] = [cluster.path('value'), cluster.path('fill')];
+    rmSync(fill, { force: true });
+    await cluster.ok('init', '--nodes', '1');
+    await cluster.ok('start');
+    writeFileSync(value, Buffer.alloc(MiB, 'x'));
+    for (let i = 0; i < 30; i++) await cluster.ok('put', `large:${i}`, '--file', value);
+    await cluster.ok('backup', `${cluster.root}/backup`);
+    // Then nothing is left to be removed.
+    await cluster.ok('restart');
+    await cluster.ok('put', 'key', '5');
+    const { bavail, bsize } = statfsSync(cluster.directory);
+    writeFileSync(fill, Buffer.alloc(bavail * bsize - 50 * MiB));
+    const { error } = await cluster.json('member', 'add');
+    const why = /node 2 needs a snapshot of 31\.\d MB and waits for room/;
+    expect([error?.code, error?.message]).toEqual(['OMNIKV_DISK_FULL', expect.stringMatching(why)]);
+    const { stdout } = await cluster.run(['why', 'stuck']);
+    expect(stdout).toMatch(why);
+    expect(stdout).toContain('joining, without a vote yet: node 2');
+    for (const file of [fill, value]) rmSync(file);
+    await until(async () => (await cluster.run(['member', 'add'])).status === 0, 'node 2 is in');
+    expect(await cluster.json('member', 'list')).toMatchObject({ members: [1, 2] });
+  });
 });

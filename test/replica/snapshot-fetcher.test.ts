@@ -231,6 +231,7 @@ describe('an offer', () => {
     const consensus = {
       getDecidedIdx: () => log.decidedIdx,
       getCurrentLeader: () => undefined,
+      getConfiguration: () => undefined,
     } as unknown as Consensus;
     const snapshots = new Snapshots({
       ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2, leader]) },

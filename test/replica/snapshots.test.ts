@@ -106,6 +106,31 @@ describe('a replica', () => {
     expect(indices).toEqual(expect.arrayContaining([atIdx, stateOf(world.node(1)).snapshotIdx]));
   });
 
+  it('X13: fetches no snapshot that does not fit, ends one whose room is taken, and goes on later', () => {
+    const world = new ReplicaWorld(3, DISTANCES);
+    const leader = world.elect();
+    const { pid, snapshots: disk } = world.followers(leader)[0]!;
+    world.crash(pid);
+    fill(world, 200);
+    world.ticks(10);
+    const sizeBytes = leader.snapshots.files.get(stateOf(leader).snapshotIdx)!.length;
+    disk.freeBytes = sizeBytes - 1;
+    world.chunkMs = 100;
+    world.restart(pid);
+    const snapshots = world.node(pid).replica.snapshots!;
+    world.ticks(300);
+    expect([snapshots.noRoomForBytes, world.relayed]).toEqual([sizeBytes, []]);
+    disk.freeBytes = sizeBytes;
+    world.until(() => snapshots.fetched !== undefined);
+    expect(snapshots.noRoomForBytes).toBeUndefined();
+    disk.freeBytes = -1;
+    world.ticks(300);
+    expect([snapshots.noRoomForBytes, disk.files.size]).toEqual([sizeBytes, 0]);
+    disk.freeBytes = sizeBytes;
+    world.until(() => disk.files.size === 1);
+    expectOneState(world);
+  });
+
   it('starts from its snapshot, alone and all of them together', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     fill(world, 150);

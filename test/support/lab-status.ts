@@ -44,6 +44,8 @@ export interface Lab {
   readonly unhappy?: readonly number[];
   readonly decided?: Readonly<Record<number, number>>;
   readonly full?: readonly number[];
+  /** What else these nodes say. */
+  readonly says?: Readonly<Record<number, Partial<NodeStatus>>>;
   /** The faults are so new that no heartbeat round shows them. */
   readonly isJustNow?: boolean;
   /** Undefined: no node says who takes part. */
@@ -142,6 +144,7 @@ function statusOf(lab: Lab, pids: readonly number[], pid: number): NodeStatus {
     recovered: null,
     isDiskFull: lab.full?.includes(pid) ?? false,
     disk: { freeBytes: lab.full?.includes(pid) ? 1e6 : 1e9, reserveBytes: 16e6 },
+    ...lab.says?.[pid],
   };
 }
 

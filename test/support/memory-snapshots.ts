@@ -15,6 +15,7 @@ export class MemorySnapshots implements SnapshotStore {
   readonly files = new Map<number, Uint8Array>();
   /** What every call of a writer ends with. */
   failure: Error | undefined;
+  freeBytes = Infinity;
   removals = 0;
   readCount = 0;
   readMs = 0;
@@ -65,11 +66,11 @@ export class MemorySnapshots implements SnapshotStore {
     for (const idx of this.files.keys()) if (idx !== this.#namedIdx()) this.files.delete(idx);
   }
 
-  hasRoomFor(): boolean {
-    return true;
+  hasRoomFor(sizeBytes: number): boolean {
+    return sizeBytes <= this.freeBytes;
   }
 
   reserve(): void {
-    // There is always room.
+    // `freeBytes` alone tells.
   }
 }

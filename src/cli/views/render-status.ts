@@ -6,6 +6,7 @@
 
 import { candidatesOf, pictureOf } from '../../core/cluster/picture/cluster-picture.js';
 import type { ClusterStatus, NodeState } from '../../core/cluster/index.js';
+import { lacksRoom } from '../../core/cluster/picture/cluster-status.js';
 import { describeDifference } from '../../core/cluster/picture/compare-states.js';
 import { cutLinks } from '../../core/cluster/picture/situation.js';
 import { OmnikvError } from '../../core/errors.js';
@@ -104,7 +105,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   const running = `${status.runningCount} of ${members.length} nodes running`;
   const picture = pictureOf(status);
   const cut = cutLinks(picture);
-  const full = status.nodes.filter((node) => node.status?.isDiskFull).map(({ pid }) => pid);
+  const full = status.nodes.filter((node) => lacksRoom(node.status)).map(({ pid }) => pid);
   const suggestions = [
     ...(paused.length > 0 ? [`omnikv resume ${paused.join(',')}`] : []),
     ...(recoverable.length > 0 ? [`omnikv recover ${recoverable.join(',')}`] : []),

@@ -130,15 +130,24 @@ export function renderWhyStuck(why: StuckExplanation): string[] {
       return [
         `not stuck: node ${why.leader} leads and reaches a quorum`,
         ...(why.disks === undefined ? [] : [`but ${describeRemark(why.disks)}`]),
+        ...why.snapshotSteps.map(describeRemark),
+        ...describeJoining(why.joining),
         ...(why.stranded.length === 0
           ? []
           : [`clients of ${nodeList(why.stranded)} wait: no way to the leader; see omnikv status`]),
       ];
     case 'willMove':
-      return [`not stuck: ${describeCandidates(why.candidates)}`];
+      return [
+        `not stuck: ${describeCandidates(why.candidates)}`,
+        ...why.snapshotSteps.map(describeRemark),
+      ];
     case 'stuck':
       return renderStuck(why);
   }
+}
+
+function describeJoining(pids: readonly number[]): string[] {
+  return pids.length === 0 ? [] : [`joining, without a vote yet: ${nodeList(pids)}`];
 }
 
 function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string[] {
@@ -147,6 +156,7 @@ function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string
     ...(down.length > 0 ? [`down: ${nodeList(down)}`] : []),
     ...(withoutData.length > 0 ? [`without data: ${nodeList(withoutData)}`] : []),
     ...(paused.length > 0 ? [`paused: ${nodeList(paused)}`] : []),
+    ...describeJoining(why.joining),
     ...(cutLinks.length > 0 ? [`cut: ${cutLinks.join(', ')}`] : []),
   ];
   return [

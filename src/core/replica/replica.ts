@@ -138,7 +138,7 @@ export class Replica {
     return this.configuration?.members.includes(this.#options.pid) === true;
   }
 
-  get snapshots(): Pick<Snapshots, 'fetched' | 'digests'> | undefined {
+  get snapshots(): Pick<Snapshots, 'fetched' | 'noRoomForBytes' | 'digests'> | undefined {
     return this.#snapshots;
   }
 

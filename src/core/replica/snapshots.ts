@@ -7,7 +7,7 @@
 
 import { errorIdOf } from '../errors.js';
 import { FETCH_RETRY_MS, LOG_PATIENCE_MS } from '../limits.js';
-import type { SnapshotOffer } from '../omnipaxos/messages.js';
+import type { SnapshotInfo, SnapshotOffer } from '../omnipaxos/messages.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
 import type { StoredState } from '../omnipaxos/storage-port.js';
 import type { SnapshotStore } from '../storage/snapshot-store.js';
@@ -70,6 +70,8 @@ export class Snapshots {
   #loadingIdx = 0;
   #fetchAgainAtMs = 0;
   #logSource: LogSource | undefined;
+  /** What was offered last, if the disk had no room for it. */
+  #tooLarge: SnapshotInfo | undefined;
 
   constructor(options: SnapshotsOptions) {
     const { settings, onFailure } = options;
@@ -120,6 +122,12 @@ export class Snapshots {
     return this.#fetcher?.learned;
   }
 
+  /** Set while this node waits for room on its disk: the size of the snapshot that it needs (X13). */
+  get noRoomForBytes(): number | undefined {
+    const { snapshotIdx = 0, sizeBytes } = this.#tooLarge ?? {};
+    return snapshotIdx > this.#options.consensus.getDecidedIdx() ? sizeBytes : undefined;
+  }
+
   /** Loads the snapshot that the log names: without it, the first entries are missing. */
   start({ snapshotIdx, compactedIdx }: StoredState): void {
     if (snapshotIdx > 0) this.#load(snapshotIdx, compactedIdx);
@@ -159,7 +167,22 @@ export class Snapshots {
     if (!event.isNeeded) return;
     const isFree = this.#fetcher?.givesWayTo(event.offer) !== false && !this.isLoading;
     const mayFetch = this.#options.ports.clock.nowMs() >= this.#fetchAgainAtMs;
-    if (isFree && mayFetch && !this.#isLogComing(event)) this.#fetch(event.from, event.offer);
+    if (isFree && mayFetch && !this.#isLogComing(event)) this.#fetchIfRoom(event.from, event.offer);
+  }
+
+  #fetchIfRoom(from: number, offer: SnapshotOffer): void {
+    const { pid, consensus, settings, ports } = this.#options;
+    const { sizeBytes } = offer.snapshot;
+    // A member gets the room of its old files back. Who joins has none, and a next snapshot must fit, too (X13).
+    const isMember = consensus.getConfiguration()?.members.includes(pid) === true;
+    if (settings.store.hasRoomFor(isMember ? sizeBytes : 2 * sizeBytes)) {
+      this.#tooLarge = undefined;
+      this.#fetch(from, offer);
+    } else if (this.#fetcher === undefined) {
+      if (this.noRoomForBytes === undefined)
+        ports.logger.warn('no-room-for-snapshot', { sizeBytes });
+      this.#tooLarge = offer.snapshot;
+    }
   }
 
   /** Another snapshot would only take its room on the link, and never end if writes make one after the other (X9). */
@@ -202,11 +225,13 @@ export class Snapshots {
     if (!this.isLoading) this.#snapshotter.look(nowMs, hasDiskReserve);
   }
 
-  /** The log has brought the entries meanwhile. Its own snapshots would wait for as long as it goes on. */
+  /** The log has brought the entries, and own snapshots wait for the fetch. Or others have taken its room (X13). */
   #endUselessFetch(): void {
-    const { snapshotIdx = Infinity } = this.#fetcher ?? {};
-    if (snapshotIdx > this.#options.consensus.getDecidedIdx()) return;
-    this.#fetcher?.end();
+    if (this.#fetcher === undefined) return;
+    const { consensus, settings } = this.#options;
+    if (this.#fetcher.snapshotIdx > consensus.getDecidedIdx() && settings.store.hasRoomFor(0))
+      return;
+    this.#fetcher.end();
     this.#fetcher = undefined;
   }
 

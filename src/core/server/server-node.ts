@@ -353,6 +353,7 @@ export class ServerNode {
       relaysThrough: this.#replica.relaysThrough ?? null,
       configuration: this.#replica.configuration ?? null,
       fetched: this.#replica.snapshots?.fetched ?? null,
+      noRoomForBytes: this.#replica.snapshots?.noRoomForBytes,
       snapshotIdx: this.#storage.state().snapshotIdx,
       snapshotDigests: this.#replica.snapshots?.digests.status,
       isLoading,

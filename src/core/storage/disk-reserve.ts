@@ -62,6 +62,8 @@ export class DiskReserve {
 
   /** And for the log beside it, as last seen. */
   hasRoomFor(sizeBytes: number): boolean {
+    // Nobody has looked yet.
+    if (this.#freeBytes === undefined) this.room(() => undefined);
     const logBytes = LOG_RESERVE_SEGMENTS * this.#options.segmentBytes;
     return (this.#freeBytes ?? 0) >= sizeBytes + logBytes;
   }

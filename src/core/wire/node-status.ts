@@ -45,6 +45,8 @@ export interface NodeStatus {
   readonly configuration?: Configuration | null;
   /** While it fetches a snapshot: how much of the log that has brought, from 0 to 1; else null. */
   readonly fetched?: number | null;
+  /** It needs a snapshot of this size, and waits for room on its disk (X13). */
+  readonly noRoomForBytes?: number;
   /** It loads a snapshot, which ends at `appliedIdx`. Absent in earlier versions. */
   readonly isLoading?: boolean;
   /** What the node found on the disk when it started; null if the storage was new. */

@@ -220,3 +220,12 @@ describe('the sentence', () => {
     expect([...kinds].sort()).toEqual(all.sort());
   });
 });
+
+it.each([
+  [{ noRoomForBytes: 32e6 }, 'node 2 needs a snapshot of 32.0 MB and waits for room on its disk'],
+  [{ fetched: 0 }, 'node 2 fetches a snapshot and has learned 0%'],
+  [{ fetched: null, isLoading: true }, 'node 2 loads a snapshot'],
+])('a member that says %o is not called well', (says, words) => {
+  const picture = labPicture({ nodes: 3, leader: 1, says: { 2: says } });
+  expect(describeSituation(situationOf(picture))).toMatch(new RegExp(`^node 1 leads.*; ${words}`));
+});

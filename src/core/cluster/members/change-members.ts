@@ -18,7 +18,8 @@ import { askUntil, servingLeader, type NodeAnswer } from '../nodes/node-contact.
 import { moveLeader } from '../nodes/move-leader.js';
 import { waitUntilGone } from '../nodes/node-process.js';
 import { stopNodes } from '../nodes/stop-nodes.js';
-import { learnedOf } from '../picture/cluster-picture.js';
+import { learnedOf, snapshotStepOf } from '../picture/cluster-picture.js';
+import { describeRemark } from '../picture/describe-situation.js';
 import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from './in-force.js';
 import { joiningPids, makeNode, retireNode } from './make-node.js';
@@ -55,9 +56,9 @@ const SILENT = 'the new nodes do not answer yet';
 const LEARNED_PERCENT = 90;
 
 /**
- * Throws `OMNIKV_NO_QUORUM`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_USAGE`, `OMNIKV_CLUSTER_BUSY`; `OMNIKV_WAIT_TIMEOUT` if the
- * new nodes have not learned in time, and `OMNIKV_UNKNOWN_OUTCOME` if the change was proposed and nobody has said what
- * became of it.
+ * Throws `OMNIKV_NO_QUORUM`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_USAGE`, `OMNIKV_CLUSTER_BUSY`, `OMNIKV_DISK_FULL`;
+ * `OMNIKV_WAIT_TIMEOUT` if the new nodes have not learned in time, and `OMNIKV_UNKNOWN_OUTCOME` if the change was proposed
+ * and nobody has said what became of it.
  */
 export async function changeMembers(cluster: Cluster, change: MemberChange): Promise<MemberReport> {
   const guard = await holdMembers(cluster);
@@ -245,6 +246,7 @@ class Change {
         const isLed = leader?.status?.configuration?.configurationId === inForce?.configurationId;
         if (isChanged && isLed) return inForce;
         if (isOver || this.#change.signal?.aborted === true) throw this.#unfinished();
+        this.#throwIfNoRoom(answers);
         this.#showProgress(answers);
         if (this.#joining.length < this.#added.length) {
           await this.#launchNext();
@@ -329,7 +331,26 @@ class Change {
 
   async #throwIfEnded(): Promise<void> {
     for (const node of this.#joining) {
-      if (await waitUntilGone(node.identity, 0)) throw await endedError(this.#cluster, node);
+      if (!(await waitUntilGone(node.identity, 0))) continue;
+      const error = await endedError(this.#cluster, node);
+      // Once it may be in, `add` again would add another one.
+      if (error.code !== 'OMNIKV_NODE_EXITED' || this.#wasProposed) throw error;
+      const suggestions = [...error.suggestions, goesOn(this.#change)];
+      throw new OmnikvError(error.code, error.message, { suggestions });
+    }
+  }
+
+  #throwIfNoRoom(answers: readonly NodeAnswer[]): void {
+    for (const { pid } of this.#wasProposed ? [] : this.#joining) {
+      const step = snapshotStepOf(answerOf(answers, pid)?.status);
+      if (step?.kind !== 'noRoom') continue;
+      throw new OmnikvError('OMNIKV_DISK_FULL', describeRemark(step), {
+        suggestions: [
+          'free space there: a node takes up to three times that, and 100 MB',
+          goesOn(this.#change),
+          `omnikv member remove ${pid} gives it up`,
+        ],
+      });
     }
   }
 

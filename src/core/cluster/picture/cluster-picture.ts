@@ -68,6 +68,13 @@ export interface OutsiderPicture {
   readonly learned: number | undefined;
 }
 
+/** A node on its way to the state of a snapshot, member or not. */
+export type SnapshotStep =
+  | { readonly kind: 'noRoom'; readonly pid: number; readonly sizeBytes: number }
+  /** `learned`: how much of the log that has brought, from 0 to 1. */
+  | { readonly kind: 'fetches'; readonly pid: number; readonly learned: number }
+  | { readonly kind: 'loads'; readonly pid: number };
+
 export interface ClusterPicture {
   /** The node that serves as leader, as far as the nodes know. */
   readonly leader: number | undefined;
@@ -78,6 +85,7 @@ export interface ClusterPicture {
   /** The members: who joins or was removed counts for nothing that is said of the cluster. */
   readonly nodes: readonly NodePicture[];
   readonly outsiders: readonly OutsiderPicture[];
+  readonly snapshotSteps: readonly SnapshotStep[];
   readonly difference: Difference | undefined;
   readonly links: readonly LinkPicture[];
 }
@@ -91,7 +99,19 @@ export function pictureOf(status: ClusterStatus): ClusterPicture {
   const nodes = views.map((view) => nodeOf(view, facts));
   const outsiders = status.nodes.flatMap((view) => outsiderOf(view, decidedIdx));
   const configurationId = status.configuration?.configurationId;
-  return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, difference };
+  const states = {
+    difference,
+    snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
+  };
+  return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
+}
+
+export function snapshotStepOf(status: NodeStatus | undefined): SnapshotStep | undefined {
+  if (status === undefined) return undefined;
+  const { pid, noRoomForBytes, fetched, isLoading } = status;
+  if (noRoomForBytes !== undefined) return { kind: 'noRoom', pid, sizeBytes: noRoomForBytes };
+  if (typeof fetched === 'number') return { kind: 'fetches', pid, learned: fetched };
+  return isLoading === true ? { kind: 'loads', pid } : undefined;
 }
 
 function outsiderOf(view: NodeView, highestIdx: number): readonly OutsiderPicture[] {

@@ -168,9 +168,14 @@ async function compareConfig(
   return { isChanged: true, problem: report?.error?.message };
 }
 
+/** For new entries, or for the snapshot that it needs. */
+export function lacksRoom(status: NodeStatus | undefined): boolean {
+  return status?.isDiskFull === true || status?.noRoomForBytes !== undefined;
+}
+
 function isWhole(answers: readonly NodeAnswer[]): boolean {
   return answers.every(({ pid, status }) => {
-    if (status === undefined || status.isDiskFull) return false;
+    if (status === undefined || lacksRoom(status)) return false;
     const others = answers.filter((other) => other.pid !== pid);
     return others.every((other) => isFine(status.links[String(other.pid)]));
   });

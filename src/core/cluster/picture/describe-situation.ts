@@ -4,6 +4,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
+import type { SnapshotStep } from './cluster-picture.js';
 import { describeDifference } from './compare-states.js';
 import type { ClusterSituation, FullDisk, Remark } from './situation.js';
 
@@ -91,6 +92,10 @@ export function describeRemark(remark: Remark): string {
       return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'does' : 'do'} not answer`;
     case 'behind':
       return `node ${remark.pid} lacks ${remark.lag} decided entries`;
+    case 'noRoom':
+    case 'fetches':
+    case 'loads':
+      return describeSnapshotStep(remark);
     case 'harmlessCuts': {
       const { links } = remark;
       const subject = links.length === 1 ? `link ${links[0]} is` : `links ${links.join(', ')} are`;
@@ -102,6 +107,17 @@ export function describeRemark(remark: Remark): string {
       const subject = isOne ? `link ${links[0]} is` : `links ${links.join(', ')} are`;
       return `${subject} slow or lossy (omnikv heal makes ${isOne ? 'it' : 'them'} whole)`;
     }
+  }
+}
+
+function describeSnapshotStep(step: SnapshotStep): string {
+  switch (step.kind) {
+    case 'noRoom':
+      return `node ${step.pid} needs a snapshot of ${formatDiskSpace(step.sizeBytes)} and waits for room on its disk`;
+    case 'fetches':
+      return `node ${step.pid} fetches a snapshot and has learned ${Math.floor(step.learned * 100)}%`;
+    case 'loads':
+      return `node ${step.pid} loads a snapshot`;
   }
 }
 

@@ -20,6 +20,7 @@ import {
   quorumSize,
   type ClusterPicture,
   type NodePicture,
+  type SnapshotStep,
 } from './cluster-picture.js';
 import type { Difference } from './compare-states.js';
 import { spareNodes } from './spare-nodes.js';
@@ -74,6 +75,7 @@ export type Remark =
   | { readonly kind: 'absent'; readonly state: AbsentState; readonly pids: readonly number[] }
   | { readonly kind: 'silent'; readonly pids: readonly number[] }
   | { readonly kind: 'behind'; readonly pid: number; readonly lag: number }
+  | SnapshotStep
   | { readonly kind: 'harmlessCuts'; readonly links: readonly string[] }
   | { readonly kind: 'faultyLinks'; readonly links: readonly string[] };
 
@@ -141,7 +143,7 @@ function remarksOn(picture: ClusterPicture, leader: NodePicture): Remark[] {
   for (const { pid, lag = 0 } of answering) {
     if (lag >= LAG_TO_MENTION) remarks.push({ kind: 'behind', pid, lag });
   }
-  return [...remarks, ...linkRemarks(picture, remarks)];
+  return [...remarks, ...picture.snapshotSteps, ...linkRemarks(picture, remarks)];
 }
 
 function diskRemarks(picture: ClusterPicture, leader: NodePicture): Remark[] {

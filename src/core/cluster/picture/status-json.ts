@@ -71,7 +71,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     links: linksOf(node, cluster),
     election: status?.election ?? null,
     relaysThrough: status?.relaysThrough ?? null,
-    fetched: status?.fetched ?? null,
+    ...snapshotsOf(node),
     recovered: status?.recovered ?? null,
     isConfigChanged: node.isConfigChanged,
     hasData: node.hasData,
@@ -80,6 +80,15 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     disk: status?.disk ?? null,
     loopDelay: status?.loopDelay ?? null,
     problem: node.problem ?? null,
+  };
+}
+
+function snapshotsOf({ status }: NodeView) {
+  return {
+    snapshotIdx: status?.snapshotIdx ?? null,
+    fetched: status?.fetched ?? null,
+    isLoading: status?.isLoading ?? false,
+    noRoomForBytes: status?.noRoomForBytes ?? null,
   };
 }
 

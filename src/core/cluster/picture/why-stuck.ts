@@ -5,7 +5,12 @@
  * needs to do anything.
  */
 
-import { candidatesOf, quorumSize, type ClusterPicture } from './cluster-picture.js';
+import {
+  candidatesOf,
+  quorumSize,
+  type ClusterPicture,
+  type SnapshotStep,
+} from './cluster-picture.js';
 import { smallestCures, type SmallestCures } from './smallest-cures.js';
 import { cutLinks, situationOf, type Remark } from './situation.js';
 import { peersOf, type PeerAnswer } from './why-leader.js';
@@ -20,8 +25,15 @@ export type StuckExplanation =
       readonly stranded: readonly number[];
       /** Disks that are nearly full, and whether that leaves reads only (D19). */
       readonly disks: DiskRemark | undefined;
+      readonly snapshotSteps: readonly SnapshotStep[];
+      /** They have no vote yet. */
+      readonly joining: readonly number[];
     }
-  | { readonly kind: 'willMove'; readonly candidates: readonly number[] }
+  | {
+      readonly kind: 'willMove';
+      readonly candidates: readonly number[];
+      readonly snapshotSteps: readonly SnapshotStep[];
+    }
   | {
       readonly kind: 'stuck';
       readonly needed: number;
@@ -30,6 +42,7 @@ export type StuckExplanation =
       /** Of the ones that are down: nothing brings them back. */
       readonly withoutData: readonly number[];
       readonly paused: readonly number[];
+      readonly joining: readonly number[];
       readonly cutLinks: readonly string[];
       /** Running nodes, each with what it reaches and why not more. */
       readonly nodes: readonly {
@@ -44,17 +57,19 @@ const MAX_SETS = 6;
 
 export function explainStuck(picture: ClusterPicture): StuckExplanation {
   const situation = situationOf(picture);
+  const { snapshotSteps, outsiders } = picture;
+  const joining = outsiders.filter(({ standing }) => standing === 'joining').map(({ pid }) => pid);
   if (situation.kind === 'leads') {
     const stranded = situation.remarks.flatMap((remark) => {
       return remark.kind === 'unheard' || remark.kind === 'cutOff' ? remark.pids : [];
     });
     const disks = situation.remarks.find((remark) => 'disks' in remark);
-    return { kind: 'moves', leader: situation.pid, stranded, disks };
+    return { kind: 'moves', leader: situation.pid, stranded, disks, snapshotSteps, joining };
   }
   const candidates = candidatesOf(picture).map(({ pid }) => pid);
   const running = picture.nodes.filter(({ state }) => state === 'running');
   if (candidates.length > 0 && running.length >= quorumSize(picture)) {
-    return { kind: 'willMove', candidates };
+    return { kind: 'willMove', candidates, snapshotSteps };
   }
   const pidsThatAre = (state: string) =>
     picture.nodes.filter((node) => node.state === state).map(({ pid }) => pid);
@@ -65,6 +80,7 @@ export function explainStuck(picture: ClusterPicture): StuckExplanation {
     down: pidsThatAre('down'),
     withoutData: picture.nodes.filter(({ hasData }) => !hasData).map(({ pid }) => pid),
     paused: pidsThatAre('paused'),
+    joining,
     cutLinks: cutLinks(picture),
     nodes: running.map((node) => ({
       pid: node.pid,
