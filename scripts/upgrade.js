@@ -1,6 +1,6 @@
 /**
  * A rolling upgrade under load: a cluster of an earlier commit is restarted node by node with the
- * program as it is here, while clients write and read.
+ * program as it is here, while clients write and read. Then a node is replaced.
  *
  * No request may fail, every acknowledged write must be there, and all nodes must hold one state. The
  * earlier commit is built in a worktree of its own.
@@ -39,6 +39,15 @@ async function expectDone(lab, args, bin) {
   return stdout;
 }
 
+/** A node that knows no stop sign would never get past one (M6). */
+async function expectMembersToStay(lab) {
+  await expectDone(lab, ['restart', '1']);
+  await expectDone(lab, ['leader', 'move', '1']);
+  const { exit, stderr } = await lab.run(['member', 'remove', '3']);
+  if (exit !== 0 && stderr.includes('node 2 runs an earlier version')) return;
+  throw new Error(`member remove beside earlier nodes ended with ${exit}: ${stderr}`);
+}
+
 async function upgrade(lab, earlier) {
   await expectDone(lab, ['init', '--nodes', '3'], earlier);
   await expectDone(lab, ['start'], earlier);
@@ -48,7 +57,9 @@ async function upgrade(lab, earlier) {
   try {
     load.start();
     await sleep(1_000);
+    if (options.from === BEFORE) await expectMembersToStay(lab);
     await expectDone(lab, ['restart', '--rolling']);
+    await expectDone(lab, ['member', 'replace', '3']);
     await sleep(1_000);
     await load.stop();
     load.ledger.check(await readAll(client, 'upgrade-'), load.counterKey);

@@ -9,6 +9,7 @@ import { verifyLog, type PersistentStorage } from '../../src/core/storage/index.
 import { encodeIdentity } from '../../src/core/storage/identity.js';
 import { writeU32 } from '../../src/core/storage/little-endian.js';
 import { crc32 } from '../../src/core/wire/checksum.js';
+import { crashStates } from '../support/crash-states.js';
 import type { Call } from '../support/disk-faults.js';
 import { entry, StorageBench } from '../support/storage-bench.js';
 import { ended, readSnapshot, snapshotChunks, writeSnapshot } from '../support/write-snapshot.js';
@@ -305,6 +306,33 @@ describe('IDENTITY', () => {
     bench.fileSystem.setBytes('/data/IDENTITY', earlier);
     log = await bench.open();
   }
+
+  it('of earlier data opens after any power cut, and asks for a new program before the log needs one (D4)', async () => {
+    await openEarlierData();
+    await log.close();
+    bench = new StorageBench({ fileSystem: bench.fileSystem.copy() });
+    log = await bench.open();
+    await writeSnapshot(log.snapshots, 3);
+    submitSnapshot(3);
+    await log.close();
+    const seen = new Set<string>();
+    for (const { fileSystem, label } of crashStates(bench.fileSystem, {
+      seed: 'flag',
+      pairs: 4,
+      mixtures: 4,
+    })) {
+      const flags = fileSystem.readFile('/data/IDENTITY')[12];
+      const opened = await new StorageBench({ fileSystem }).open();
+      expect(opened.state().acceptedIdx, label).toBe(4);
+      seen.add(`flags ${flags}, snapshot ${opened.state().snapshotIdx}`);
+      await opened.close();
+    }
+    expect([...seen].sort()).toEqual([
+      'flags 0, snapshot 0',
+      'flags 1, snapshot 0',
+      'flags 1, snapshot 3',
+    ]);
+  });
 
   it('asks for a program that knows snapshots, in earlier data from the first one on (D4)', async () => {
     const required = bytes();

@@ -3,7 +3,9 @@
  */
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Client } from '../../../src/core/client/index.js';
 import { connectToCluster, findCluster } from '../../../src/core/cluster/index.js';
@@ -12,11 +14,12 @@ import { TempCluster } from '../../support/temp-cluster.js';
 import { until } from '../../support/until.js';
 
 const WRITERS = 4;
+const READS = 500;
 
 let cluster: TempCluster;
 let load: Load;
 
-/** Writers that count up, each its own key: what was acknowledged must stay. */
+/** Writers of a new key each time: all that was acknowledged must stay. */
 class Load {
   readonly acknowledged = Array.from({ length: WRITERS }, () => 0);
   readonly #client: Client;
@@ -33,12 +36,30 @@ class Load {
     await until(() => before.every((count, i) => this.acknowledged[i]! > count), 'writes go on');
   }
 
+  /** So much that every node makes a snapshot. */
+  async fill(): Promise<void> {
+    const value = { kind: 'bytes', value: new Uint8Array(1_000_000) } as const;
+    for (let i = 0; i < 24; i++) await this.#client.put(`large${i}`, value);
+    await until(
+      () => [1, 2, 3].every((pid) => snapshotFiles(pid).join().includes('.snap')),
+      'snapshots',
+    );
+  }
+
   async end(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#writers);
     for (const [writer, count] of this.acknowledged.entries()) {
-      const found = await this.#client.get(`writer${writer}`);
-      expect(found?.value).toEqual({ kind: 'u64', value: BigInt(count) });
+      for (let from = 1; from <= count; from += READS) {
+        const numbers = Array.from(
+          { length: Math.min(READS, count + 1 - from) },
+          (_, i) => from + i,
+        );
+        const found = await Promise.all(
+          numbers.map((n) => this.#client.get(`writer${writer}:${n}`)),
+        );
+        expect(found.map((item) => Number(item?.value.value))).toEqual(numbers);
+      }
     }
     this.#client.close();
   }
@@ -47,7 +68,7 @@ class Load {
     while (!this.#isOver) {
       const next = BigInt(this.acknowledged[writer]! + 1);
       // While no node runs, calls fail at once. A value that may have been stored is stored again.
-      const put = () => this.#client.put(`writer${writer}`, next).catch(() => undefined);
+      const put = () => this.#client.put(`writer${writer}:${next}`, next).catch(() => undefined);
       await until(put, 'a write is acknowledged');
       this.acknowledged[writer]! += 1;
     }
@@ -59,6 +80,11 @@ async function begin(nodeCount: number): Promise<void> {
   await cluster.ok('start');
   const found = findCluster({ directory: cluster.directory });
   load = new Load(await connectToCluster(found, { deadlineMs: 30_000 }));
+}
+
+function snapshotFiles(pid: number): readonly string[] {
+  const path = cluster.path('data', `node${pid}`, 'snap');
+  return existsSync(path) ? readdirSync(path) : [];
 }
 
 function nodeLogs(): string {
@@ -152,12 +178,64 @@ describe('omnikv member', () => {
     // The leader has handed over before it left, so that writes never wait for two changes at once.
     expect(nodeLogs()).toContain('"took-over"');
     await load.hasGoneOn();
-    const left = (await members()) as readonly number[];
-    await cluster.ok('member', 'remove', 'leader', ...left.slice(1).map(String)).catch(() => '');
-    const [last] = (await members()) as readonly number[];
+    const [last, other, ...rest] = (await members()) as readonly number[];
+    const { stderr } = await cluster.run(['member', 'remove', ...rest.map(String)]);
+    expect(stderr).toContain('2 of 2 must run: no node may fail');
+    await cluster.ok('member', 'remove', String(other));
+    expect(await members()).toEqual([last]);
     await load.hasGoneOn();
     await load.end();
-    expect(readdirSync(cluster.path('data'))).toContain(`node${last}`);
+    expect(cluster.livingProcesses()).toHaveLength(1);
+  });
+
+  it.each(['the leader', 'all nodes'])(
+    'replaces a lost disk although SIGKILL hits %s while the snapshot is fetched',
+    async (who) => {
+      await begin(3);
+      await load.fill();
+      await cluster.ok('crash', '2');
+      rmSync(cluster.path('data', 'node2'), { recursive: true });
+      await load.hasGoneOn();
+      const { leader, nodes } = await cluster.statusOnce(3);
+      const { osPid } = (nodes as { pid: number; osPid: number }[]).find(
+        ({ pid }) => pid === leader,
+      )!;
+      const command = spawn(process.execPath, [RUN_JS, 'member', 'replace', '2'], {
+        ...{ cwd: cluster.directory, env: cliEnvironment(), stdio: ['ignore', 'ignore', 'pipe'] },
+      });
+      const ended = Promise.all([once(command, 'exit'), text(command.stderr)]);
+      await until(() => snapshotFiles(4).length > 0, 'node 4 fetches');
+      for (const each of who === 'all nodes' ? cluster.livingProcesses() : [osPid])
+        process.kill(each, 'SIGKILL');
+      await cluster.ok('start', '1,3');
+      const [[status], stderr] = (await ended) as [[number], string];
+      if (who === 'the leader') expect(status, stderr).toBe(0);
+      else {
+        // It ends with its new node, as it would at a power cut.
+        expect(stderr).toContain('omnikv member replace 2 goes on');
+        await cluster.ok('member', 'replace', '2');
+      }
+      expect(await members()).toEqual([1, 3, 4]);
+      expect(await cluster.ok('verify', '--timeout', '60s')).toMatch(/^3 nodes have applied/);
+      await cluster.ok('crash', '1');
+      await load.hasGoneOn();
+      await load.end();
+      expect(cluster.livingProcesses()).toHaveLength(2);
+    },
+  );
+
+  it('proposes nothing that would leave no quorum, and says when its time is over (M6)', async () => {
+    await begin(3);
+    await cluster.ok('leader', 'move', '1');
+    await cluster.ok('crash', '2');
+    await load.hasGoneOn();
+    const { status, error } = await cluster.json('member', 'remove', '3', '--timeout', '2s');
+    expect([status, error?.message]).toEqual([
+      124,
+      expect.stringContaining('node 3 did not leave'),
+    ]);
+    await load.hasGoneOn();
+    await load.end();
   });
 
   it('goes on where a killed command ended, and where the leader or all nodes died meanwhile', async () => {
