@@ -3,11 +3,13 @@
  *
  * Puts of 256 callers at a fixed rate. Checked: no election; memory of each node flat after warm-up
  * (last third of the samples against the second); open files constant; event loops never late (R6,
- * R7, R8). Then a recorded run, judged by omnikv check. The rate keeps the log below 10 GB a node.
+ * R7, R8); less than 1 GB on the disk of each node. Then a recorded run, judged by omnikv check.
  *
  * npm run soak:steady -- --minutes 10 --rate 20000
+ * npm run soak:steady -- --rate 0 --value-size 1024     (as fast as it goes)
  */
 
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { clusterOf, connectTo } from './lab/cluster-client.js';
@@ -19,6 +21,7 @@ import { PutLoad } from './lab/put-load.js';
 const options = readOptions({
   minutes: 10,
   rate: 20_000,
+  'value-size': 0,
   callers: 256,
   nodes: 3,
   'sample-seconds': 2,
@@ -27,6 +30,7 @@ const options = readOptions({
   json: false,
 });
 const MAX_GROWTH = 1.15;
+const MAX_DISK_MB = 1_000;
 const MAX_LOOP_DELAY_MS = 50;
 /** A segment that is being prepared, or read for a follower, is open for a moment. */
 const MAX_MORE_FILES = 2;
@@ -45,22 +49,30 @@ async function expectDone(lab, ...args) {
   );
 }
 
-async function collect(client, osPids, load) {
+function diskMbOf(lab, pid) {
+  const data = join(lab.directory, 'data', `node${pid}`);
+  const sizeOf = (name) => statSync(join(data, name), { throwIfNoEntry: false })?.size ?? 0;
+  return readdirSync(data, { recursive: true }).reduce((sum, name) => sum + sizeOf(name), 0) / 1e6;
+}
+
+async function collect(lab, client, osPids, load) {
   const rounds = [];
+  let diskMb = 0;
   const endMs = performance.now() + options.minutes * 60_000;
   const startedMs = performance.now();
   load.start();
   while (performance.now() < endMs) {
     await sleep(options['sample-seconds'] * 1_000);
     rounds.push(await sampleNodes(client, osPids));
+    diskMb = Math.max(diskMb, ...[...osPids.keys()].map((pid) => diskMbOf(lab, pid)));
   }
   const rate = (load.count * 1_000) / (performance.now() - startedMs);
   await load.stop();
-  return { rounds, rate };
+  return { rounds, rate, diskMb };
 }
 
 /** What was seen, as lines of the table: each with what it is held to. */
-function judge({ rounds, rate }, load) {
+function judge({ rounds, rate, diskMb }, load) {
   const third = Math.floor(rounds.length / 3);
   const [second, last] = [rounds.slice(third, 2 * third), rounds.slice(2 * third)];
   const all = rounds.flat();
@@ -72,6 +84,9 @@ function judge({ rounds, rate }, load) {
       holds: rate >= options.rate * MIN_RATE_SHARE,
     }),
     line('puts that failed', String(load.errors), '0', { holds: load.errors === 0 }),
+    line('most on a disk', `${diskMb.toFixed(0)} MB`, `< ${MAX_DISK_MB} MB`, {
+      holds: diskMb < MAX_DISK_MB,
+    }),
     line('leaders seen', [...leaders].join(' '), 'one', { holds: leaders.size === 1 }),
     line('ballots seen', [...ballots].join(' '), 'one', { holds: ballots.size === 1 }),
     line('loop delay p99', `${worstMs.toFixed(1)} ms`, `< ${MAX_LOOP_DELAY_MS} ms`, {
@@ -129,9 +144,13 @@ async function run(lab) {
   const client = connectTo(lab.directory, { deadlineMs: 10_000, maxSessions: options.callers });
   // Its questions must not wait behind the load's.
   const observer = connectTo(lab.directory, { deadlineMs: 2_000 });
-  const load = new PutLoad(client, { callers: options.callers, rate: options.rate });
+  const load = new PutLoad(client, {
+    callers: options.callers,
+    rate: options.rate || undefined,
+    valueSizeBytes: options['value-size'] || undefined,
+  });
   try {
-    const seen = await collect(observer, await osPidsOf(observer, pids), load);
+    const seen = await collect(lab, observer, await osPidsOf(observer, pids), load);
     if (load.firstError !== undefined) say(`first error: ${load.firstError}`);
     return [...judge(seen, load), await judgeRecorded(lab)];
   } finally {
@@ -141,7 +160,7 @@ async function run(lab) {
 }
 
 say(
-  `steady load: ${options.minutes} min, ${options.callers} callers, ${options.rate} puts/s, ` +
+  `steady load: ${options.minutes} min, ${options.callers} callers, ${options.rate || 'the most'} puts/s, ` +
     `${options.nodes} nodes`,
 );
 const lab = await createLab('steady');
