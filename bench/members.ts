@@ -2,7 +2,7 @@
  * What does a change of members cost whoever writes? Under full load nodes are replaced, a follower and the leader in
  * turns, and then the whole majority.
  *
- * npm run bench:members -- --keys 1000000 --value-size 8 --changes 6
+ * npm run bench:members -- --keys 1000000 --value-size 8 --changes 6 --vs etcd
  *
  * Each change is one command, which makes and starts the new nodes on the same cores. The pause is the longest time
  * without an acknowledgement around the moment in which the next configuration began; the log of a node tells that.
@@ -16,9 +16,10 @@ import { readArguments } from './bench-options.js';
 import { connectTo, fillKeys, runScript, withSystem } from './bench-run.js';
 import { runOmnikv } from './omnikv/omnikv-system.js';
 import { besideNode, nodeStartMs } from './node-start.js';
+import { EtcdMembers } from './peers/etcd-members.js';
 import { median } from './report.js';
 import { WARM_UP_MS } from './system.js';
-import { omnikvAlone } from './systems.js';
+import { omnikvAlone, systemsAgainst, type MeasuredSystem } from './systems.js';
 import { reportTargets, say, type Target } from './targets.js';
 import { nowMs, whileWriting, type Span, type Writes } from './writes.js';
 
@@ -130,7 +131,9 @@ async function fill(address: string, { keys, valueBytes }: Data): Promise<void> 
 }
 
 await runScript('bench:members', async () => {
-  const given = readArguments({ keys: `${JOIN_KEYS}`, 'value-size': '8', changes: '6' });
+  const given = readArguments({ keys: `${JOIN_KEYS}`, 'value-size': '8', changes: '6', vs: '' });
+  const [, etcd] = systemsAgainst(given.list('vs').join());
+  if (given.list('vs').some((name) => name !== 'etcd')) throw new Error('--vs: only etcd');
   const data = { keys: given.count('keys'), valueBytes: given.count('value-size') };
   const nodeMs: number[] = [];
   for (let i = 0; i < NODE_STARTS; i++) nodeMs.push(await nodeStartMs());
@@ -146,8 +149,52 @@ await runScript('bench:members', async () => {
     });
     return result.map((command) => changeOf(command, writes));
   });
-  reportTargets({ targets: targetsOf(changes, data, nodeMs), figures: changes }, given.isJson);
+  const theirs = etcd && (await changesOfEtcd(etcd, data, given.count('changes')));
+  const beside = theirs === undefined ? [] : besideEtcd(changes.slice(0, -1), theirs);
+  const targets = [...targetsOf(changes, data, nodeMs), ...beside];
+  reportTargets({ targets, figures: changes }, given.isJson);
 });
+
+async function changesOfEtcd(
+  etcd: MeasuredSystem,
+  data: Data,
+  count: number,
+): Promise<readonly Change[]> {
+  return await withSystem(etcd, 3, async ({ address }, directory) => {
+    const members = new EtcdMembers(address, directory);
+    await members.fill(data.keys, data.valueBytes);
+    const load = { directory, etcdAddress: address, ...data };
+    const { result, writes } = await whileWriting(load, async () => {
+      const commands: Command[] = [];
+      for (let i = 0; i < count; i++) {
+        await sleep(WARM_UP_MS);
+        const { startedMs, changedMs } = await members.replaceFollower();
+        say(`etcd: replaced after ${((changedMs - startedMs) / 1_000).toFixed(1)} s`);
+        const before = { fromMs: startedMs - BASELINE_MS, toMs: startedMs };
+        const during = { fromMs: startedMs, toMs: nowMs() };
+        commands.push({ replaced: 'random', before, during, changedMs });
+      }
+      await sleep(AROUND_CHANGE_MS);
+      return commands;
+    }).finally(() => members.stop());
+    return result.map((command) => changeOf(command, writes));
+  });
+}
+
+function besideEtcd(ours: readonly Change[], theirs: readonly Change[]): readonly Target[] {
+  const rows = [
+    ['pause at a change, ms', 'pauseMs'],
+    ['longest time without a write, ms', 'longestSilenceMs'],
+    ['from typing to voting, ms', 'joinMs'],
+    ['writes a second', 'perSecondBefore'],
+  ] as const;
+  return rows.map(([what, figure]) => {
+    const medianOf = (changes: readonly Change[]) => median(changes.map((each) => each[figure]));
+    const [our, their] = [medianOf(ours), medianOf(theirs)];
+    const measured = `${our.toFixed(0)} to ${their.toFixed(0)}: ${(our / their).toFixed(2)} ×`;
+    return { what: `beside etcd, medians: ${what}`, measured, target: '', holds: undefined };
+  });
+}
 
 function targetsOf(
   changes: readonly Change[],

@@ -53,8 +53,12 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 }
 
 /** Tries until `attempt` is true. What it throws meanwhile only counts at the end. */
-export async function untilReady(what: string, attempt: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + READY_TIMEOUT_MS;
+export async function untilReady(
+  what: string,
+  attempt: () => Promise<boolean>,
+  timeoutMs = READY_TIMEOUT_MS,
+): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
   let cause: unknown;
   while (performance.now() < deadlineMs) {
     try {
@@ -64,5 +68,5 @@ export async function untilReady(what: string, attempt: () => Promise<boolean>):
     }
     await sleep(READY_POLL_MS);
   }
-  throw new Error(`${what} was not ready within ${READY_TIMEOUT_MS / 1_000} s`, { cause });
+  throw new Error(`${what} was not ready within ${timeoutMs / 1_000} s`, { cause });
 }

@@ -7,6 +7,8 @@
 
 import { connectToCluster, findCluster } from '#dist/core/cluster/index.js';
 import { keyName } from './keys.js';
+import { connect as connectToEtcd } from './peers/etcd-driver.js';
+import type { Driver } from './system.js';
 import { valueOf } from './values.js';
 import { nowMs, type Burst, type WriteLoad } from './writes.js';
 
@@ -15,8 +17,8 @@ const NUMBER_BYTES = 8;
 /** A day. Memory is taken as it is written. */
 const MAX_MS = 86_400_000;
 
-const { directory, keys, valueBytes } = JSON.parse(process.argv[2] ?? '') as WriteLoad;
-const client = await connectToCluster(findCluster({ directory }), { deadlineMs: 30_000 });
+const { directory, etcdAddress, keys, valueBytes } = JSON.parse(process.argv[2] ?? '') as WriteLoad;
+const driver = await connect();
 // By the millisecond.
 const counts = new Uint16Array(MAX_MS);
 const firstsMs = new Float64Array(MAX_MS);
@@ -25,15 +27,25 @@ const beganMs = nowMs();
 let sequence = 0;
 let isOver = false;
 
+async function connect(): Promise<Pick<Driver, 'put'>> {
+  if (etcdAddress !== undefined) {
+    const etcd = await connectToEtcd({
+      address: etcdAddress,
+      concurrency: CONCURRENCY,
+      valueBytes,
+    });
+    // Our client repeats by itself what a change of the leader has lost.
+    return { put: (key, n) => etcd.put(key, n).catch(() => etcd.put(key, n)) };
+  }
+  const client = await connectToCluster(findCluster({ directory }), { deadlineMs: 30_000 });
+  if (valueBytes === NUMBER_BYTES) return { put: (key, n) => client.put(key, BigInt(n)) };
+  return { put: (key, n) => client.put(key, { kind: 'bytes', value: valueOf(valueBytes, n) }) };
+}
+
 async function caller(): Promise<void> {
   while (!isOver) {
     const next = sequence++;
-    await client.put(
-      keyName(next % keys),
-      valueBytes === NUMBER_BYTES
-        ? BigInt(next)
-        : { kind: 'bytes', value: valueOf(valueBytes, next) },
-    );
+    await driver.put(keyName(next % keys), next);
     const atMs = nowMs();
     const slot = Math.floor(atMs - beganMs);
     if (counts[slot]!++ === 0) firstsMs[slot] = atMs;
@@ -45,7 +57,6 @@ process.once('message', () => (isOver = true));
 process.once('disconnect', () => process.exit());
 process.send?.('writing');
 await Promise.all(Array.from({ length: CONCURRENCY }, caller));
-client.close();
 const bursts = [...counts.subarray(0, Math.ceil(nowMs() - beganMs))].map((count, slot): Burst => {
   return { count, firstMs: firstsMs[slot]!, lastMs: lastsMs[slot]! };
 });

@@ -12,6 +12,8 @@ export const nowMs = (): number => performance.timeOrigin + performance.now();
 
 export interface WriteLoad {
   readonly directory: string;
+  /** Set: they go to etcd there instead. */
+  readonly etcdAddress?: string;
   readonly keys: number;
   /** 8: numbers. */
   readonly valueBytes: number;

@@ -1,5 +1,6 @@
 /** etcd, with its default timings and with short ones. */
 
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
 import type { RunningNode, System } from '../system.js';
@@ -9,9 +10,10 @@ interface Status {
   readonly header: { readonly member_id: string };
   /** The member id of the leader; "0" or nothing where there is none. */
   readonly leader?: string;
+  readonly raftAppliedIndex?: string;
 }
 
-async function statusAt(url: string): Promise<Status> {
+export async function statusAt(url: string): Promise<Status> {
   const response = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' });
   return (await response.json()) as Status;
 }
@@ -21,6 +23,23 @@ async function isHealthy(url: string): Promise<boolean> {
   const response = await fetch(`${url}/health`);
   const answer = (await response.json()) as { readonly health: string };
   return answer.health === 'true';
+}
+
+/** `cluster`: name=peerUrl of all members, with commas. */
+export function startEtcd(
+  member: Readonly<Record<'name' | 'dataPath' | 'clientUrl' | 'peerUrl', string>>,
+  cluster: string,
+  more: readonly string[],
+): ChildProcess {
+  const args = [
+    ...['--name', member.name, '--data-dir', member.dataPath, '--logger', 'zap'],
+    ...['--listen-client-urls', member.clientUrl, '--log-level', 'error'],
+    ...['--advertise-client-urls', member.clientUrl],
+    ...['--listen-peer-urls', member.peerUrl],
+    ...['--initial-advertise-peer-urls', member.peerUrl],
+    ...['--initial-cluster', cluster, ...more],
+  ];
+  return startProcess('etcd', args, `${member.dataPath}.log`);
 }
 
 function etcdWith(name: string, timings: readonly string[]): System {
@@ -40,18 +59,7 @@ function etcdWith(name: string, timings: readonly string[]): System {
         peerUrl: `http://127.0.0.1:${ports[nodeCount + i] ?? 0}`,
       }));
       const cluster = members.map((member) => `${member.name}=${member.peerUrl}`).join(',');
-      const children = members.map((member) => {
-        const args = [
-          ...['--name', member.name, '--data-dir', member.dataPath, '--logger', 'zap'],
-          ...['--listen-client-urls', member.clientUrl, '--log-level', 'error'],
-          ...['--advertise-client-urls', member.clientUrl],
-          ...['--listen-peer-urls', member.peerUrl],
-          ...['--initial-advertise-peer-urls', member.peerUrl],
-          ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
-          ...timings,
-        ];
-        return startProcess('etcd', args, `${member.dataPath}.log`);
-      });
+      const children = members.map((member) => startEtcd(member, cluster, timings));
       const nodes = members.map((member, i): RunningNode => {
         const { name: memberName, dataPath, clientUrl } = member;
         return { name: memberName, osPid: children[i]?.pid ?? 0, dataPath, address: clientUrl };
