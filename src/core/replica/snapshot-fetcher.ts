@@ -89,6 +89,11 @@ export class SnapshotFetcher {
     return (this.#progress * this.snapshotIdx) / this.#options.offer.decidedIdx;
   }
 
+  /** What its file takes so far. */
+  get sizeBytes(): number {
+    return this.#position;
+  }
+
   get #progress(): number {
     return this.#position / this.#options.offer.snapshot.sizeBytes;
   }

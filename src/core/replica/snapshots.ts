@@ -175,7 +175,9 @@ export class Snapshots {
     const { sizeBytes } = offer.snapshot;
     // A member gets the room of its old files back. Who joins has none, and a next snapshot must fit, too (X13).
     const isMember = consensus.getConfiguration()?.members.includes(pid) === true;
-    if (settings.store.hasRoomFor(isMember ? sizeBytes : 2 * sizeBytes)) {
+    const neededBytes = isMember ? sizeBytes : 2 * sizeBytes;
+    // A fetch that gives way frees its file.
+    if (settings.store.hasRoomFor(neededBytes - (this.#fetcher?.sizeBytes ?? 0))) {
       this.#tooLarge = undefined;
       this.#fetch(from, offer);
     } else if (this.#fetcher === undefined) {

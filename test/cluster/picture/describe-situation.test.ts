@@ -229,3 +229,13 @@ it.each([
   const picture = labPicture({ nodes: 3, leader: 1, says: { 2: says } });
   expect(describeSituation(situationOf(picture))).toMatch(new RegExp(`^node 1 leads.*; ${words}`));
 });
+
+it('a member without room for its snapshot is not counted on to accept (X13)', () => {
+  const picture = labPicture({
+    nodes: 3,
+    leader: 1,
+    down: [3],
+    says: { 2: { noRoomForBytes: 2e9 } },
+  });
+  expect(describeSituation(situationOf(picture))).toContain('writes are refused');
+});

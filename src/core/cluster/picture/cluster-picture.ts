@@ -9,7 +9,7 @@
 import { compareBallots, parseBallot, ZERO_BALLOT, type Ballot } from '../../omnipaxos/ballot.js';
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
 import type { Standing } from '../members/in-force.js';
-import type { ClusterStatus, NodeState, NodeView } from './cluster-status.js';
+import { lacksRoom, type ClusterStatus, type NodeState, type NodeView } from './cluster-status.js';
 import type { Difference } from './compare-states.js';
 import { isHeard, linksBetween, type LinkPicture } from './link-picture.js';
 import type { FlexibleQuorum } from '../../membership.js';
@@ -200,7 +200,7 @@ function nodeOf(view: NodeView, facts: Facts): NodePicture {
     decidedIdx: status?.decidedIdx,
     acceptedIdx: status?.acceptedIdx,
     lag: status === undefined ? undefined : facts.decidedIdx - status.decidedIdx,
-    isDiskFull: status?.isDiskFull ?? false,
+    isDiskFull: lacksRoom(status),
     disk: status?.disk,
   };
 }
