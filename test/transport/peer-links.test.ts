@@ -279,3 +279,23 @@ describe('peers that hang', () => {
     expect(a.log.at(-1)).toMatchObject({ event: 'peer-down', fields: { reason: 'disconnected' } });
   });
 });
+
+describe('a node that is no member, and stays connected, is dialled again (M7)', () => {
+  it('after an attempt has failed', async () => {
+    const member = await world.started(1, []);
+    const joining = world.node(4, [1]);
+    joining.links.start();
+    await until(() => member.dials.has(4), 'it is dialled in vain');
+    await joining.server.listen();
+    await until(() => member.links.isUp(4), 'the member can answer');
+  });
+
+  it('after the connection to it has ended', async () => {
+    const member = await world.started(1, []);
+    const joining = await world.started(4, [1]);
+    await until(() => member.links.isUp(4), 'the link is up');
+    joining.links.rejectFrame(1, 'this direction alone');
+    await until(() => member.events.length === 3, 'the member can answer');
+    expect(member.events).toEqual(['up 4', 'down 4', 'up 4']);
+  });
+});

@@ -48,7 +48,7 @@ export interface PeerLinkOptions {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly log: LogThrottle;
-  /** False: a lost connection is made again only once the peer has connected. */
+  /** False: a lost connection is made again only while the peer is connected. */
   isKept(): boolean;
   /** A fault cuts one of the directions. */
   isBlocked(): boolean;
@@ -260,7 +260,8 @@ export class PeerLink {
   /** Exponential, with jitter: all nodes see a restart at the same moment. */
   #dialLater(): void {
     const { random, scheduler } = this.#options;
-    if (!this.#options.isKept()) return;
+    // A peer whose own connection stands sees nothing wrong, and would wait for answers for ever.
+    if (!this.#options.isKept() && this.#inbound === undefined) return;
     const exponent = Math.min(this.#failureCount, 16);
     const fullMs = Math.min(RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS * 2 ** exponent);
     const delayMs = fullMs * (0.5 + random.fraction() / 2);
