@@ -5,29 +5,24 @@
  * written down here first. `types` means: `import type` only.
  */
 
-const PORTS = '^src/core/platform/ports[.]ts$';
+const PORTS = '^src/core/platform/ports/index[.]ts$';
 /** What can be wrong with a link: values and types, without imports. */
 const LINK_FAULT = '^src/core/wire/link-fault[.]ts$';
 const LEAVES =
   '^src/core/(errors|error-ids|system-error|exit-status|limits|assert|membership|bytes|text|endpoint)[.]ts$';
 /** The order of ballots and logs: pure, and there must be one only. */
-const BALLOT = '^src/core/omnipaxos/ballot[.]ts$';
+const BALLOT = '^src/core/omnipaxos/model/ballot[.]ts$';
 const room = (name) => `^src/core/${name}/`;
 
 /** room → what it may import besides itself, the leaves and npm packages named in `packages`. */
 const ROOMS = {
   omnipaxos: {},
-  kv: { types: [room('operations')] },
-  // What may be said to the store, and its bytes.
-  operations: {
-    core: [
-      '^src/core/kv/(value|validate)[.]ts$',
-      '^src/core/wire/(value-codec|decode-failure|byte-reader|byte-writer)[.]ts$',
-    ],
-  },
+  codec: { node: ['zlib'] },
+  kv: { core: [room('codec')], types: [room('omnipaxos')] },
+  library: { core: ['^src/core/'] },
   config: {
     // The default FileSystem of `withToml`: the library's user has no port at hand.
-    core: [room('omnipaxos'), PORTS, LINK_FAULT, '^src/core/platform/node-file-system[.]ts$'],
+    core: [room('omnipaxos'), PORTS, LINK_FAULT, '^src/core/platform/node/node-file-system[.]ts$'],
     // Computations only: paths and checksums. Files come through the port.
     node: ['path', 'zlib'],
     packages: ['@iarna/toml', 'zod'],
@@ -39,13 +34,12 @@ const ROOMS = {
   },
   wire: {
     // R5: client, server and codecs check a key and a value by the same function.
-    core: [room('operations'), '^src/core/kv/(validate|nonce|utf8)[.]ts$'],
+    core: [room('codec'), room('kv/operations'), room('kv/model')],
     types: [room('omnipaxos'), room('kv')],
-    node: ['zlib'],
   },
-  storage: { core: [room('wire'), BALLOT, PORTS], types: [room('omnipaxos')] },
+  storage: { core: [room('codec'), room('wire'), BALLOT, PORTS], types: [room('omnipaxos')] },
   replica: {
-    core: [room('omnipaxos'), room('kv'), room('storage'), room('wire'), PORTS],
+    core: [room('codec'), room('omnipaxos'), room('kv'), room('storage'), room('wire'), PORTS],
   },
   transport: { core: [room('wire'), PORTS], types: [room('omnipaxos')], node: ['net'] },
   server: {
@@ -55,13 +49,13 @@ const ROOMS = {
   client: {
     core: [
       room('wire'),
-      room('operations'),
+      room('kv/operations'),
       room('transport'),
       // A handle can write down its history; the checker's words for it are the format.
       room('checker'),
       PORTS,
-      '^src/core/kv/(value|validate|nonce)[.]ts$',
-      '^src/core/platform/node-(clock|random|scheduler)[.]ts$',
+      room('kv/model'),
+      '^src/core/platform/node/node-(clock|random|scheduler)[.]ts$',
     ],
     types: [room('kv')],
   },
@@ -88,7 +82,7 @@ const ROOMS = {
       room('client'),
       room('checker'),
       // A seed means the same faults as in `omnikv chaos`.
-      '^src/core/simulator/seed[.]ts$',
+      '^src/core/simulator/base/seed[.]ts$',
     ],
     node: ['.*'],
   },
@@ -98,10 +92,10 @@ const ROOMS = {
     node: ['path', 'timers'],
   },
   load: { core: [room('client'), PORTS], types: [room('kv')] },
-  checker: { types: [room('kv'), room('operations')] },
+  checker: { types: [room('kv'), room('kv/operations')] },
   simulator: {
     core: [
-      ...['omnipaxos', 'kv', 'operations', 'wire', 'storage', 'replica', 'checker'].map(room),
+      ...['omnipaxos', 'kv', 'codec', 'wire', 'storage', 'replica', 'checker'].map(room),
       PORTS,
       // The client itself, without promises and sockets.
       '^src/core/client/callback-client[.]ts$',
@@ -111,7 +105,7 @@ const ROOMS = {
 };
 
 function allowedOf(rule) {
-  return [LEAVES, ...(rule.core ?? [])];
+  return [LEAVES, room('codec'), ...(rule.core ?? [])];
 }
 
 function rulesOf(name, rule) {
@@ -207,7 +201,7 @@ module.exports = {
           // `omnikv demo` is a cluster of which nothing may stay.
           room('testing'),
           '^src/core/kv/',
-          room('operations'),
+          room('kv/operations'),
           '^src/core/wire/',
         ],
       },
@@ -218,7 +212,11 @@ module.exports = {
       severity: 'error',
       // `log show` decodes the entries that it reads from the files.
       from: { path: '^src/(commands|cli)/', pathNot: '^src/cli/views/log-entry[.]ts$' },
-      to: { path: '^src/core/(kv|wire)/', dependencyTypesNot: ['type-only'] },
+      to: {
+        path: '^src/core/(kv|wire)/',
+        pathNot: room('kv/operations'),
+        dependencyTypesNot: ['type-only'],
+      },
     },
     {
       name: 'core-has-no-face',

@@ -10,7 +10,7 @@ import tseslint from 'typescript-eslint';
 const pureRooms = ['omnipaxos', 'kv', 'storage', 'replica', 'simulator', 'load', 'checker'].map(
   (room) => `src/core/${room}/**/*.ts`,
 );
-const promiseFreeRooms = ['omnipaxos', 'kv', 'wire', 'simulator', 'checker'].map(
+const promiseFreeRooms = ['omnipaxos', 'kv', 'codec', 'wire', 'simulator', 'checker'].map(
   (room) => `src/core/${room}/**/*.ts`,
 );
 
@@ -133,8 +133,8 @@ export default tseslint.config(
     },
   },
   {
-    files: ['src/core/wire/**/*.ts'],
-    ignores: ['src/core/wire/checksum.ts'],
+    files: ['src/core/{codec,wire}/**/*.ts'],
+    ignores: ['src/core/codec/checksum.ts'],
     rules: {
       'no-restricted-imports': [
         'error',

@@ -8,12 +8,12 @@
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { KvStateMachine } from '#dist/core/kv/kv-state-machine.js';
-import type { Value } from '#dist/core/kv/value.js';
-import { nodeClock } from '#dist/core/platform/node-clock.js';
-import { nodeScheduler } from '#dist/core/platform/node-scheduler.js';
-import { DEFAULT_TABLE_LIMITS } from '#dist/core/replica/proposer.js';
-import { SnapshotLoader } from '#dist/core/replica/snapshot-loader.js';
-import type { SnapshotReader } from '#dist/core/storage/snapshot-store.js';
+import type { Value } from '#dist/core/kv/model/value.js';
+import { nodeClock } from '#dist/core/platform/node/node-clock.js';
+import { nodeScheduler } from '#dist/core/platform/node/node-scheduler.js';
+import { DEFAULT_TABLE_LIMITS } from '#dist/core/replica/requests/proposer.js';
+import { SnapshotLoader } from '#dist/core/replica/snapshot/snapshot-loader.js';
+import type { SnapshotReader } from '#dist/core/storage/snapshot/snapshot-store.js';
 import { SnapshotEncoder } from '#dist/core/wire/snapshot-codec.js';
 import { keyName } from './keys.js';
 

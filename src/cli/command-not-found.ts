@@ -6,9 +6,9 @@
  */
 
 import { OmnikvError } from '../core/errors.js';
-import { nearest } from './edit-distance.js';
-import { OTHER_FLAGS, OTHER_WORDS } from './other-words.js';
-import { quoteForMessage } from './output.js';
+import { nearest } from './terminal/edit-distance.js';
+import { OTHER_FLAGS, OTHER_WORDS } from './base/other-words.js';
+import { quoteForMessage } from './terminal/output.js';
 
 interface HookOptions {
   readonly id: string | undefined;

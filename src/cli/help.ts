@@ -6,7 +6,7 @@
 
 import { CommandHelp as OclifCommandHelp, Help as OclifHelp } from '@oclif/core/help';
 import { drawCommandList, drawFirstSteps } from './views/draw-help.js';
-import { Output } from './output.js';
+import { Output } from './terminal/output.js';
 
 class CommandHelp extends OclifCommandHelp {
   /** Without the summary, which stands on top already. */

@@ -4,9 +4,9 @@
 
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
-import { parseByteRate } from './views/byte-rate.js';
-import { durationFlag } from './flags.js';
-import { parsePercent } from './views/percent.js';
+import { parseByteRate } from './base/byte-rate.js';
+import { durationFlag } from './base/flags.js';
+import { parsePercent } from './base/percent.js';
 
 /** The argument LINK…, as many as are typed. */
 export function linksArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {

@@ -3,7 +3,7 @@
  */
 
 import type { LinkShape } from '../core/cluster/index.js';
-import { usageError } from './to-omnikv-error.js';
+import { usageError } from './base/to-omnikv-error.js';
 
 export interface LinkShapeFlags {
   readonly delay?: number | undefined;

@@ -6,8 +6,8 @@
  */
 
 import { resolveSelectors, type Cluster } from '../core/cluster/index.js';
-import type { FileSystem } from '../core/platform/ports.js';
-import { ClusterCommand } from './cluster-command.js';
+import type { FileSystem } from '../core/platform/ports/index.js';
+import { ClusterCommand } from './base/cluster-command.js';
 
 export interface LogTarget {
   readonly pid: number;

@@ -8,10 +8,10 @@
 
 import { homedir } from 'node:os';
 
-import { prepareArguments, wantsJson } from './arguments.js';
-import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './end-process.js';
-import { Output } from './output.js';
-import { toOmnikvError } from './to-omnikv-error.js';
+import { prepareArguments, wantsJson } from './base/arguments.js';
+import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './terminal/end-process.js';
+import { Output } from './terminal/output.js';
+import { toOmnikvError } from './base/to-omnikv-error.js';
 
 export async function main(argv: readonly string[], binUrl: string): Promise<void> {
   watchStreams();

@@ -4,8 +4,8 @@
 
 import { changeMembers } from '../core/cluster/index.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/limits.js';
-import { ClusterCommand, type DirectoryFlags } from './cluster-command.js';
-import { byDefault, durationFlag } from './flags.js';
+import { ClusterCommand, type DirectoryFlags } from './base/cluster-command.js';
+import { byDefault, durationFlag } from './base/flags.js';
 import { renderMembers } from './views/render-members.js';
 
 export function learnTimeoutFlag() {

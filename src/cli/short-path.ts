@@ -10,12 +10,12 @@
 import { openHandle } from '../core/client/index.js';
 import { findCluster } from '../core/cluster/find-cluster.js';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
-import { AnsweredError } from './answered-error.js';
-import { givenDirectory } from './arguments.js';
-import { commandBegins, endProcess, watchStreams } from './end-process.js';
+import { AnsweredError } from './terminal/answered-error.js';
+import { givenDirectory } from './base/arguments.js';
+import { commandBegins, endProcess, watchStreams } from './terminal/end-process.js';
 import { GivenWords, argument } from './operations/given-words.js';
 import { answerOf, writeAnswer, type Answer } from './operations/operation-outcome.js';
-import { Output } from './output.js';
+import { Output } from './terminal/output.js';
 import { VERBS, type KeyOperation } from './operations/verbs.js';
 
 /** The answers that are errors of a command. */

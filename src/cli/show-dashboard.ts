@@ -8,8 +8,8 @@ import { join } from 'node:path';
 
 import type { Cluster } from '../core/cluster/index.js';
 import { commandLine } from '../core/text.js';
-import type { Interruption } from './interruption.js';
-import type { JsonObject, Output } from './output.js';
+import type { Interruption } from './terminal/interruption.js';
+import type { JsonObject, Output } from './terminal/output.js';
 import { openPastEvents } from './views/read-past-events.js';
 
 export interface ShowOptions {

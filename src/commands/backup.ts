@@ -5,10 +5,10 @@
 import { resolve } from 'node:path';
 
 import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { counted } from '../cli/counted.js';
-import { snapshotTimeoutFlag } from '../cli/flags.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { counted } from '../cli/terminal/counted.js';
+import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { takeBackup } from '../core/backup/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 

@@ -11,7 +11,7 @@ import type { Readable } from 'node:stream';
 import { string } from '@oclif/core/args';
 import { BatchRun } from '../cli/operations/batch-run.js';
 import type { BatchLine } from '../cli/operations/batch-run.js';
-import { countFlag, timeoutFlag } from '../cli/flags.js';
+import { countFlag, timeoutFlag } from '../cli/base/flags.js';
 import { MAX_LINE_BYTES, readLines } from '../cli/operations/line-reader.js';
 import { parseOperationLine } from '../cli/operations/operation-line.js';
 import type { ParsedOperation } from '../cli/operations/operation-line.js';

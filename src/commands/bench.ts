@@ -7,18 +7,18 @@
 
 import { custom, option, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/flags.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/base/flags.js';
 import { LineFile } from '../cli/operations/line-file.js';
-import { renderTable } from '../cli/output.js';
+import { renderTable } from '../cli/terminal/output.js';
 import { shellQuote } from '../core/text.js';
-import { withNextStep } from '../cli/unavailable-error.js';
+import { withNextStep } from '../cli/base/unavailable-error.js';
 import type { Cluster } from '../core/cluster/index.js';
 import type { LoadOperation, LoadReport } from '../core/load/index.js';
 import { DEFAULT_SESSION_LIMIT, MAX_VALUE_BYTES } from '../core/limits.js';
-import { nodeClock } from '../core/platform/node-clock.js';
-import { nodeRandom } from '../core/platform/node-random.js';
-import { nodeScheduler } from '../core/platform/node-scheduler.js';
+import { nodeClock } from '../core/platform/node/node-clock.js';
+import { nodeRandom } from '../core/platform/node/node-random.js';
+import { nodeScheduler } from '../core/platform/node/node-scheduler.js';
 
 const OPERATIONS = ['put', 'get', 'incr', 'mixed'] as const satisfies readonly LoadOperation[];
 const MAX_KEYS = 10_000_000;

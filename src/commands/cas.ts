@@ -4,7 +4,7 @@
 
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { changeFlags } from '../cli/flags.js';
+import { changeFlags } from '../cli/base/flags.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 
 export default class Cas extends StoreCommand {

@@ -5,9 +5,9 @@
  */
 
 import { boolean, string } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { byDefault, durationFlag } from '../cli/flags.js';
-import { quoteForMessage } from '../cli/output.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { byDefault, durationFlag } from '../cli/base/flags.js';
+import { quoteForMessage } from '../cli/terminal/output.js';
 import {
   actionToJson,
   chaosToJson,
@@ -15,7 +15,7 @@ import {
   describeChaos,
 } from '../cli/views/render-chaos.js';
 import { drawSeed, formatSeed, randomOf, seedFlag } from '../cli/proof/seeds.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { CHAOS_KINDS, parseChaosKinds, runChaos } from '../core/cluster/index.js';
 
 export default class Chaos extends ClusterCommand {

@@ -3,8 +3,8 @@
  */
 
 import { string } from '@oclif/core/args';
-import { BaseCommand } from '../cli/base-command.js';
-import { byDefault, durationFlag } from '../cli/flags.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { readHistory } from '../cli/proof/read-history.js';
 import { describeVerdict, verdictError, verdictToJson } from '../cli/proof/render-verdict.js';
 

@@ -2,9 +2,9 @@
  * omnikv clusters: which clusters run on this machine, and where. It needs no cluster around it.
  */
 
-import { BaseCommand } from '../cli/base-command.js';
-import { timeoutFlag } from '../cli/flags.js';
-import { renderTable } from '../cli/output.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { timeoutFlag } from '../cli/base/flags.js';
+import { renderTable } from '../cli/terminal/output.js';
 import { runningClusters, type RunningCluster } from '../core/cluster/index.js';
 
 export default class Clusters extends BaseCommand {

@@ -6,7 +6,7 @@
 
 import { readFileSync } from 'node:fs';
 import { string } from '@oclif/core/args';
-import { BaseCommand } from '../cli/base-command.js';
+import { BaseCommand } from '../cli/base/base-command.js';
 
 const INSTALL = {
   bash: "echo 'source <(omnikv completion bash)' >> ~/.bashrc",

@@ -2,10 +2,10 @@
  * omnikv config: what the configuration files say, defaults filled in, and whether they are right.
  */
 
-import { ClusterCommand, nodesArgument } from '../cli/cluster-command.js';
-import { readNodeConfig } from '../cli/node-config-file.js';
-import { renderTable, toJson } from '../cli/output.js';
-import type { JsonObject } from '../cli/output.js';
+import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
+import { readNodeConfig } from '../cli/base/node-config-file.js';
+import { renderTable, toJson } from '../cli/terminal/output.js';
+import type { JsonObject } from '../cli/terminal/output.js';
 import {
   resolveSelectors,
   validateCluster,

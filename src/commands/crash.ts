@@ -2,8 +2,8 @@
  * omnikv crash: kills nodes as a crash would (SIGKILL). Nothing acknowledged is lost (S2).
  */
 
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/cluster-command.js';
-import { timeoutFlag } from '../cli/flags.js';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
+import { timeoutFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
 import { crashNodes, resolveSelectors } from '../core/cluster/index.js';
 

@@ -3,7 +3,7 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { faultDurationFlag, linksArgument, resetFlag } from '../cli/link-flags.js';
 import { renderBrokenLinks } from '../cli/views/render-links.js';
 import { breakLinks, resolveLinks } from '../core/cluster/index.js';

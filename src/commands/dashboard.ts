@@ -3,8 +3,8 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { portFlag } from '../cli/flags.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { portFlag } from '../cli/base/flags.js';
 import { showDashboard } from '../cli/show-dashboard.js';
 
 export default class Dashboard extends ClusterCommand {

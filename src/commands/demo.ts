@@ -3,9 +3,9 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base-command.js';
-import { portFlag } from '../cli/flags.js';
-import type { JsonObject } from '../cli/output.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { portFlag } from '../cli/base/flags.js';
+import type { JsonObject } from '../cli/terminal/output.js';
 import { showDashboard } from '../cli/show-dashboard.js';
 import { findCluster } from '../core/cluster/index.js';
 

@@ -3,7 +3,7 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { destroyCluster } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
 

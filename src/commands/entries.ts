@@ -2,15 +2,15 @@
  * omnikv entries: the entries in the log files of a node.
  */
 
-import { counted } from '../cli/counted.js';
-import { nodesArgument } from '../cli/cluster-command.js';
-import { indexFlag } from '../cli/flags.js';
+import { counted } from '../cli/terminal/counted.js';
+import { nodesArgument } from '../cli/base/cluster-command.js';
+import { indexFlag } from '../cli/base/flags.js';
 import { LogCommand } from '../cli/log-command.js';
 import type { LogTarget } from '../cli/log-command.js';
 import type { LogContents } from '../cli/views/log-contents.js';
-import { renderTable } from '../cli/output.js';
-import type { JsonObject } from '../cli/output.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { renderTable } from '../cli/terminal/output.js';
+import type { JsonObject } from '../cli/terminal/output.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/errors.js';
 
 export default class Entries extends LogCommand {

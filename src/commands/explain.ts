@@ -3,12 +3,12 @@
  */
 
 import { string } from '@oclif/core/args';
-import { BaseCommand } from '../cli/base-command.js';
-import { nearest } from '../cli/edit-distance.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { nearest } from '../cli/terminal/edit-distance.js';
 import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.js';
 import type { GlossaryEntry } from '../cli/glossary.js';
-import { quoteForMessage, renderTable } from '../cli/output.js';
-import { SCREEN_WIDTH, wrapText } from '../cli/views/wrap-text.js';
+import { quoteForMessage, renderTable } from '../cli/terminal/output.js';
+import { SCREEN_WIDTH, wrapText } from '../cli/terminal/wrap-text.js';
 import { ERROR_IDS, OmnikvError, describeError, isErrorId } from '../core/errors.js';
 import type { ErrorId } from '../core/errors.js';
 

@@ -5,10 +5,10 @@
 import { resolve } from 'node:path';
 
 import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { snapshotTimeoutFlag } from '../cli/flags.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { valueToJson } from '../cli/operations/render-value.js';
-import { toJson } from '../cli/output.js';
+import { toJson } from '../cli/terminal/output.js';
 import {
   openNewSnapshot,
   readItems,
@@ -16,7 +16,7 @@ import {
   type ReadPart,
   readSnapshot,
 } from '../core/backup/index.js';
-import { nodeFileSystem } from '../core/platform/node-file-system.js';
+import { nodeFileSystem } from '../core/platform/node/node-file-system.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 /** So many lines are written together. */

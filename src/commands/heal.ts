@@ -2,7 +2,7 @@
  * omnikv heal: takes the faults of links away, all of them unless links are named. Idempotent (U7).
  */
 
-import { ClusterCommand } from '../cli/cluster-command.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { linksArgument } from '../cli/link-flags.js';
 import { renderHealedLinks } from '../cli/views/render-links.js';
 import { healLinks, resolveLinks } from '../core/cluster/index.js';

@@ -3,7 +3,7 @@
  */
 
 import { string } from '@oclif/core/args';
-import { changeFlags } from '../cli/flags.js';
+import { changeFlags } from '../cli/base/flags.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 
 export default class Incr extends StoreCommand {

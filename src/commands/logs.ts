@@ -3,8 +3,8 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nodesArgument } from '../cli/cluster-command.js';
-import { indexFlag } from '../cli/flags.js';
+import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
+import { indexFlag } from '../cli/base/flags.js';
 import { LogTail } from '../cli/views/log-tail.js';
 import {
   logLineToJson,
@@ -13,7 +13,7 @@ import {
   timeOf,
 } from '../cli/views/render-log-line.js';
 import type { LogLine } from '../cli/views/render-log-line.js';
-import { loggerFileOf } from '../cli/node-config-file.js';
+import { loggerFileOf } from '../cli/base/node-config-file.js';
 import { resolveSelectors } from '../core/cluster/index.js';
 import { EXIT } from '../core/errors.js';
 

@@ -4,8 +4,8 @@
  * With --for it stays, and whatever ends it lets the nodes go on first.
  */
 
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/cluster-command.js';
-import { durationFlag } from '../cli/flags.js';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
+import { durationFlag } from '../cli/base/flags.js';
 import { renderPause, renderResume } from '../cli/views/render-report.js';
 import {
   pauseNodes,

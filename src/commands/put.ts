@@ -4,10 +4,10 @@
 
 import { string } from '@oclif/core/args';
 import { boolean, string as text } from '@oclif/core/flags';
-import { changeFlags, indexFlag } from '../cli/flags.js';
+import { changeFlags, indexFlag } from '../cli/base/flags.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
-import { usageError } from '../cli/to-omnikv-error.js';
-import { checked, decodeText } from '../cli/operations/value-argument.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { checked, decodeText } from '../cli/base/value-argument.js';
 import type { Value } from '../core/client/index.js';
 
 export default class Put extends StoreCommand {

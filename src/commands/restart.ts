@@ -3,8 +3,8 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/cluster-command.js';
-import { startTimeoutFlag } from '../cli/flags.js';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
+import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { resolveSelectors, restartNodes } from '../core/cluster/index.js';
 

@@ -6,10 +6,10 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { checkDirectoryFlag, ClusterCommand } from '../cli/cluster-command.js';
-import { counted } from '../cli/counted.js';
-import { indexFlag } from '../cli/flags.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { counted } from '../cli/terminal/counted.js';
+import { indexFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
 import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';

@@ -2,7 +2,7 @@
  * omnikv resume: lets paused nodes go on (SIGCONT). Resuming what runs is no error (U7).
  */
 
-import { ClusterCommand, describeWork, nodesArgument } from '../cli/cluster-command.js';
+import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { renderResume } from '../cli/views/render-report.js';
 import { resolveSelectors, resumeNodes } from '../core/cluster/index.js';
 

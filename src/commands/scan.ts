@@ -4,8 +4,8 @@
 
 import { string } from '@oclif/core/args';
 import { boolean, string as text } from '@oclif/core/flags';
-import { indexFlag, nullFlag, readFlags } from '../cli/flags.js';
-import { quoteForMessage } from '../cli/output.js';
+import { indexFlag, nullFlag, readFlags } from '../cli/base/flags.js';
+import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanLine } from '../cli/operations/render-value.js';
 import { commandLine } from '../core/text.js';
 import { StoreCommand } from '../cli/operations/store-command.js';

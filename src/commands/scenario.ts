@@ -4,7 +4,7 @@
  */
 
 import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../cli/cluster-command.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { faultDurationFlag, resetFlag } from '../cli/link-flags.js';
 import { renderScenario } from '../cli/views/render-links.js';
 import { runScenario } from '../core/cluster/index.js';

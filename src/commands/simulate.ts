@@ -7,8 +7,8 @@
 import { availableParallelism } from 'node:os';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { BaseCommand } from '../cli/base-command.js';
-import { durationFlag, indexFlag } from '../cli/flags.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { durationFlag, indexFlag } from '../cli/base/flags.js';
 import {
   describeProgress,
   describeRun,
@@ -17,7 +17,7 @@ import {
 } from '../cli/proof/render-simulation.js';
 import { drawSeed, formatSeed, seedFlag } from '../cli/proof/seeds.js';
 import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/errors.js';
 
 const MAX_NODES = 7;

@@ -3,11 +3,11 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, describeWork, nodesArgument } from '../cli/cluster-command.js';
-import type { DirectoryFlags } from '../cli/cluster-command.js';
-import { startTimeoutFlag } from '../cli/flags.js';
+import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
+import type { DirectoryFlags } from '../cli/base/cluster-command.js';
+import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/errors.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 import {

@@ -4,9 +4,9 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { drawCluster, hasOddLink } from '../cli/views/draw-cluster.js';
-import { timeoutFlag } from '../cli/flags.js';
+import { timeoutFlag } from '../cli/base/flags.js';
 import { renderFaults } from '../cli/views/render-faults.js';
 import {
   detailTable,

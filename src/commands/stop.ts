@@ -2,8 +2,8 @@
  * omnikv stop: ends nodes politely. Stopping what is down is no error.
  */
 
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/cluster-command.js';
-import { byDefault, durationFlag } from '../cli/flags.js';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
+import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
 import { resolveSelectors, stopNodes } from '../core/cluster/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/limits.js';

@@ -2,8 +2,8 @@
  * omnikv top: the cluster as it changes, with throughput and a log of events.
  */
 
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { durationFlag } from '../cli/flags.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { durationFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { TopRun } from '../cli/views/top-run.js';
 import { watchCluster } from '../core/cluster/index.js';

@@ -4,15 +4,15 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { counted } from '../cli/counted.js';
-import { nodesArgument } from '../cli/cluster-command.js';
-import type { DirectoryFlags } from '../cli/cluster-command.js';
-import { timeoutFlag } from '../cli/flags.js';
+import { counted } from '../cli/terminal/counted.js';
+import { nodesArgument } from '../cli/base/cluster-command.js';
+import type { DirectoryFlags } from '../cli/base/cluster-command.js';
+import { timeoutFlag } from '../cli/base/flags.js';
 import { LogCommand } from '../cli/log-command.js';
 import type { LogTarget } from '../cli/log-command.js';
-import type { JsonObject } from '../cli/output.js';
+import type { JsonObject } from '../cli/terminal/output.js';
 import { renderVerify, verifyError, verifyToJson } from '../cli/views/render-verify.js';
-import { usageError } from '../cli/to-omnikv-error.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { verifyCluster } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
 

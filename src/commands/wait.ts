@@ -3,8 +3,8 @@
  */
 
 import { string } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
-import { timeoutFlag } from '../cli/flags.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { timeoutFlag } from '../cli/base/flags.js';
 import { sentenceOn, statusToJson } from '../core/cluster/index.js';
 import { collectPicture, parseWaitCondition, waitFor } from '../core/cluster/index.js';
 

@@ -3,9 +3,9 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/cluster-command.js';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
-import { timeoutFlag } from '../cli/flags.js';
+import { timeoutFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { lostMajority } from '../cli/views/render-status.js';
 import { commandsOf, renderWhy, whyToJson } from '../cli/views/render-why.js';

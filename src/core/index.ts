@@ -24,15 +24,15 @@ export {
   type UnknownOutcomeErrorOptions,
 } from './errors.js';
 export type { Configuration, FlexibleQuorum, Membership } from './membership.js';
-export { encodeMessage, MessageReader } from './message-stream.js';
-export { PersistentStorage } from './library.js';
+export { encodeMessage, MessageReader } from './library/message-stream.js';
+export { PersistentStorage } from './library/library.js';
 export type {
   Ballot,
   ConfigurationId,
   LogIndex,
   Pid,
   StoragePosition,
-} from './omnipaxos/ballot.js';
+} from './omnipaxos/model/ballot.js';
 export type {
   Accepted,
   AcceptDecide,
@@ -56,7 +56,7 @@ export type {
   ReadRequest,
   SnapshotInfo,
   SnapshotOffer,
-} from './omnipaxos/messages.js';
+} from './omnipaxos/model/messages.js';
 export {
   OmniPaxos,
   type ElectionStatus,
@@ -69,14 +69,14 @@ export {
   type ReadOutcome,
 } from './omnipaxos/omnipaxos.js';
 export type { NextMembers } from './omnipaxos/reconfiguration.js';
-export type { StopSign, StopSigns } from './omnipaxos/stop-sign.js';
+export type { StopSign, StopSigns } from './omnipaxos/model/stop-sign.js';
 export type {
   FlushOutcome,
   Storage,
   StorageBatch,
   StorageOperation,
   StoredState,
-} from './omnipaxos/storage-port.js';
+} from './omnipaxos/model/storage-port.js';
 export {
   bytesCodec,
   jsonCodec,

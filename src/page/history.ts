@@ -5,7 +5,7 @@
  * happened. They outlive the command: when it runs again, its scenes follow the old ones.
  */
 
-import type { Scene } from './scene.js';
+import type { Scene } from './state/scene.js';
 
 export const KEPT_MS = 600_000;
 const WHOLE_MS = 60_000;

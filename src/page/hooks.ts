@@ -5,7 +5,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Field } from './draw/place-nodes.js';
-import type { Deed } from './scene.js';
+import type { Deed } from './state/scene.js';
 import type { Server } from './server.js';
 import { NOTHING_YET, watch, type Watched } from './watch.js';
 

@@ -5,7 +5,7 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 
-import { getWords, putWords } from './commands.js';
+import { getWords, putWords } from './state/commands.js';
 import type { Act } from './hooks.js';
 
 export interface KeyFormProps {

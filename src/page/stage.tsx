@@ -6,15 +6,15 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
-import { healing, scenarios } from './commands.js';
+import { healing, scenarios } from './state/commands.js';
 import { ActionButtons, type ActionsProps } from './draw/buttons.js';
 import { linkAt, linksCrossed, nodeAt } from './draw/cut-line.js';
 import { Graph, layOut, type GraphLayout } from './draw/graph.js';
 import { ItemList } from './draw/item-list.js';
 import { distance, type Point } from './draw/place-nodes.js';
 import { useSize, type Notice } from './hooks.js';
-import type { Scene } from './scene.js';
-import type { Selection } from './selection.js';
+import type { Scene } from './state/scene.js';
+import type { Selection } from './state/selection.js';
 
 export interface StageProps extends Omit<ActionsProps, 'actions'> {
   readonly scene: Scene;

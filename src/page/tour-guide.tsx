@@ -5,8 +5,8 @@ import { useState } from 'preact/hooks';
 
 import { TourCard } from './draw/tour-card.js';
 import type { Act } from './hooks.js';
-import type { Scene } from './scene.js';
-import { STEP_COUNT, tourStep, type TourStep } from './tour.js';
+import type { Scene } from './state/scene.js';
+import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.js';
 
 export interface TourProps {
   /** The newest, also while the page shows the past. */

@@ -4,9 +4,9 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 
-import { actionsOn, healing } from './commands.js';
-import type { ClusterPicture } from './scene.js';
-import type { Selection } from './selection.js';
+import { actionsOn, healing } from './state/commands.js';
+import type { ClusterPicture } from './state/scene.js';
+import type { Selection } from './state/selection.js';
 
 export interface KeysProps {
   readonly picture: ClusterPicture;

@@ -4,7 +4,7 @@
  */
 
 import { remember } from './history.js';
-import type { Deed, Scene, ScenesAnswer } from './scene.js';
+import type { Deed, Scene, ScenesAnswer } from './state/scene.js';
 import { RefusedError, type Server } from './server.js';
 
 export interface Watched {

@@ -7,7 +7,7 @@ import { afterAll, expect, it } from 'vitest';
 import { readItems, readSnapshot } from '../../src/core/backup/index.js';
 import type { OmnikvError } from '../../src/core/errors.js';
 import { MAX_SCAN_LIMIT } from '../../src/core/limits.js';
-import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-backup-'));

@@ -7,7 +7,7 @@
 
 import type { HistoryEntry } from '../../src/core/checker/index.js';
 import type { Value } from '../../src/core/kv/index.js';
-import type { Prng } from '../../src/core/simulator/prng.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
 import { COUNTER, text, u64, type GoodEntry } from './histories.js';
 
 export type Breakage = (

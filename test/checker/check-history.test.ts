@@ -9,7 +9,7 @@ import {
   type HistoryOperation,
   type HistoryResult,
 } from '../../src/core/checker/index.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { sweep } from '../support/sweep.js';
 import { BREAKAGES } from './broken-histories.js';
 import { anySmallHistory, barrierHistory, COUNTER, goodHistory, text, u64 } from './histories.js';

@@ -15,7 +15,7 @@ import {
   type HistoryOperation,
   type HistoryResult,
 } from '../../src/core/checker/index.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { readRoot } from '../style/sources.js';
 import { anySmallHistory, text, u64 } from './histories.js';
 

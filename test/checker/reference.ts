@@ -4,9 +4,9 @@
 
 import type { HistoryEntry, HistoryResult } from '../../src/core/checker/index.js';
 import type { OperationReply, Value } from '../../src/core/kv/index.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 import { Store } from '../../src/core/kv/store.js';
-import { isEqualValue } from '../../src/core/kv/value.js';
+import { isEqualValue } from '../../src/core/kv/model/value.js';
 
 /** For one key. Every order that the times allow is tried, with and without what is unknown. */
 export function isOrderable(entries: readonly HistoryEntry[], state?: Value): boolean {

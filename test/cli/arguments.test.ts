@@ -3,11 +3,11 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { givenDirectory, prepareArguments, wantsJson } from '../../src/cli/arguments.js';
+import { givenDirectory, prepareArguments, wantsJson } from '../../src/cli/base/arguments.js';
 import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
-import { parseDuration } from '../../src/cli/duration.js';
-import { nearest } from '../../src/cli/edit-distance.js';
-import { parseWholeNumber } from '../../src/cli/operations/value-argument.js';
+import { parseDuration } from '../../src/cli/base/duration.js';
+import { nearest } from '../../src/cli/terminal/edit-distance.js';
+import { parseWholeNumber } from '../../src/cli/base/value-argument.js';
 import { editDistance } from '../../src/core/text.js';
 import { commandLine, formatDuration } from '../../src/core/text.js';
 

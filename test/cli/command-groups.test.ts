@@ -3,7 +3,7 @@
  */
 
 import { expect, it } from 'vitest';
-import { COMMAND_GROUPS } from '../../src/cli/command-groups.js';
+import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
 import { sourceFiles } from '../style/sources.js';
 
 it('every command that is not hidden is in one group', () => {

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { drawCluster } from '../../src/cli/views/draw-cluster.js';
 import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.js';
 import { detailTable } from '../../src/cli/views/render-status.js';
-import { SCREEN_WIDTH } from '../../src/cli/views/wrap-text.js';
+import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.js';
 import { isErrorId } from '../../src/core/errors.js';
 import { labPicture, labStatus, type Lab } from '../support/lab-status.js';
 

@@ -5,10 +5,10 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
-import { quoteForMessage, renderTable, toJson } from '../../src/cli/output.js';
+import { quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
 import { printable, shellQuote } from '../../src/core/text.js';
 import { writeValue, valueToJson } from '../../src/cli/operations/render-value.js';
-import { wrapText } from '../../src/cli/views/wrap-text.js';
+import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { memoryOutput } from '../support/memory-output.js';
 
 const error = new OmnikvError('OMNIKV_NO_QUORUM', '1 of 3 nodes is running', {

@@ -5,13 +5,13 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { COMMAND_GROUPS } from '../../src/cli/command-groups.js';
+import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
 import { drawCluster } from '../../src/cli/views/draw-cluster.js';
 import { drawCommandList, drawFirstSteps } from '../../src/cli/views/draw-help.js';
 import { drawTop } from '../../src/cli/views/draw-top.js';
 import type { TimedLine } from '../../src/cli/views/event-lines.js';
 import { renderWhy } from '../../src/cli/views/render-why.js';
-import { wrapText } from '../../src/cli/views/wrap-text.js';
+import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { eventsBetween } from '../../src/core/cluster/picture/cluster-events.js';
 import { describeEvent } from '../../src/core/cluster/picture/describe-events.js';
 import type { ClusterPicture } from '../../src/core/cluster/picture/cluster-picture.js';

@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 
 import { OneShotExchange } from '../../src/core/client/one-shot-exchange.js';
 import type { RequestId } from '../../src/core/client/request-id.js';
-import type { CommandReply } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { CommandReply } from '../../src/core/kv/operations/command.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 
 const operation: Operation = { kind: 'increment', key: 'a', by: 1n };
 const executed: CommandReply = { kind: 'executed', reply: { kind: 'deleted', count: 0 } };

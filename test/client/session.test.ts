@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { Session } from '../../src/core/client/session.js';
-import type { CommandReply } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { CommandReply } from '../../src/core/kv/operations/command.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 
 const nonce = new Uint8Array(16).fill(7);
 const add = (key: string): Operation => ({ kind: 'increment', key, by: 1n });

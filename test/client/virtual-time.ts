@@ -2,7 +2,7 @@
  * Clock and scheduler of a test: time passes only when the test says so.
  */
 
-import type { Clock, Random, Scheduler, Timer } from '../../src/core/platform/ports.js';
+import type { Clock, Random, Scheduler, Timer } from '../../src/core/platform/ports/index.js';
 
 interface Task {
   readonly atMs: number;

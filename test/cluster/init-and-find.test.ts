@@ -19,7 +19,7 @@ import {
   startNodes,
   validateCluster,
 } from '../../src/core/cluster/index.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node-file-system.js';
+import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { readIdentity } from '../../src/core/storage/index.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
 

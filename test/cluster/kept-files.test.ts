@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Cluster } from '../../src/core/cluster/index.js';
 import { untilChanged } from '../../src/core/cluster/kept-files.js';
-import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { until } from '../support/until.js';
 
 it('a file is read once until it changes, also if another one takes its place', async () => {

@@ -28,7 +28,7 @@ import {
   startNodes,
 } from '../../src/core/cluster/index.js';
 import { inspectNode } from '../../src/core/cluster/nodes/node-process.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node-file-system.js';
+import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { readIdentity } from '../../src/core/storage/index.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
 import { until } from '../support/until.js';

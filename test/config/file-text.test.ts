@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { readClusterConfig } from '../../src/core/config/cluster-config.js';
 import { readConfigFile } from '../../src/core/config/config-file.js';
 import { encodeLinksFile, parseLinksFile } from '../../src/core/config/links-file.js';
-import type { FileSystem } from '../../src/core/platform/ports.js';
+import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import { NO_FAULT } from '../../src/core/wire/link-fault.js';
 
 const NODE = `# Node 1, größer

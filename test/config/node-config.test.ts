@@ -10,7 +10,7 @@ import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
 import { loadNodeConfig, type NodeConfig } from '../../src/core/config/node-config.js';
 import { OmniPaxosConfig } from '../../src/core/config/omnipaxos-config.js';
 import { renderClusterFile, renderNodeFile } from '../../src/core/config/templates.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node-file-system.js';
+import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
 
 let directory: string;
 let layout: ClusterLayout;

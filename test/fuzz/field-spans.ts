@@ -5,7 +5,7 @@
  * without a second description of it, which could be wrong or old.
  */
 
-import { ByteReader } from '../../src/core/wire/byte-reader.js';
+import { ByteReader } from '../../src/core/codec/byte-reader.js';
 import type { Decoded } from '../../src/core/wire/index.js';
 
 export type FieldKind = 'u8' | 'uint' | 'fixed' | 'text';

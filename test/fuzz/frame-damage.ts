@@ -3,7 +3,7 @@
  * with a damaged frame around it.
  */
 
-import type { Prng } from '../../src/core/simulator/prng.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
 import { crc32OfRange } from '../../src/core/wire/index.js';
 
 const HEADER_BYTES = 12;

@@ -6,7 +6,7 @@
  * mutant ever reaches would be one that nobody has tested.
  */
 
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import type { Decoded, FrameResult } from '../../src/core/wire/index.js';
 import { FrameReader, peekPeerSender } from '../../src/core/wire/index.js';
 import { ByteEditor } from './byte-editor.js';

@@ -4,11 +4,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { Command, CommandReply } from '../../src/core/kv/operations/command.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 import { Digest } from '../../src/core/kv/digest.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Value } from '../../src/core/kv/value.js';
+import type { Value } from '../../src/core/kv/model/value.js';
 import { nonceOf } from './arbitraries.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });

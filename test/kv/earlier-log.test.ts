@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { decodeCommand, encodeCommand } from '../../src/core/wire/command-codec.js';
+import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import { ROOT } from '../style/sources.js';
 
 it.each(['0.1.0'])('the log of version %s gives the same answers and the same state', (version) => {

@@ -7,10 +7,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { hasEqualBytes } from '../../src/core/bytes.js';
-import type { Command } from '../../src/core/kv/command.js';
+import type { Command } from '../../src/core/kv/operations/command.js';
 import type { FrozenState } from '../../src/core/kv/frozen-state.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Value } from '../../src/core/kv/value.js';
+import type { Value } from '../../src/core/kv/model/value.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
 import {
   crc32OfChunk,
@@ -18,8 +18,8 @@ import {
   SnapshotEncoder,
   type SnapshotPart,
 } from '../../src/core/wire/snapshot-codec.js';
-import { crc32, crc32OfRange } from '../../src/core/wire/checksum.js';
-import { readU32, writeU32 } from '../../src/core/storage/little-endian.js';
+import { crc32, crc32OfRange } from '../../src/core/codec/checksum.js';
+import { readU32, writeU32 } from '../../src/core/storage/format/little-endian.js';
 import { aCommand, nonceOf } from './arbitraries.js';
 
 const CLUSTER = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };

@@ -5,9 +5,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { hashKey } from '../../src/core/kv/key-hash.js';
-import { KeyTable, NO_ROW } from '../../src/core/kv/key-table.js';
-import { Rows } from '../../src/core/kv/rows.js';
+import { hashKey } from '../../src/core/kv/table/key-hash.js';
+import { KeyTable, NO_ROW } from '../../src/core/kv/table/key-table.js';
+import { Rows } from '../../src/core/kv/table/rows.js';
 
 const VALUE = { kind: 'u64', value: 0n } as const;
 

@@ -6,8 +6,8 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { Command, CommandReply } from '../../src/core/kv/operations/command.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { MAX_ONE_SHOT_REPLY_BYTES, MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { aCommand, nonceOf } from './arbitraries.js';

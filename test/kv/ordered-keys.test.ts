@@ -4,8 +4,8 @@
 
 import { expect, it } from 'vitest';
 
-import { OrderedKeys, type KeyBounds } from '../../src/core/kv/ordered-keys.js';
-import { Rows } from '../../src/core/kv/rows.js';
+import { OrderedKeys, type KeyBounds } from '../../src/core/kv/table/ordered-keys.js';
+import { Rows } from '../../src/core/kv/table/rows.js';
 
 const everything: KeyBounds = { from: '', to: undefined };
 

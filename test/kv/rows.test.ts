@@ -5,9 +5,9 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
-import { Rows } from '../../src/core/kv/rows.js';
-import { utf8SizeBytes } from '../../src/core/kv/utf8.js';
-import type { Value } from '../../src/core/kv/value.js';
+import { Rows } from '../../src/core/kv/table/rows.js';
+import { utf8SizeBytes } from '../../src/core/codec/utf8.js';
+import type { Value } from '../../src/core/kv/model/value.js';
 import { aValue } from './arbitraries.js';
 
 const aKey = fc.oneof(

@@ -5,10 +5,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { OperationReply, VersionedValue } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
-import { Store, type ScanBounds } from '../../src/core/kv/store.js';
-import { MAX_U64, type Value } from '../../src/core/kv/value.js';
+import type { OperationReply } from '../../src/core/kv/operations/command.js';
+import { type VersionedValue, MAX_U64, type Value } from '../../src/core/kv/model/value.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
+import { Store } from '../../src/core/kv/store.js';
+import type { ScanBounds } from '../../src/core/kv/model/scan.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { anOperation, KEYS } from './arbitraries.js';
 

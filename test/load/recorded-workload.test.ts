@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { checkHistory, parseHistory } from '../../src/core/checker/index.js';
 import { recordHistory } from '../../src/core/client/index.js';
 import { RecordedWorkload } from '../../src/core/load/recorded-workload.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { DrivenTime } from '../client/driven-time.js';
 import { FakeCluster } from '../client/fake-cluster.js';
 

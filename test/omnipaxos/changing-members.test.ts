@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Prng } from '../../src/core/simulator/prng.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
 import { ChangingCluster } from '../support/changing-cluster.js';
 import type { ClusterNode } from '../support/cluster-node.js';
 

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { MessageBody } from '../../src/core/omnipaxos/messages.js';
+import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.js';
 import { numbered, settledCluster } from '../support/scenarios.js';
 

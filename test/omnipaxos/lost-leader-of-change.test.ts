@@ -3,7 +3,7 @@
  */
 
 import { expect, test } from 'vitest';
-import type { Message } from '../../src/core/omnipaxos/messages.js';
+import type { Message } from '../../src/core/omnipaxos/model/messages.js';
 import { textStopSigns } from '../support/changing-cluster.js';
 import { StepNode } from '../support/step-node.js';
 

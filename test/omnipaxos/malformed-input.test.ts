@@ -7,8 +7,8 @@ import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
-import { malformedField } from '../../src/core/omnipaxos/message-check.js';
-import type { Message, MessageBody } from '../../src/core/omnipaxos/messages.js';
+import { malformedField } from '../../src/core/omnipaxos/model/message-check.js';
+import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import { StepNode, ballot } from '../support/step-node.js';
 import { peerMessage } from '../wire/arbitraries.js';
 

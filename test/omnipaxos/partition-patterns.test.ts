@@ -7,7 +7,7 @@
  */
 
 import { expect, test } from 'vitest';
-import type { Prng } from '../../src/core/simulator/prng.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
 import {
   chain,
   constrained,

@@ -9,7 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.js';
 import { numbered } from '../support/scenarios.js';
 import { sweep } from '../support/sweep.js';
-import type { Prng } from '../../src/core/simulator/prng.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
 
 /** More of them: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=100`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 30, whole: 100 }));

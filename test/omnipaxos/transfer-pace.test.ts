@@ -5,7 +5,7 @@
 import { expect, it } from 'vitest';
 
 import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../src/core/limits.js';
-import { TransferPace } from '../../src/core/omnipaxos/transfer-pace.js';
+import { TransferPace } from '../../src/core/omnipaxos/roles/transfer-pace.js';
 
 /** With an election timeout of 40 ticks. */
 function afterLargest(ticks: number, isFull = true): TransferPace {

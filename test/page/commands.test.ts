@@ -4,7 +4,7 @@
 
 import { expect, it } from 'vitest';
 
-import { actionsOn, healing, scenarios } from '../../src/page/commands.js';
+import { actionsOn, healing, scenarios } from '../../src/page/state/commands.js';
 import type { Lab } from '../support/lab-status.js';
 import { sceneOf } from '../support/made-up-scenes.js';
 

@@ -5,7 +5,7 @@
 import { expect, it } from 'vitest';
 
 import { remember, sceneAt } from '../../src/page/history.js';
-import type { Scene } from '../../src/page/scene.js';
+import type { Scene } from '../../src/page/state/scene.js';
 import { sceneOf } from '../support/made-up-scenes.js';
 
 const SCENE = sceneOf({ nodes: 3, leader: 1 });

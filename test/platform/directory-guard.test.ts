@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { linuxDirectoryGuard } from '../../src/core/platform/linux/directory-guard.js';
-import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import { NamedDirectoryGuard } from '../../src/core/platform/portable/directory-guard.js';
 import { listGuardFiles } from '../../src/core/platform/portable/guard-socket.js';
-import { GUARD_FILE } from '../../src/core/platform/ports.js';
+import { GUARD_FILE } from '../../src/core/platform/ports/index.js';
 import { PersistentStorage } from '../../src/core/storage/index.js';
 import {
   fightForGuard,

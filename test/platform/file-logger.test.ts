@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { FileLogger } from '../../src/core/platform/file-logger.js';
+import { FileLogger } from '../../src/core/platform/node/file-logger.js';
 
 let directory = '';
 

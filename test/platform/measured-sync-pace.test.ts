@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../src/core/limits.js';
-import { MeasuredSyncPace } from '../../src/core/platform/measured-sync-pace.js';
+import { MeasuredSyncPace } from '../../src/core/platform/node/measured-sync-pace.js';
 
 class Disk {
   nowMs = 0;

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 
 import { linuxProcesses, parseProcessStat } from '../../src/core/platform/linux/processes.js';
 import { parseRows, PortableProcesses } from '../../src/core/platform/portable/processes.js';
-import type { ProcessIdentity } from '../../src/core/platform/processes.js';
+import type { ProcessIdentity } from '../../src/core/platform/ports/processes.js';
 import { until } from '../support/until.js';
 
 const children: ChildProcess[] = [];

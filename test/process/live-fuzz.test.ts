@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import type { Client } from '../../src/core/client/index.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { encodeHello, FRAME_KIND } from '../../src/core/wire/index.js';
 import { ByteEditor } from '../fuzz/byte-editor.js';
 import { createCorpus, type Sample } from '../fuzz/corpus.js';

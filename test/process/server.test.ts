@@ -16,7 +16,7 @@ import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import type { Value } from '../../src/core/kv/value.js';
+import type { Value } from '../../src/core/kv/model/value.js';
 import { systemKind } from '../../src/core/platform/system.js';
 import { ServerCluster } from '../support/server-process.js';
 

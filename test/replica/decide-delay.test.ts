@@ -4,8 +4,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ZERO_BALLOT as n } from '../../src/core/omnipaxos/ballot.js';
-import type { Message, MessageBody } from '../../src/core/omnipaxos/messages.js';
+import { ZERO_BALLOT as n } from '../../src/core/omnipaxos/model/ballot.js';
+import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import { DecideDelay } from '../../src/core/replica/decide-delay.js';
 import { put, ReplicaWorld } from '../support/replica-world.js';
 

@@ -5,9 +5,9 @@
 import { describe, expect, it, vi } from 'vitest';
 
 import { Applier } from '../../src/core/replica/applier.js';
-import type { Consensus } from '../../src/core/replica/consensus.js';
-import { PendingProposals } from '../../src/core/replica/pending-proposals.js';
-import type { Proposal } from '../../src/core/replica/request.js';
+import type { Consensus } from '../../src/core/replica/ports/consensus.js';
+import { PendingProposals } from '../../src/core/replica/requests/pending-proposals.js';
+import type { Proposal } from '../../src/core/replica/requests/request.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
 import { encodeCommand } from '../../src/core/wire/index.js';
 import { increment, put, ReplicaWorld } from '../support/replica-world.js';

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { PendingProposals } from '../../src/core/replica/pending-proposals.js';
-import type { Proposal } from '../../src/core/replica/request.js';
+import { PendingProposals } from '../../src/core/replica/requests/pending-proposals.js';
+import type { Proposal } from '../../src/core/replica/requests/request.js';
 
 function proposalOf(entry: Uint8Array, sequence = 1): Proposal {
   return {

@@ -2,8 +2,8 @@
 
 import { expect, it, vi } from 'vitest';
 
-import { ZERO_BALLOT } from '../../src/core/omnipaxos/ballot.js';
-import { silentLogger } from '../../src/core/platform/file-logger.js';
+import { ZERO_BALLOT } from '../../src/core/omnipaxos/model/ballot.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
 import { ProtocolLog } from '../../src/core/replica/protocol-log.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 

@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 
 import { KvStateMachine } from '../../src/core/kv/index.js';
 import { KEY_SORT_SLICE, REST_TICKS, SCAN_SLICE } from '../../src/core/limits.js';
-import { Reader } from '../../src/core/replica/reader.js';
-import type { ReadBody } from '../../src/core/replica/request.js';
+import { Reader } from '../../src/core/replica/requests/reader.js';
+import type { ReadBody } from '../../src/core/replica/requests/request.js';
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
 import { ReplicaWorld } from '../support/replica-world.js';
 

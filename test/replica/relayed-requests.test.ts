@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../src/core/limits.js';
-import { RelayedRequests, type Relayed } from '../../src/core/replica/relayed-requests.js';
+import { RelayedRequests, type Relayed } from '../../src/core/replica/requests/relayed-requests.js';
 
 const MiB = 1024 * 1024;
 

@@ -6,15 +6,15 @@ import { describe, expect, it } from 'vitest';
 
 import { errorIdOf } from '../../src/core/errors.js';
 import { CHUNK_PATIENCE_MS, CHUNKS_PER_SOURCE } from '../../src/core/limits.js';
-import { ZERO_BALLOT } from '../../src/core/omnipaxos/ballot.js';
-import type { SnapshotOffer } from '../../src/core/omnipaxos/messages.js';
-import type { Consensus } from '../../src/core/replica/consensus.js';
+import { ZERO_BALLOT } from '../../src/core/omnipaxos/model/ballot.js';
+import type { SnapshotOffer } from '../../src/core/omnipaxos/model/messages.js';
+import type { Consensus } from '../../src/core/replica/ports/consensus.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { silentLogger } from '../../src/core/platform/file-logger.js';
-import { SnapshotFetcher } from '../../src/core/replica/snapshot-fetcher.js';
-import { Snapshots } from '../../src/core/replica/snapshots.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
+import { SnapshotFetcher } from '../../src/core/replica/snapshot/snapshot-fetcher.js';
+import { Snapshots } from '../../src/core/replica/snapshot/snapshots.js';
 import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
-import type { SnapshotStore } from '../../src/core/storage/snapshot-store.js';
+import type { SnapshotStore } from '../../src/core/storage/snapshot/snapshot-store.js';
 
 const STORE: SnapshotStore = {
   create: () => ({ write: () => undefined, finish: () => undefined, abandon: () => undefined }),

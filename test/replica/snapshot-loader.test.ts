@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { SLICE_MS } from '../../src/core/limits.js';
-import { SnapshotLoader } from '../../src/core/replica/snapshot-loader.js';
+import { SnapshotLoader } from '../../src/core/replica/snapshot/snapshot-loader.js';
 import { HEAD, largeState, snapshotOf } from '../support/large-state.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 import { MemorySnapshots } from '../support/memory-snapshots.js';

@@ -5,7 +5,7 @@
 import { expect, it } from 'vitest';
 
 import { SERVED_PATIENCE_MS, MAX_LOG_BEHIND_SERVED_BYTES } from '../../src/core/limits.js';
-import { SnapshotSource } from '../../src/core/replica/snapshot-source.js';
+import { SnapshotSource } from '../../src/core/replica/snapshot/snapshot-source.js';
 import type { ChunkMessage } from '../../src/core/wire/relay-codec.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 import { MemorySnapshots } from '../support/memory-snapshots.js';

@@ -7,12 +7,12 @@ import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { SERVED_PATIENCE_MS, TICK_MS } from '../../src/core/limits.js';
-import { SERVE } from '../../src/core/replica/leadership.js';
-import { DEFAULT_TABLE_LIMITS, Proposer } from '../../src/core/replica/proposer.js';
-import type { ClientCommand } from '../../src/core/replica/request.js';
+import { SERVE } from '../../src/core/replica/requests/leadership.js';
+import { DEFAULT_TABLE_LIMITS, Proposer } from '../../src/core/replica/requests/proposer.js';
+import type { ClientCommand } from '../../src/core/replica/requests/request.js';
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
-import { encodeCommand } from '../../src/core/wire/command-codec.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 import type { ReplicaNode } from '../support/replica-world.js';
 import { ReplicaWorld } from '../support/replica-world.js';
 

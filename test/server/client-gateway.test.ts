@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
-import type { HandOverOutcome } from '../../src/core/replica/hand-over.js';
-import type { ReplySink } from '../../src/core/replica/request.js';
+import type { HandOverOutcome } from '../../src/core/replica/requests/hand-over.js';
+import type { ReplySink } from '../../src/core/replica/requests/request.js';
 import type {
   ClientGatewayConnection,
   ClientGatewayHandlers,

@@ -3,8 +3,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import { encodeLinksFile, type LinksFile } from '../../src/core/config/links-file.js';
-import { silentLogger } from '../../src/core/platform/file-logger.js';
-import type { FileSystem } from '../../src/core/platform/ports.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
+import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import { FaultLoader } from '../../src/core/server/fault-loader.js';
 import { CUT } from '../../src/core/wire/link-fault.js';
 

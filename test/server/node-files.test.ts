@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
 import { parseFailureFile, parseRunFile } from '../../src/core/config/run-file.js';
-import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { RunDirectory } from '../../src/core/server/run-directory.js';
 
 let directory = '';

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Message } from '../../src/core/omnipaxos/messages.js';
+import type { Message } from '../../src/core/omnipaxos/model/messages.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
 import {
   canRelayTo,

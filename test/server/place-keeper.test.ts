@@ -15,8 +15,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node-file-system.js';
-import { nodeScheduler as scheduler } from '../../src/core/platform/node-scheduler.js';
+import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { nodeScheduler as scheduler } from '../../src/core/platform/node/node-scheduler.js';
 import { PlaceKeeper } from '../../src/core/server/place-keeper.js';
 import { RunDirectory } from '../../src/core/server/run-directory.js';
 import { memoryLogger, type LogLine } from '../transport/fixtures.js';

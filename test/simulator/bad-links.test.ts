@@ -9,7 +9,7 @@ import { checkHistory } from '../../src/core/checker/index.js';
 import { requireConvergence } from '../../src/core/simulator/liveness.js';
 import { FAIR } from '../../src/core/simulator/network/path.js';
 import type { CutLink } from '../../src/core/simulator/network/partitions.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
 import { sweep } from '../support/sweep.js';
 import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';

@@ -2,8 +2,8 @@
  * A cluster without faults: what a test wants to go wrong, it sets itself.
  */
 
-import { drawPlan, type RunPlan } from '../../src/core/simulator/plan.js';
-import type { Prng } from '../../src/core/simulator/prng.js';
+import { drawPlan, type RunPlan } from '../../src/core/simulator/base/plan.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
 import type { World } from '../../src/core/simulator/world.js';
 
 /** The link latencies are those of one machine. */

@@ -7,9 +7,13 @@ import { tmpdir } from 'node:os';
 
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
-import type { FileHandle, FileSystem, FileSystemError } from '../../src/core/platform/ports.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import type {
+  FileHandle,
+  FileSystem,
+  FileSystemError,
+} from '../../src/core/platform/ports/index.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { bytesOf, DiskBench } from '../support/disk-bench.js';
 
 const NAMES = ['a', 'b', 'c'];

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { FileSystem } from '../../src/core/platform/ports.js';
+import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import { createDataDirectory, type PersistentStorage } from '../../src/core/storage/index.js';
 import { beforeEveryCall, BROKEN } from '../support/broken-file-systems.js';
 import { bytesOf, DiskBench } from '../support/disk-bench.js';

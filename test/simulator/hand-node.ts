@@ -6,10 +6,10 @@
 
 import { KvStateMachine, type Command, type CommandReply } from '../../src/core/kv/index.js';
 import { membershipOf } from '../../src/core/membership.js';
-import type { Ballot } from '../../src/core/omnipaxos/ballot.js';
-import type { MessageBody } from '../../src/core/omnipaxos/messages.js';
-import type { StorageBatch, StoredState } from '../../src/core/omnipaxos/storage-port.js';
-import type { FileSystem } from '../../src/core/platform/ports.js';
+import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
+import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
+import type { StorageBatch, StoredState } from '../../src/core/omnipaxos/model/storage-port.js';
+import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import type { AuditedLog } from '../../src/core/simulator/invariants/disk-audit.js';
 import { InvariantViolation } from '../../src/core/simulator/invariants/invariant-violation.js';
 import {
@@ -19,7 +19,7 @@ import {
 import { NodeShadow } from '../../src/core/simulator/invariants/node-shadow.js';
 import type { ObservedNode } from '../../src/core/simulator/invariants/observed-node.js';
 import type { ShadowLog } from '../../src/core/simulator/invariants/shadow-log.js';
-import { encodeCommand } from '../../src/core/wire/command-codec.js';
+import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 
 export const CONFIGURE: Command = { kind: 'configure', sessionLimit: 4, oneShotLimit: 4 };
 export const REGISTER: Command = { kind: 'register', nonce: new Uint8Array(16).fill(7) };

@@ -6,10 +6,10 @@ import { describe, expect, it } from 'vitest';
 
 import type { Command } from '../../src/core/kv/index.js';
 import { membershipOf, type Configuration } from '../../src/core/membership.js';
-import type { Ballot } from '../../src/core/omnipaxos/ballot.js';
+import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
 import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
 import { checkFetches, MAX_FETCHES, requireNewMember } from '../../src/core/simulator/liveness.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
 import { calmPlan } from './calm-cluster.js';
 import { ballot, brokenBy, CONFIGURE, HandCluster, increment, send } from './hand-node.js';

@@ -9,7 +9,7 @@ import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine, type CommandReply } from '../../src/core/kv/index.js';
 import { MAX_CHUNK_BYTES, MAX_TRANSFER_BYTES, MAX_UNDECIDED_BYTES } from '../../src/core/limits.js';
 import { checkMessageSize } from '../../src/core/simulator/invariants/queue-limits.js';
-import type { MessageBody } from '../../src/core/omnipaxos/messages.js';
+import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
 import {
   ballot,

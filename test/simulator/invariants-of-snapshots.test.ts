@@ -9,7 +9,7 @@ import { KvStateMachine, type Command } from '../../src/core/kv/index.js';
 import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
 import { NodeShadow } from '../../src/core/simulator/invariants/node-shadow.js';
 import { SnapshotFold } from '../../src/core/simulator/invariants/snapshot-fold.js';
-import { encodeCommand } from '../../src/core/wire/command-codec.js';
+import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 import {
   ballot,

@@ -1,10 +1,10 @@
 /** What breaks things must also put them right. */
 
 import { expect, it } from 'vitest';
-import { EventQueue } from '../../src/core/simulator/event-queue.js';
+import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
 import { Nemesis } from '../../src/core/simulator/nemesis.js';
-import { drawPlan } from '../../src/core/simulator/plan.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { drawPlan } from '../../src/core/simulator/base/plan.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import type { World } from '../../src/core/simulator/world.js';
 
 it('starts a node that ends after the storm, of what its disk had failed at before', () => {

@@ -4,11 +4,11 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { EventQueue } from '../../src/core/simulator/event-queue.js';
+import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
 import type { NetworkEvent } from '../../src/core/simulator/network/simulated-network.js';
 import { SimulatedNetwork } from '../../src/core/simulator/network/simulated-network.js';
-import type { NetworkPlan } from '../../src/core/simulator/plan.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import type { NetworkPlan } from '../../src/core/simulator/base/plan.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { FrameReader } from '../../src/core/wire/index.js';
 import { forge } from '../wire/frames.js';
 

@@ -16,7 +16,7 @@ import {
   quorumLoss,
   uniform,
 } from '../../src/core/simulator/network/partitions.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import {
   allBut,
   majority,

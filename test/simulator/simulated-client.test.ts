@@ -11,8 +11,8 @@ import { OmnikvError, UnknownOutcomeError } from '../../src/core/errors.js';
 import { Caller } from '../../src/core/simulator/clients/caller.js';
 import { drawClientPlan, type ClientPlan } from '../../src/core/simulator/clients/client-plan.js';
 import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
-import { Life } from '../../src/core/simulator/life.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Life } from '../../src/core/simulator/base/life.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { checkHistory } from '../../src/core/checker/index.js';
 import { requireConvergence } from '../../src/core/simulator/liveness.js';
 import type { CutLink } from '../../src/core/simulator/network/partitions.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 

@@ -13,27 +13,32 @@ import {
   skipEntries,
   writeBatchBody,
   type EncodedOperation,
-} from '../../src/core/storage/batch-codec.js';
-import { bytesCodec, jsonCodec } from '../../src/core/storage/entry-codec.js';
+} from '../../src/core/storage/format/batch-codec.js';
+import { bytesCodec, jsonCodec } from '../../src/core/storage/format/entry-codec.js';
 import {
   decodeIdentity,
   encodeIdentity,
   normalizeClusterId,
   recordSeed,
-} from '../../src/core/storage/identity.js';
-import { readU64, writeU16, writeU32, writeU64 } from '../../src/core/storage/little-endian.js';
+} from '../../src/core/storage/format/identity.js';
+import {
+  readU64,
+  writeU16,
+  writeU32,
+  writeU64,
+} from '../../src/core/storage/format/little-endian.js';
 import {
   readRecordHeader,
   RECORD_HEADER_BYTES,
   writeRecordHeader,
-} from '../../src/core/storage/record.js';
+} from '../../src/core/storage/format/record.js';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
   parseSegmentFileName,
   segmentFileName,
-} from '../../src/core/storage/segment-header.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+} from '../../src/core/storage/format/segment-header.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 
 const IDENTITY = {
   clusterId: '00112233445566778899aabbccddeeff',

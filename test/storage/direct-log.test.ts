@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import { PersistentStorage } from '../../src/core/library.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { PersistentStorage } from '../../src/core/library/library.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { bytesCodec } from '../../src/core/storage/index.js';
 import { until } from '../support/until.js';
 import { readSnapshot, writeSnapshot } from '../support/write-snapshot.js';

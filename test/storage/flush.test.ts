@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { MARK_DELAY_MS } from '../../src/core/limits.js';
-import type { FlushOutcome } from '../../src/core/omnipaxos/storage-port.js';
+import type { FlushOutcome } from '../../src/core/omnipaxos/model/storage-port.js';
 import {
   inspectLog,
   type InspectedItem,

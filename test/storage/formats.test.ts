@@ -13,8 +13,8 @@ import {
   stateDraft,
   writeBatchBody,
   type EncodedOperation,
-} from '../../src/core/storage/batch-codec.js';
-import { writeU16, writeU32, writeU64 } from '../../src/core/storage/little-endian.js';
+} from '../../src/core/storage/format/batch-codec.js';
+import { writeU16, writeU32, writeU64 } from '../../src/core/storage/format/little-endian.js';
 import {
   isBodyIntact,
   markDraft,
@@ -25,14 +25,14 @@ import {
   recordBytes,
   writeRecord,
   writeRecordHeader,
-} from '../../src/core/storage/record.js';
+} from '../../src/core/storage/format/record.js';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
   parseSegmentFileName,
   segmentFileName,
-} from '../../src/core/storage/segment-header.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+} from '../../src/core/storage/format/segment-header.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 
 const BALLOT = { configurationId: 1, n: 2, priority: 3, pid: 4 };
 const HEAD = { nextLsn: 1, prevHeaderCrc: 0, syncedLsn: 0 };

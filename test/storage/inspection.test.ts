@@ -5,7 +5,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import { inspectLog, verifyLog } from '../../src/core/storage/index.js';
-import { segmentFileName } from '../../src/core/storage/segment-header.js';
+import { segmentFileName } from '../../src/core/storage/format/segment-header.js';
 import { entry, StorageBench, texts } from '../support/storage-bench.js';
 
 const ballot = { configurationId: 1, n: 4, priority: 0, pid: 1 };

@@ -5,9 +5,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { DirectFiles, LogFile } from '../../src/core/platform/ports.js';
+import type { DirectFiles, LogFile } from '../../src/core/platform/ports/index.js';
 import { PersistentStorage } from '../../src/core/storage/index.js';
-import { BufferedLogFile } from '../../src/core/storage/buffered-log-file.js';
+import { BufferedLogFile } from '../../src/core/storage/log/buffered-log-file.js';
 import { entry, StorageBench, texts, type BenchOptions } from '../support/storage-bench.js';
 
 /** Direct files on the disk of a bench: each write ends on the disk. Counts them. */

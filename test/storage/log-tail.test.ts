@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LogTail, type RecordBlock } from '../../src/core/storage/log-tail.js';
+import { LogTail, type RecordBlock } from '../../src/core/storage/log/log-tail.js';
 
 const PENDING = { kind: 'pending', entries: [], encoded: [] } as const;
 /** What a block costs beside its bytes. */

@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { StorageOperation } from '../../src/core/omnipaxos/storage-port.js';
+import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-port.js';
 import { MemoryStorage, type PersistentStorage } from '../../src/core/storage/index.js';
 import { entry, StorageBench, texts } from '../support/storage-bench.js';
 import { writeSnapshot } from '../support/write-snapshot.js';

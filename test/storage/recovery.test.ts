@@ -6,21 +6,21 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import { verifyLog } from '../../src/core/storage/index.js';
-import { recordSeed } from '../../src/core/storage/identity.js';
-import { readU32, writeU16, writeU32 } from '../../src/core/storage/little-endian.js';
+import { recordSeed } from '../../src/core/storage/format/identity.js';
+import { readU32, writeU16, writeU32 } from '../../src/core/storage/format/little-endian.js';
 import {
   readRecordHeader,
   RECORD_TYPES,
   writeRecordHeader,
   type RecordHeader,
   type StoredRecordHeader,
-} from '../../src/core/storage/record.js';
+} from '../../src/core/storage/format/record.js';
 import {
   parseSegmentFileName,
   segmentFileName,
   SEGMENT_HEADER_BYTES,
-} from '../../src/core/storage/segment-header.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+} from '../../src/core/storage/format/segment-header.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 import { entry, StorageBench, texts } from '../support/storage-bench.js';
 
 const FIRST = `/data/log/${segmentFileName(1, 0)}`;

@@ -5,10 +5,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import { MARK_DELAY_MS } from '../../src/core/limits.js';
-import { stateDraft } from '../../src/core/storage/batch-codec.js';
-import { recordSeed } from '../../src/core/storage/identity.js';
-import { LogReplay, isSameState } from '../../src/core/storage/log-replay.js';
-import { scanSegment } from '../../src/core/storage/log-scan.js';
+import { stateDraft } from '../../src/core/storage/format/batch-codec.js';
+import { recordSeed } from '../../src/core/storage/format/identity.js';
+import { LogReplay, isSameState } from '../../src/core/storage/recovery/log-replay.js';
+import { scanSegment } from '../../src/core/storage/recovery/log-scan.js';
 import {
   markDraft,
   readRecordHeader,
@@ -18,14 +18,14 @@ import {
   type RecordDraft,
   type RecordHeader,
   type StoredRecordHeader,
-} from '../../src/core/storage/record.js';
+} from '../../src/core/storage/format/record.js';
 import {
   parseSegmentFileName,
   segmentFileName,
   SEGMENT_HEADER_BYTES,
-} from '../../src/core/storage/segment-header.js';
-import { EMPTY_STATE } from '../../src/core/storage/stored-state.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+} from '../../src/core/storage/format/segment-header.js';
+import { EMPTY_STATE } from '../../src/core/storage/format/stored-state.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 import { entry, StorageBench, texts } from '../support/storage-bench.js';
 
 const FIRST = `/data/log/${segmentFileName(1, 0)}`;

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { FlushOutcome } from '../../src/core/omnipaxos/storage-port.js';
+import type { FlushOutcome } from '../../src/core/omnipaxos/model/storage-port.js';
 import type { PersistentStorage } from '../../src/core/storage/index.js';
 import type { Change } from '../support/memory-tree.js';
 import { entry, StorageBench } from '../support/storage-bench.js';

@@ -6,9 +6,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { DISK_RESERVE_SEGMENTS } from '../../src/core/limits.js';
 import { verifyLog, type PersistentStorage } from '../../src/core/storage/index.js';
-import { encodeIdentity } from '../../src/core/storage/identity.js';
-import { writeU32 } from '../../src/core/storage/little-endian.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+import { encodeIdentity } from '../../src/core/storage/format/identity.js';
+import { writeU32 } from '../../src/core/storage/format/little-endian.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 import { crashStates } from '../support/crash-states.js';
 import type { Call } from '../support/disk-faults.js';
 import { entry, StorageBench } from '../support/storage-bench.js';

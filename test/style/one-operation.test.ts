@@ -11,6 +11,6 @@ it(`at most ${MOST} files know an operation, counted by compareAndSet`, () => {
   const files = sourceFiles(['src'])
     .filter(({ text }) => /compareAndSet|compare-and-set/i.test(text))
     .map(({ path }) => path);
-  expect(files).toContain('src/core/operations/compare-and-set.ts');
+  expect(files).toContain('src/core/kv/operations/compare-and-set.ts');
   expect(files.length, files.join('\n')).toBeLessThanOrEqual(MOST);
 });

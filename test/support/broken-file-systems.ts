@@ -4,7 +4,7 @@
  * A simulated disk that does not catch them proves nothing.
  */
 
-import type { FileHandle, FileSystem } from '../../src/core/platform/ports.js';
+import type { FileHandle, FileSystem } from '../../src/core/platform/ports/index.js';
 import type { Wrap } from './storage-run.js';
 
 type Handles = (handle: FileHandle, defer: (run: () => void) => void) => Partial<FileHandle>;

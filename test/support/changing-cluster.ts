@@ -9,10 +9,10 @@
 import { checkedTick } from './checked-tick.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import type { Configuration } from '../../src/core/membership.js';
-import type { Ballot } from '../../src/core/omnipaxos/ballot.js';
-import type { StopSign, StopSigns } from '../../src/core/omnipaxos/stop-sign.js';
-import { EventQueue } from '../../src/core/simulator/event-queue.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
+import type { StopSign, StopSigns } from '../../src/core/omnipaxos/model/stop-sign.js';
+import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { ClusterNode, type NodeHooks } from './cluster-node.js';
 import { Invariants, InvariantViolation, type DecidingQuorum } from './invariants.js';
 import { GOOD_LINK, Network, type Range } from './network.js';

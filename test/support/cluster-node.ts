@@ -13,7 +13,7 @@ import {
   type ProtocolEvent,
   type ReadOutcome,
 } from '../../src/core/omnipaxos/omnipaxos.js';
-import type { Message } from '../../src/core/omnipaxos/messages.js';
+import type { Message } from '../../src/core/omnipaxos/model/messages.js';
 import { ControlledStorage, Disk } from './controlled-storage.js';
 import { snapshotInfo } from './snapshots.js';
 

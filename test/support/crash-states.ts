@@ -6,8 +6,8 @@
  * have the same acknowledgements behind them count once.
  */
 
-import { Prng } from '../../src/core/simulator/prng.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 import { MemoryFileSystem } from './memory-file-system.js';
 import type { DirectoryNode } from './memory-tree.js';
 import { PowerLossModel, type Fate, type Unit } from './power-loss.js';

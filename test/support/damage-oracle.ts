@@ -5,7 +5,7 @@
  */
 
 import { inspectLog, type InspectedItem } from '../../src/core/storage/index.js';
-import { SEGMENT_HEADER_BYTES } from '../../src/core/storage/segment-header.js';
+import { SEGMENT_HEADER_BYTES } from '../../src/core/storage/format/segment-header.js';
 import type { MemoryFileSystem } from './memory-file-system.js';
 import { DATA_PATH, texts } from './storage-bench.js';
 

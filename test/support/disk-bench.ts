@@ -2,11 +2,11 @@
  * A simulated disk with a plan in which nothing happens but what the test asks for.
  */
 
-import type { FileSystem } from '../../src/core/platform/ports.js';
+import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import { SimulatedDisk, type DiskEvent } from '../../src/core/simulator/disk/simulated-disk.js';
-import { EventQueue } from '../../src/core/simulator/event-queue.js';
-import type { DiskPlan } from '../../src/core/simulator/plan.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
+import type { DiskPlan } from '../../src/core/simulator/base/plan.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 
 export const CALM_PLAN: DiskPlan = {
   writeLatencyUs: 100,

@@ -13,8 +13,8 @@ import {
   FIRST_N,
   formatBallot,
   type Ballot,
-} from '../../src/core/omnipaxos/ballot.js';
-import type { Message } from '../../src/core/omnipaxos/messages.js';
+} from '../../src/core/omnipaxos/model/ballot.js';
+import type { Message } from '../../src/core/omnipaxos/model/messages.js';
 import type { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
 import type { ControlledStorage, Disk } from './controlled-storage.js';
 

@@ -1,8 +1,8 @@
 /** A state with some of everything, in many chunks. */
 
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Value } from '../../src/core/kv/value.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { Value } from '../../src/core/kv/model/value.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 
 export const HEAD = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };

@@ -8,10 +8,10 @@
  */
 
 import { errorIdOf } from '../../src/core/errors.js';
-import type { StorageOperation } from '../../src/core/omnipaxos/storage-port.js';
-import type { FlushOutcome } from '../../src/core/omnipaxos/storage-port.js';
-import type { Scheduler } from '../../src/core/platform/ports.js';
-import { snapshotFileName } from '../../src/core/storage/data-directory.js';
+import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-port.js';
+import type { FlushOutcome } from '../../src/core/omnipaxos/model/storage-port.js';
+import type { Scheduler } from '../../src/core/platform/ports/index.js';
+import { snapshotFileName } from '../../src/core/storage/directory/data-directory.js';
 import {
   createDataDirectory,
   PersistentStorage,

@@ -8,7 +8,7 @@ import type {
   Storage,
   StorageBatch,
   StoredState,
-} from '../../src/core/omnipaxos/storage-port.js';
+} from '../../src/core/omnipaxos/model/storage-port.js';
 
 export class ManualDisk implements Storage<Uint8Array> {
   readonly #inner = new MemoryStorage<Uint8Array>();

@@ -2,7 +2,7 @@
  * Clock and scheduler in the hands of a test: nothing happens until it is asked for.
  */
 
-import type { Clock, Scheduler, Timer } from '../../src/core/platform/ports.js';
+import type { Clock, Scheduler, Timer } from '../../src/core/platform/ports/index.js';
 
 interface Alarm {
   readonly atMs: number;

@@ -5,7 +5,7 @@
  * was written before it was *called*. Completion of writes and syncs is in the hands of the test.
  */
 
-import type { FileHandle, FileStatus, FileSystem } from '../../src/core/platform/ports.js';
+import type { FileHandle, FileStatus, FileSystem } from '../../src/core/platform/ports/index.js';
 import { fileSystemError, type Call } from './disk-faults.js';
 import {
   applyChange,

@@ -3,7 +3,7 @@
  */
 
 import { OmnikvError } from '../../src/core/errors.js';
-import type { DirectoryGuard, HeldGuard } from '../../src/core/platform/ports.js';
+import type { DirectoryGuard, HeldGuard } from '../../src/core/platform/ports/index.js';
 
 export class MemoryGuard implements DirectoryGuard {
   readonly #held = new Set<string>();

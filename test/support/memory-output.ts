@@ -2,7 +2,7 @@
  * An Output that writes to memory, for tests of what a command prints.
  */
 
-import { Output } from '../../src/cli/output.js';
+import { Output } from '../../src/cli/terminal/output.js';
 
 interface MemoryOutputOptions {
   readonly isJson?: boolean;

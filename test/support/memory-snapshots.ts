@@ -4,12 +4,12 @@
  * Each call ends in a later step of the scheduler, as on a disk. `fail` makes every one end badly.
  */
 
-import type { Scheduler } from '../../src/core/platform/ports.js';
+import type { Scheduler } from '../../src/core/platform/ports/index.js';
 import type {
   SnapshotReader,
   SnapshotStore,
   SnapshotWriter,
-} from '../../src/core/storage/snapshot-store.js';
+} from '../../src/core/storage/snapshot/snapshot-store.js';
 
 export class MemorySnapshots implements SnapshotStore {
   readonly files = new Map<number, Uint8Array>();

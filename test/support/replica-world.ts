@@ -3,15 +3,15 @@
  * the hands of the test.
  */
 
-import type { DiskRoom } from '../../src/core/storage/disk-reserve.js';
+import type { DiskRoom } from '../../src/core/storage/directory/disk-reserve.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { Operation } from '../../src/core/operations/index.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
 import { MAX_PEER_FRAME_BYTES } from '../../src/core/limits.js';
-import type { Message } from '../../src/core/omnipaxos/messages.js';
+import type { Message } from '../../src/core/omnipaxos/model/messages.js';
 import { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
-import { silentLogger } from '../../src/core/platform/file-logger.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
 import { Replica } from '../../src/core/replica/replica.js';
-import type { ReplySink } from '../../src/core/replica/request.js';
+import type { ReplySink } from '../../src/core/replica/requests/request.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
 import {
   commandStopSigns,
@@ -23,7 +23,7 @@ import {
   isRelayFrameKind,
   type SideMessage,
 } from '../../src/core/wire/index.js';
-import { DEFAULT_DISTANCES } from '../../src/core/replica/snapshotter.js';
+import { DEFAULT_DISTANCES } from '../../src/core/replica/snapshot/snapshotter.js';
 import { ManualDisk } from './manual-disk.js';
 import { ManualScheduler } from './manual-scheduler.js';
 import { MemorySnapshots } from './memory-snapshots.js';

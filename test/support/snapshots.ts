@@ -6,10 +6,10 @@
  */
 
 import type { Configuration } from '../../src/core/membership.js';
-import type { SnapshotInfo, SnapshotOffer } from '../../src/core/omnipaxos/messages.js';
-import type { EventQueue } from '../../src/core/simulator/event-queue.js';
-import type { Prng } from '../../src/core/simulator/prng.js';
-import { crc32 } from '../../src/core/wire/checksum.js';
+import type { SnapshotInfo, SnapshotOffer } from '../../src/core/omnipaxos/model/messages.js';
+import type { EventQueue } from '../../src/core/simulator/base/event-queue.js';
+import type { Prng } from '../../src/core/simulator/base/prng.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
 import type { ClusterNode } from './cluster-node.js';
 
 export function snapshotInfo(content: readonly string[]): SnapshotInfo {

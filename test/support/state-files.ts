@@ -4,14 +4,14 @@
 
 import { writeFileSync } from 'node:fs';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Value } from '../../src/core/kv/value.js';
-import type { StorageOperation } from '../../src/core/omnipaxos/storage-port.js';
+import type { Value } from '../../src/core/kv/model/value.js';
+import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-port.js';
 import { machine } from '../../src/core/platform/machine.js';
-import { nodeFileSystem } from '../../src/core/platform/node-file-system.js';
-import { nodeRandom } from '../../src/core/platform/node-random.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { nodeRandom } from '../../src/core/platform/node/node-random.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import { bytesCodec, PersistentStorage } from '../../src/core/storage/index.js';
-import { decodeCommand, encodeCommand } from '../../src/core/wire/command-codec.js';
+import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 import { nonceOf } from '../kv/arbitraries.js';
 import { writeSnapshot } from './write-snapshot.js';

@@ -5,8 +5,12 @@
  * passes unless the test asks for it. Heartbeats are kept apart from the other messages.
  */
 
-import { ZERO_BALLOT, type Ballot } from '../../src/core/omnipaxos/ballot.js';
-import type { Message, MessageBody, PromiseMessage } from '../../src/core/omnipaxos/messages.js';
+import { ZERO_BALLOT, type Ballot } from '../../src/core/omnipaxos/model/ballot.js';
+import type {
+  Message,
+  MessageBody,
+  PromiseMessage,
+} from '../../src/core/omnipaxos/model/messages.js';
 import {
   OmniPaxos,
   type OmniPaxosOptions,

@@ -2,7 +2,7 @@
  * A persistent log on a disk in memory, with everything in the hands of the test.
  */
 
-import type { Random, Scheduler, SyncPace } from '../../src/core/platform/ports.js';
+import type { Random, Scheduler, SyncPace } from '../../src/core/platform/ports/index.js';
 import { bytesCodec, PersistentStorage } from '../../src/core/storage/index.js';
 import type {
   LogOptionFields,

@@ -7,15 +7,15 @@
  */
 
 import { OmnikvError } from '../../src/core/errors.js';
-import type { Ballot } from '../../src/core/omnipaxos/ballot.js';
-import type { StorageOperation } from '../../src/core/omnipaxos/storage-port.js';
-import type { FileSystem } from '../../src/core/platform/ports.js';
+import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
+import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-port.js';
+import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import { SimulatedDisk, type DiskEvent } from '../../src/core/simulator/disk/simulated-disk.js';
-import { EventQueue } from '../../src/core/simulator/event-queue.js';
-import type { DiskPlan } from '../../src/core/simulator/plan.js';
-import { Prng } from '../../src/core/simulator/prng.js';
+import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
+import type { DiskPlan } from '../../src/core/simulator/base/plan.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 import { createDataDirectory, type PersistentStorage } from '../../src/core/storage/index.js';
-import { isDataAbsent } from '../../src/core/storage/data-directory.js';
+import { isDataAbsent } from '../../src/core/storage/directory/data-directory.js';
 import { beforeEveryCall } from './broken-file-systems.js';
 import { drawDiskPlan } from './disk-bench.js';
 import { IDENTITY, openStorage } from './open-storage.js';

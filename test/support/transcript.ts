@@ -5,9 +5,9 @@
  * heartbeats only if they are asked for.
  */
 
-import type { Message, MessageBody } from '../../src/core/omnipaxos/messages.js';
+import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../../src/core/omnipaxos/omnipaxos.js';
-import { describeMessage } from '../../src/core/simulator/describe-message.js';
+import { describeMessage } from '../../src/core/simulator/base/describe-message.js';
 import type { Cluster } from './cluster.js';
 
 /** An event has no receivers: it may be of several nodes. */

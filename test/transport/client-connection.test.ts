@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import type { OmnikvError } from '../../src/core/errors.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import { ClientConnection } from '../../src/core/transport/client-connection.js';
 import type { NodeHello } from '../../src/core/wire/connection-handlers.js';
 import type { ServerReply } from '../../src/core/wire/index.js';

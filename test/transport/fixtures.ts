@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { membershipOf, type Membership } from '../../src/core/membership.js';
-import { nodeClock } from '../../src/core/platform/node-clock.js';
-import { nodeRandom } from '../../src/core/platform/node-random.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
-import type { Logger, Scheduler } from '../../src/core/platform/ports.js';
-import { nodeSocketFiles } from '../../src/core/platform/socket-file.js';
+import { nodeClock } from '../../src/core/platform/node/node-clock.js';
+import { nodeRandom } from '../../src/core/platform/node/node-random.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
+import type { Logger, Scheduler } from '../../src/core/platform/ports/index.js';
+import { nodeSocketFiles } from '../../src/core/platform/node/socket-file.js';
 import type { ClientGatewayConnection } from '../../src/core/transport/client-gateway-connection.js';
 import {
   connectionLimits,

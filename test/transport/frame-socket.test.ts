@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import type { CloseReason } from '../../src/core/transport/close-reason.js';
 import { FrameSocket } from '../../src/core/transport/frame-socket.js';
 import { forge, join } from '../wire/frames.js';

@@ -6,8 +6,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { RECONNECT_BACKOFF_MAX_MS, STABLE_LINK_MS } from '../../src/core/limits.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
-import type { Scheduler } from '../../src/core/platform/ports.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
+import type { Scheduler } from '../../src/core/platform/ports/index.js';
 import { LogThrottle } from '../../src/core/transport/log-throttle.js';
 import { PeerLink } from '../../src/core/transport/peer-link.js';
 import { until } from '../support/until.js';

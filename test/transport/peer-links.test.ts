@@ -9,8 +9,8 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { membershipOf } from '../../src/core/membership.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
-import type { Scheduler } from '../../src/core/platform/ports.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
+import type { Scheduler } from '../../src/core/platform/ports/index.js';
 import {
   decodePeerMessage,
   encodeHello,

@@ -10,8 +10,8 @@ import { createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { MAX_CLIENT_INFLIGHT_REQUESTS, MAX_PENDING_HANDSHAKES } from '../../src/core/limits.js';
-import { nodeScheduler } from '../../src/core/platform/node-scheduler.js';
-import type { Scheduler, Timer } from '../../src/core/platform/ports.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
+import type { Scheduler, Timer } from '../../src/core/platform/ports/index.js';
 import {
   decodeHelloReply,
   decodeServerReplies,

@@ -4,14 +4,17 @@
 
 import fc from 'fast-check';
 
-import type { Command, CommandReply, OperationReply } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
-import type { VersionedValue } from '../../src/core/kv/command.js';
-import type { Value } from '../../src/core/kv/value.js';
+import type {
+  Command,
+  CommandReply,
+  OperationReply,
+} from '../../src/core/kv/operations/command.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
+import type { VersionedValue, Value } from '../../src/core/kv/model/value.js';
 import type { Membership } from '../../src/core/membership.js';
 import { MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../../src/core/limits.js';
-import type { Ballot } from '../../src/core/omnipaxos/ballot.js';
-import type { Message, MessageBody } from '../../src/core/omnipaxos/messages.js';
+import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
+import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import { ERROR_IDS } from '../../src/core/errors.js';
 import type {
   ClientRequest,

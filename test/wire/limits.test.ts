@@ -4,9 +4,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command } from '../../src/core/kv/command.js';
-import type { Operation } from '../../src/core/operations/index.js';
-import type { Value } from '../../src/core/kv/value.js';
+import type { Command } from '../../src/core/kv/operations/command.js';
+import type { Operation } from '../../src/core/kv/operations/index.js';
+import type { Value } from '../../src/core/kv/model/value.js';
 import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_KEY_BYTES,

@@ -13,8 +13,8 @@ import type { ParsedOperation } from './operation-line.js';
 import { outcomeToJson } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
-import { toJson } from '../output.js';
-import type { JsonObject } from '../output.js';
+import { toJson } from '../terminal/output.js';
+import type { JsonObject } from '../terminal/output.js';
 import { keysOf, print, type KeyOperation } from './verbs.js';
 
 export interface BatchLine {

@@ -3,9 +3,9 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Said } from '../../core/operations/index.js';
+import type { Said } from '../../core/kv/operations/index.js';
 import { quoteWord } from './line-syntax.js';
-import { toJson } from '../output.js';
+import { toJson } from '../terminal/output.js';
 import { isValue, valueToJson } from './render-value.js';
 import { VERBS, print, toFlag, verbOf, type KeyOperation } from './verbs.js';
 

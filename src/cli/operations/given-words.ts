@@ -6,17 +6,17 @@
 
 import { checkKey, type Value } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import type { Arguments } from '../../core/operations/index.js';
+import type { Arguments } from '../../core/kv/operations/index.js';
 import { LineError } from './line-error.js';
 import type { Word } from './line-syntax.js';
-import { quoteForMessage } from '../output.js';
+import { quoteForMessage } from '../terminal/output.js';
 import {
   checked,
   numberArgument,
   parsePid,
   parseWholeNumber,
   typedValue,
-} from './value-argument.js';
+} from '../base/value-argument.js';
 import { toFlag, type Verb } from './verbs.js';
 
 export interface GivenFlags {

@@ -7,12 +7,12 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Arguments } from '../../core/operations/index.js';
-import { nearest } from '../edit-distance.js';
+import type { Arguments } from '../../core/kv/operations/index.js';
+import { nearest } from '../terminal/edit-distance.js';
 import { decodeBase64, parseKey } from './given-words.js';
 import { LineError } from './line-error.js';
-import { quoteForMessage, toJson } from '../output.js';
-import { checked, numberArgument, parsePid } from './value-argument.js';
+import { quoteForMessage, toJson } from '../terminal/output.js';
+import { checked, numberArgument, parsePid } from '../base/value-argument.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from './verbs.js';
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -14,10 +14,10 @@ import type {
   VersionedValue,
 } from '../../core/client/index.js';
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../core/errors.js';
-import type { Said } from '../../core/operations/index.js';
-import { AnsweredError } from '../answered-error.js';
+import type { Said } from '../../core/kv/operations/index.js';
+import { AnsweredError } from '../terminal/answered-error.js';
 import { formatOperation } from './format-operation.js';
-import type { JsonObject, Output } from '../output.js';
+import type { JsonObject, Output } from '../terminal/output.js';
 import { itemToJson, scanLine, valueToLine, versionedToJson, writeValue } from './render-value.js';
 import { commandLine } from '../../core/text.js';
 import { keysOf, print, verbOf, type KeyOperation, type ScanRequest } from './verbs.js';

@@ -7,7 +7,7 @@
 
 import { OmnikvError } from '../../core/errors.js';
 import type { Outcome } from './operation-outcome.js';
-import type { JsonObject } from '../output.js';
+import type { JsonObject } from '../terminal/output.js';
 
 interface Place {
   readonly line: number;

@@ -5,7 +5,7 @@
 import { createReadStream } from 'node:fs';
 import { OmnikvError } from '../../core/errors.js';
 import { MAX_VALUE_BYTES } from '../../core/limits.js';
-import { quoteForMessage } from '../output.js';
+import { quoteForMessage } from '../terminal/output.js';
 
 /** `-` is standard input. */
 export async function readInput(path: string): Promise<Uint8Array> {

@@ -5,10 +5,9 @@
  * characters, which could rewrite what it shows. u64 is a string in JSON, bytes are base64.
  */
 
-import type { VersionedValue } from '../../core/kv/command.js';
-import type { Value } from '../../core/kv/value.js';
+import type { VersionedValue, Value } from '../../core/kv/model/value.js';
 import { printable } from '../../core/text.js';
-import type { JsonObject, Output } from '../output.js';
+import type { JsonObject, Output } from '../terminal/output.js';
 
 /** Among the fields of an operation; a condition has a kind, too. */
 export function isValue(field: unknown): field is Value {

@@ -12,7 +12,7 @@ import type { Statement } from './line-syntax.js';
 import { outcomeToJson, printAnswer, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
-import type { Output } from '../output.js';
+import type { Output } from '../terminal/output.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from './verbs.js';
 
 const HANDLE_AGE_MS = 5_000;

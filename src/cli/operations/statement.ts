@@ -2,13 +2,13 @@
  * The words of a line as an operation: a verb, then words and flags as its command takes them.
  */
 
-import { COMMAND_GROUPS } from '../command-groups.js';
-import { nearest } from '../edit-distance.js';
+import { COMMAND_GROUPS } from '../base/command-groups.js';
+import { nearest } from '../terminal/edit-distance.js';
 import { GivenWords } from './given-words.js';
 import { LineError } from './line-error.js';
 import type { Statement, Word } from './line-syntax.js';
-import { OTHER_WORDS } from '../other-words.js';
-import { quoteForMessage } from '../output.js';
+import { OTHER_WORDS } from '../base/other-words.js';
+import { quoteForMessage } from '../terminal/output.js';
 import { VERBS, VERB_NAMES, toCamel, toFlag, type KeyOperation, type Verb } from './verbs.js';
 
 /** `omnikv put …` is `put …`: what a message tells people to type can be pasted. LineError. */

@@ -8,13 +8,13 @@
 import type { Client, Value } from '../../core/client/index.js';
 import { connectToCluster, type Cluster } from '../../core/cluster/index.js';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
-import { AnsweredError } from '../answered-error.js';
-import { ClusterCommand } from '../cluster-command.js';
-import type { DirectoryFlags } from '../cluster-command.js';
+import { AnsweredError } from '../terminal/answered-error.js';
+import { ClusterCommand } from '../base/cluster-command.js';
+import type { DirectoryFlags } from '../base/cluster-command.js';
 import { GivenWords, argument } from './given-words.js';
 import { answerOf, writeAnswer, type Answer } from './operation-outcome.js';
 import { commandLine } from '../../core/text.js';
-import { withNextStep } from '../unavailable-error.js';
+import { withNextStep } from '../base/unavailable-error.js';
 import { VERBS, toFlag, type KeyOperation } from './verbs.js';
 
 export interface StoreFlags extends DirectoryFlags {

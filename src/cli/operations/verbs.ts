@@ -12,7 +12,7 @@ import {
   type Arguments,
   type Operation,
   type Said,
-} from '../../core/operations/index.js';
+} from '../../core/kv/operations/index.js';
 
 export interface ScanRequest {
   readonly prefix: string;

@@ -8,7 +8,7 @@
 import { createReadStream } from 'node:fs';
 import { HistoryParser, type HistoryEntry } from '../../core/checker/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import { quoteForMessage } from '../output.js';
+import { quoteForMessage } from '../terminal/output.js';
 import { readError } from '../operations/read-input.js';
 import { utf8Of } from '../operations/utf8-input.js';
 

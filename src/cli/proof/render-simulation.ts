@@ -3,9 +3,9 @@
  */
 
 import type { SimulationReport } from '../../core/simulator/index.js';
-import { counted } from '../counted.js';
+import { counted } from '../terminal/counted.js';
 import { formatDuration } from '../../core/text.js';
-import { renderTable, type JsonObject } from '../output.js';
+import { renderTable, type JsonObject } from '../terminal/output.js';
 import { formatSeed } from './seeds.js';
 import type { SimulationTally } from './simulation-tally.js';
 

@@ -15,8 +15,8 @@ import type { LinkPicture } from '../../core/cluster/picture/link-picture.js';
 import { situationOf } from '../../core/cluster/picture/situation.js';
 import type { LinkFault } from '../../core/wire/link-fault.js';
 import { describeSituation } from '../../core/cluster/picture/describe-situation.js';
-import { renderTable, type Colour, type Drawing, type Paint } from '../output.js';
-import { wrapText } from './wrap-text.js';
+import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.js';
+import { wrapText } from '../terminal/wrap-text.js';
 
 const CELL_WIDTH = 8;
 /** Beyond it a sentence is hard to read. */

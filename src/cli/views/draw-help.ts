@@ -2,9 +2,9 @@
  * What `omnikv` alone and `omnikv help` show: where to begin, and every command in its group.
  */
 
-import { COMMAND_GROUPS } from '../command-groups.js';
-import { renderTable, type Drawing } from '../output.js';
-import { wrapText } from './wrap-text.js';
+import { COMMAND_GROUPS } from '../base/command-groups.js';
+import { renderTable, type Drawing } from '../terminal/output.js';
+import { wrapText } from '../terminal/wrap-text.js';
 
 const ABOUT = 'omnikv keeps keys and values on several nodes: break one, and nothing is lost.';
 

@@ -7,12 +7,12 @@
 
 import { decidedPerSecond } from '../../core/cluster/picture/cluster-events.js';
 import type { ClusterPicture } from '../../core/cluster/picture/cluster-picture.js';
-import { counted } from '../counted.js';
+import { counted } from '../terminal/counted.js';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
 import { drawCluster, hasOddLink } from './draw-cluster.js';
 import { formatDuration } from '../../core/text.js';
-import type { Drawing } from '../output.js';
-import { wrapText } from './wrap-text.js';
+import type { Drawing } from '../terminal/output.js';
+import { wrapText } from '../terminal/wrap-text.js';
 
 export interface Sample {
   readonly atMs: number;

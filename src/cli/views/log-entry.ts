@@ -5,11 +5,11 @@
  * decode is shown as bytes; judging the log is the work of the storage's inspection.
  */
 
-import type { Command } from '../../core/kv/command.js';
-import type { Operation } from '../../core/operations/index.js';
+import type { Command } from '../../core/kv/operations/command.js';
+import type { Operation } from '../../core/kv/operations/index.js';
 import { decodeCommand } from '../../core/wire/index.js';
 import { formatOperation } from '../operations/format-operation.js';
-import type { JsonObject } from '../output.js';
+import type { JsonObject } from '../terminal/output.js';
 import { isValue, valueToJson } from '../operations/render-value.js';
 
 export interface LogEntry {

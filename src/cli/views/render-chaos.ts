@@ -5,7 +5,7 @@
 import type { ChaosAction, ChaosReport } from '../../core/cluster/index.js';
 import { formatDuration } from '../../core/text.js';
 import { describeCatchUp } from './render-report.js';
-import type { JsonObject } from '../output.js';
+import type { JsonObject } from '../terminal/output.js';
 
 export function describeAction(action: ChaosAction): string {
   return `${(action.atMs / 1_000).toFixed(3).padStart(9)} s  ${describeDeed(action)}`;

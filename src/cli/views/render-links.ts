@@ -5,7 +5,7 @@
  */
 
 import type { LinksReport, ScenarioReport } from '../../core/cluster/index.js';
-import type { JsonObject, Output } from '../output.js';
+import type { JsonObject, Output } from '../terminal/output.js';
 import { faultToJson } from '../../core/cluster/index.js';
 import { faultLines, healedLines } from './render-faults.js';
 

@@ -5,8 +5,8 @@
  */
 
 import { printable } from '../../core/text.js';
-import { toJson } from '../output.js';
-import type { JsonObject } from '../output.js';
+import { toJson } from '../terminal/output.js';
+import type { JsonObject } from '../terminal/output.js';
 
 export interface LogLine {
   readonly pid: number;

@@ -6,8 +6,8 @@ import type { ClusterStatus, MemberReport } from '../../core/cluster/index.js';
 import { pictureOf } from '../../core/cluster/picture/cluster-picture.js';
 import { nodeList } from '../../core/cluster/picture/describe-situation.js';
 import type { Configuration } from '../../core/membership.js';
-import { counted } from '../counted.js';
-import { renderTable, type Output } from '../output.js';
+import { counted } from '../terminal/counted.js';
+import { renderTable, type Output } from '../terminal/output.js';
 import { describeOutsider } from './draw-cluster.js';
 
 const HEADER = ['NODE', 'STANDING', 'PROCESS', 'DECIDED'] as const;

@@ -9,9 +9,9 @@ import type {
   StartReport,
   StopReport,
 } from '../../core/cluster/index.js';
-import { counted } from '../counted.js';
+import { counted } from '../terminal/counted.js';
 import { nodeList } from '../../core/cluster/picture/describe-situation.js';
-import type { JsonObject, Output } from '../output.js';
+import type { JsonObject, Output } from '../terminal/output.js';
 
 /** Nodes that did not need the command are notes: the exit status is 0 all the same. */
 export function renderStart(output: Output, report: StartReport): void {

@@ -13,7 +13,7 @@ import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
 import { formatDiskSpace } from '../../core/cluster/picture/describe-situation.js';
 import { formatDuration, shellQuote } from '../../core/text.js';
-import { renderTable } from '../output.js';
+import { renderTable } from '../terminal/output.js';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
 

@@ -4,7 +4,7 @@
 
 import type { VerifyReport } from '../../core/cluster/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import type { JsonObject, Output } from '../output.js';
+import type { JsonObject, Output } from '../terminal/output.js';
 
 export function renderVerify(output: Output, report: VerifyReport): void {
   const compared = report.nodes.filter((node) => node.digest !== undefined);

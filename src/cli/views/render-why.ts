@@ -18,7 +18,7 @@ import {
   inBallot,
   nodeList,
 } from '../../core/cluster/picture/describe-situation.js';
-import type { JsonObject } from '../output.js';
+import type { JsonObject } from '../terminal/output.js';
 
 /** Why it is stuck, if it is; else why the leader leads, and what is wrong all the same. */
 export function renderWhy({ leader, stuck }: ClusterExplanation): string[] {

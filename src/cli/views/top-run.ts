@@ -14,8 +14,8 @@ import { situationOf } from '../../core/cluster/picture/situation.js';
 import { Scenes, type ToldEvent, type ToldScene } from '../../core/dashboard/scenes.js';
 import { drawTop, type Sample } from './draw-top.js';
 import { timedLine, type TimedLine } from './event-lines.js';
-import type { JsonObject, Output } from '../output.js';
-import { Screen } from './screen.js';
+import type { JsonObject, Output } from '../terminal/output.js';
+import { Screen } from '../terminal/screen.js';
 
 /** More are not shown. */
 const KEPT = 40;

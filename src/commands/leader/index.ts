@@ -2,8 +2,8 @@
  * omnikv leader: which node leads. Exit 69 if none does. For scripts: people read it in status.
  */
 
-import { ClusterCommand } from '../../cli/cluster-command.js';
-import { timeoutFlag } from '../../cli/flags.js';
+import { ClusterCommand } from '../../cli/base/cluster-command.js';
+import { timeoutFlag } from '../../cli/base/flags.js';
 import { collectStatus } from '../../core/cluster/index.js';
 import { OmnikvError } from '../../core/errors.js';
 

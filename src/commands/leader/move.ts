@@ -3,8 +3,8 @@
  */
 
 import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../../cli/cluster-command.js';
-import { timeoutFlag } from '../../cli/flags.js';
+import { ClusterCommand } from '../../cli/base/cluster-command.js';
+import { timeoutFlag } from '../../cli/base/flags.js';
 import { moveLeader, resolveSelectors } from '../../core/cluster/index.js';
 import { OmnikvError } from '../../core/errors.js';
 

@@ -2,8 +2,8 @@
  * omnikv member list: who takes part in the cluster, who joins, and who was removed.
  */
 
-import { ClusterCommand } from '../../cli/cluster-command.js';
-import { timeoutFlag } from '../../cli/flags.js';
+import { ClusterCommand } from '../../cli/base/cluster-command.js';
+import { timeoutFlag } from '../../cli/base/flags.js';
 import { memberTable } from '../../cli/views/render-members.js';
 import { collectStatus, statusToJson } from '../../core/cluster/index.js';
 import { OmnikvError } from '../../core/errors.js';

@@ -2,7 +2,7 @@
  * omnikv member remove: nodes leave the cluster for good, while the others work on.
  */
 
-import { nodesArgument } from '../../cli/cluster-command.js';
+import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { resolveSelectors } from '../../core/cluster/index.js';
 

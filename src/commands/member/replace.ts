@@ -2,7 +2,7 @@
  * omnikv member replace: new nodes in the place of others, which may have lost their disks.
  */
 
-import { nodesArgument } from '../../cli/cluster-command.js';
+import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { resolveSelectors } from '../../core/cluster/index.js';
 

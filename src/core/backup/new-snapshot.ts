@@ -9,9 +9,9 @@ import { connectToCluster } from '../cluster/connect-to-cluster.js';
 import { hasCode } from '../cluster/cluster-files.js';
 import type { Cluster } from '../cluster/find-cluster.js';
 import type { CallOptions, Client } from '../client/index.js';
-import type { FileHandle } from '../platform/ports.js';
+import type { FileHandle } from '../platform/ports/index.js';
 import { snapshotFile } from '../storage/index.js';
-import { ioError } from '../storage/storage-errors.js';
+import { ioError } from '../storage/format/storage-errors.js';
 
 /** A busy node may replace a snapshot by the next one before it is opened. */
 const MAX_ATTEMPTS = 5;

@@ -3,7 +3,7 @@
  */
 
 import { KvStateMachine } from '../kv/kv-state-machine.js';
-import type { StoredItem } from '../kv/store.js';
+import type { StoredItem } from '../kv/model/scan.js';
 import { MAX_SCAN_LIMIT } from '../limits.js';
 import type { ReadPart } from './read-snapshot.js';
 

@@ -3,8 +3,8 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { FileHandle, FileSystem } from '../platform/ports.js';
-import { unsupportedFormat, withIo } from '../storage/storage-errors.js';
+import type { FileHandle, FileSystem } from '../platform/ports/index.js';
+import { unsupportedFormat, withIo } from '../storage/format/storage-errors.js';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,

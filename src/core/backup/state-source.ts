@@ -2,10 +2,10 @@
  * A whole state to make a cluster of.
  */
 
-import { nodeFileSystem } from '../platform/node-file-system.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import type { SnapshotEnd, SnapshotPart } from '../wire/snapshot-codec.js';
 import { nextTurn } from './ended.js';
-import { withIo } from '../storage/storage-errors.js';
+import { withIo } from '../storage/format/storage-errors.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 export type StatePart = Exclude<SnapshotPart, SnapshotEnd>;

@@ -8,9 +8,9 @@
 import { removeIfThere } from '../cluster/cluster-files.js';
 import type { Cluster } from '../cluster/find-cluster.js';
 import { OmnikvError } from '../errors.js';
-import { countKeys } from '../kv/rows.js';
-import type { FileHandle, FileSystem } from '../platform/ports.js';
-import { ioError, withIo } from '../storage/storage-errors.js';
+import { countKeys } from '../kv/table/rows.js';
+import type { FileHandle, FileSystem } from '../platform/ports/index.js';
+import { ioError, withIo } from '../storage/format/storage-errors.js';
 import { ended, stopIfAborted } from './ended.js';
 import { openNewSnapshot, type NewSnapshot } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';

@@ -10,7 +10,7 @@ import {
   type InspectionOptions,
   type LogVerification,
 } from '../storage/inspection.js';
-import { corruptData, missingSnapshot } from '../storage/storage-errors.js';
+import { corruptData, missingSnapshot } from '../storage/format/storage-errors.js';
 import { readSnapshot } from './read-snapshot.js';
 
 /** Damage is a verdict. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT, OMNIKV_IO. */

@@ -6,13 +6,13 @@
  */
 
 import { assert } from '../assert.js';
-import type { CheckLimits, HistoryEntry, Verdict } from './history.js';
+import type { CheckLimits, HistoryEntry, Verdict } from './data/history.js';
 import { keyHistoryOf } from './key-history.js';
 import { searchOrder } from './order-search.js';
 import { smallestWindow } from './smallest-window.js';
 import { StepBudget } from './step-budget.js';
 import { usefulOperations } from './useful-operations.js';
-import { ValueTable } from './value-table.js';
+import { ValueTable } from './data/value-table.js';
 
 const DEFAULT_MAX_CHECK_STEPS = 20_000_000;
 /** For making the window small, once it is known that there is one. */

@@ -6,7 +6,7 @@
  */
 
 import { assert } from '../assert.js';
-import type { HistoryEntry, HistoryEvent } from './history.js';
+import type { HistoryEntry, HistoryEvent } from './data/history.js';
 
 export class HistoryBook {
   readonly #entries = new Map<number, HistoryEntry>();

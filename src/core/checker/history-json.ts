@@ -5,8 +5,8 @@
  */
 
 import { hexOf } from '../bytes.js';
-import type { Value } from '../kv/value.js';
-import type { HeldValue, HistoryOperation, HistoryResult } from './history.js';
+import type { Value } from '../kv/model/value.js';
+import type { HeldValue, HistoryOperation, HistoryResult } from './data/history.js';
 import {
   bigintOf,
   booleanOf,
@@ -15,7 +15,7 @@ import {
   textOf,
   valueOf,
   type JsonFields,
-} from './json-fields.js';
+} from './data/json-fields.js';
 import { MODELS, modelOf } from './models/index.js';
 
 type Json = Readonly<Record<string, unknown>>;

@@ -5,7 +5,7 @@
  * ends early is a history too. By hand, one line an operation is easier.
  */
 
-import type { HistoryEntry, HistoryEvent } from './history.js';
+import type { HistoryEntry, HistoryEvent } from './data/history.js';
 import { HistoryBook } from './history-book.js';
 import {
   operationFromJson,
@@ -20,7 +20,7 @@ import {
   timeOf,
   wholeNumberOf,
   type JsonFields,
-} from './json-fields.js';
+} from './data/json-fields.js';
 
 const FORMAT = 'omnikv-history';
 const VERSION = 1;

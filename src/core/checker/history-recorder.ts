@@ -5,7 +5,7 @@
  * order in which they happened: an answer that came before a call is never taken for concurrent.
  */
 
-import type { HistoryEvent, HistoryOperation, HistoryResult } from './history.js';
+import type { HistoryEvent, HistoryOperation, HistoryResult } from './data/history.js';
 
 export interface HistoryRecorderOptions {
   readonly nowUs: () => number;

@@ -10,7 +10,7 @@ export type {
   HistoryOperation,
   HistoryResult,
   Verdict,
-} from './history.js';
+} from './data/history.js';
 export { checkHistory } from './check-history.js';
 export { HistoryBook } from './history-book.js';
 export { historyOperationsOf, historyResultOf } from './store-history.js';

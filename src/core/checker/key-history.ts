@@ -5,9 +5,9 @@
  * operation that says nothing and changes nothing is left out.
  */
 
-import type { HistoryEntry, HistoryOperation } from './history.js';
+import type { HistoryEntry, HistoryOperation } from './data/history.js';
 import { hasEffect, modelOf, type Step } from './models/index.js';
-import type { State, ValueTable } from './value-table.js';
+import type { State, ValueTable } from './data/value-table.js';
 
 /** It was executed between its call and its return. */
 export interface CertainOperation extends Step {

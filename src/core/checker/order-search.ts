@@ -12,7 +12,7 @@ import type { CertainOperation, KeyHistory, PossibleOperation } from './key-hist
 import { ILLEGAL } from './models/index.js';
 import type { StepBudget } from './step-budget.js';
 import { StateDemand, type StateKind } from './state-demand.js';
-import { ABSENT, type State, type ValueTable } from './value-table.js';
+import { ABSENT, type State, type ValueTable } from './data/value-table.js';
 import { PlacedSet, Visited } from './visited.js';
 
 export type SearchResult =

@@ -6,7 +6,7 @@
  * impossible once more (QuickXplain, Junker 2004).
  */
 
-import type { HistoryEntry } from './history.js';
+import type { HistoryEntry } from './data/history.js';
 import {
   relaxed,
   type CertainOperation,
@@ -16,7 +16,7 @@ import {
 import { searchOrder } from './order-search.js';
 import type { StepBudget } from './step-budget.js';
 import { usefulOperations } from './useful-operations.js';
-import type { ValueTable } from './value-table.js';
+import type { ValueTable } from './data/value-table.js';
 
 const MAX_STEPS_PER_SEARCH = 100_000;
 /** Partners of the last operation that are tried alone: most windows are a pair. */

@@ -7,11 +7,11 @@
  * answer can tell them apart.
  */
 
-import type { HistoryOperation, HistoryResult } from './history.js';
+import type { HistoryOperation, HistoryResult } from './data/history.js';
 import type { CertainOperation, PossibleOperation } from './key-history.js';
 import { madeBy, modelOf, neededBy } from './models/index.js';
 import { NumberIslands, type Island } from './number-islands.js';
-import { ABSENT, type State, type ValueTable } from './value-table.js';
+import { ABSENT, type State, type ValueTable } from './data/value-table.js';
 
 interface Demand {
   /** The one state that makes it legal. */

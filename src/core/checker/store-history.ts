@@ -3,9 +3,9 @@
  */
 
 import { unreachable } from '../assert.js';
-import type { OperationReply } from '../kv/command.js';
-import type { Condition, Operation } from '../operations/index.js';
-import type { HistoryOperation, HistoryResult } from './history.js';
+import type { OperationReply } from '../kv/operations/command.js';
+import type { Condition, Operation } from '../kv/operations/index.js';
+import type { HistoryOperation, HistoryResult } from './data/history.js';
 
 /** One operation a key: a delete of several keys is several, and says nothing of each. */
 export function historyOperationsOf(operation: Operation): readonly HistoryOperation[] {

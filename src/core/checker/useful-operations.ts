@@ -7,7 +7,7 @@
 
 import type { KeyHistory, PossibleOperation } from './key-history.js';
 import { modelOf, neededBy, type NeededStates } from './models/index.js';
-import type { State, ValueTable } from './value-table.js';
+import type { State, ValueTable } from './data/value-table.js';
 
 class Needs {
   readonly #states = new Set<State>();

@@ -7,7 +7,7 @@
  * of them is never worse.
  */
 
-import type { State } from './value-table.js';
+import type { State } from './data/value-table.js';
 
 const FULL = 0xffffffff;
 const NO_COUNTS = new Uint32Array(0);

@@ -7,10 +7,10 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/command.js';
-import { NONCE_BYTES } from '../kv/nonce.js';
-import { checkKey, type Violation } from '../kv/validate.js';
-import { checkOperation, type Operation } from '../operations/index.js';
+import type { OperationReply } from '../kv/operations/command.js';
+import { NONCE_BYTES } from '../kv/model/nonce.js';
+import { checkKey, type Violation } from '../kv/model/validate.js';
+import { checkOperation, type Operation } from '../kv/operations/index.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_WAITING_CALLS } from '../limits.js';
 import type { ClientRequestBody } from '../wire/client-messages.js';
 import type { CallLimits, CallRoute } from './call.js';

@@ -5,9 +5,9 @@
  * or `UnknownOutcomeError`. Nothing here decides which: outcome.ts does.
  */
 
-import type { OperationReply } from '../kv/command.js';
-import type { Operation } from '../operations/index.js';
-import type { Value } from '../kv/value.js';
+import type { OperationReply } from '../kv/operations/command.js';
+import type { Operation } from '../kv/operations/index.js';
+import type { Value } from '../kv/model/value.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import type { NodeStatus } from '../wire/node-status.js';
 import type { Calls } from './callback-client.js';

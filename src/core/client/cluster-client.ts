@@ -6,10 +6,10 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/command.js';
-import type { Condition, Operation } from '../operations/index.js';
-import type { Value } from '../kv/value.js';
-import type { Clock } from '../platform/ports.js';
+import type { OperationReply } from '../kv/operations/command.js';
+import type { Condition, Operation } from '../kv/operations/index.js';
+import type { Value } from '../kv/model/value.js';
+import type { Clock } from '../platform/ports/index.js';
 import type { ClientRequestBody, Reconfiguration, ScanRange } from '../wire/client-messages.js';
 import type { NodeStatus } from '../wire/node-status.js';
 import type { Calls } from './callback-client.js';

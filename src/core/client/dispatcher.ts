@@ -8,7 +8,7 @@
  */
 
 import { OmnikvError, UnknownOutcomeError } from '../errors.js';
-import type { Timer } from '../platform/ports.js';
+import type { Timer } from '../platform/ports/index.js';
 import type { ServerReplyBody } from '../wire/client-messages.js';
 import { AbortWatch } from './abort-watch.js';
 import { Call, type CallLimits, type CallRoute } from './call.js';

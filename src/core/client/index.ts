@@ -4,9 +4,9 @@
 
 import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_SESSIONS } from '../limits.js';
-import { nodeClock } from '../platform/node-clock.js';
-import { nodeRandom } from '../platform/node-random.js';
-import { nodeScheduler } from '../platform/node-scheduler.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeRandom } from '../platform/node/node-random.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { CallbackClient } from './callback-client.js';
 import type { Client } from './client.js';
 import { ClusterClient } from './cluster-client.js';
@@ -31,10 +31,11 @@ export type {
 export { recordHistory, startRecording, type RecordHistoryOptions } from './recording-client.js';
 export { ConditionFailedError, expectReply } from './results.js';
 export { formatRequestId, parseRequestId, type RequestId } from './request-id.js';
-export { checkKey, checkValue } from '../kv/validate.js';
-export { MAX_U64, parseU64, type Value } from '../kv/value.js';
-export type { OperationReply, VersionedValue } from '../kv/command.js';
-export type { Condition, Operation } from '../operations/index.js';
+export { checkKey, checkValue } from '../kv/model/validate.js';
+export { MAX_U64, parseU64, type Value } from '../kv/model/value.js';
+export type { OperationReply } from '../kv/operations/command.js';
+export type { VersionedValue } from '../kv/model/value.js';
+export type { Condition, Operation } from '../kv/operations/index.js';
 export type { Consistency, ScanItem } from '../wire/client-messages.js';
 export type { NodeStatus } from '../wire/node-status.js';
 

@@ -3,9 +3,9 @@
  */
 
 import type { Endpoints } from '../endpoint.js';
-import type { VersionedValue } from '../kv/command.js';
+import type { VersionedValue } from '../kv/model/value.js';
 import type { Consistency, ScanItem } from '../wire/client-messages.js';
-import type { Clock, Random, Scheduler } from '../platform/ports.js';
+import type { Clock, Random, Scheduler } from '../platform/ports/index.js';
 import type { Connector } from './connector.js';
 
 declare global {

@@ -16,10 +16,10 @@ import {
   type HistoryResult,
 } from '../checker/index.js';
 import { EXIT, OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/command.js';
-import type { Operation } from '../operations/index.js';
-import { nodeClock } from '../platform/node-clock.js';
-import type { Clock } from '../platform/ports.js';
+import type { OperationReply } from '../kv/operations/command.js';
+import type { Operation } from '../kv/operations/index.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import type { Clock } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
 import type { Calls } from './callback-client.js';
 import type { Client } from './client.js';

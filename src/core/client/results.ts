@@ -3,7 +3,8 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { OperationReply, VersionedValue } from '../kv/command.js';
+import type { OperationReply } from '../kv/operations/command.js';
+import type { VersionedValue } from '../kv/model/value.js';
 import type { NodeStatus } from '../wire/node-status.js';
 
 /** The error of a change whose condition did not hold; it brings what the key holds instead. */

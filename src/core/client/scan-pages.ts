@@ -5,7 +5,7 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import { checkScanBounds } from '../kv/validate.js';
+import { checkScanBounds } from '../kv/model/validate.js';
 import { MAX_SCAN_LIMIT } from '../limits.js';
 import type { ScanRange, ServerReplyBody } from '../wire/client-messages.js';
 import type { ScanOptions, ScanPage } from './options.js';

@@ -10,8 +10,8 @@
  */
 
 import { assert } from '../assert.js';
-import type { Command, CommandReply, OperationReply } from '../kv/command.js';
-import type { Operation } from '../operations/index.js';
+import type { Command, CommandReply, OperationReply } from '../kv/operations/command.js';
+import type { Operation } from '../kv/operations/index.js';
 
 export type SessionCommand = Extract<Command, { kind: 'register' | 'request' }>;
 

@@ -5,7 +5,7 @@
 import { bytesOfHex } from '../bytes.js';
 import type { Endpoint, Endpoints } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
-import type { Scheduler } from '../platform/ports.js';
+import type { Scheduler } from '../platform/ports/index.js';
 import { ClientConnection } from '../transport/client-connection.js';
 import type { ClientRequestBody } from '../wire/index.js';
 import {

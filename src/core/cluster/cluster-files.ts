@@ -8,7 +8,7 @@ import { existsSync, lstatSync, realpathSync, rmdirSync, unlinkSync } from 'node
 import { dirname } from 'node:path';
 
 import { OmnikvError } from '../errors.js';
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
 
 /** Turns an errno of `action` into `OMNIKV_IO`; our own errors pass. */

@@ -10,7 +10,7 @@ import { rmSync } from 'node:fs';
 
 import { ClusterLayout } from '../config/cluster-layout.js';
 import { OmnikvError } from '../errors.js';
-import { nodeFileSystem as fileSystem } from '../platform/node-file-system.js';
+import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
 import { systemError } from '../system-error.js';
 import { signalProcess, waitUntilGone } from './nodes/node-process.js';
 import { processesStartedIn } from './nodes/process-search.js';

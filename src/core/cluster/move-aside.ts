@@ -20,7 +20,7 @@ import {
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { OmnikvError, reasonOf } from '../errors.js';
-import { nodeFileSystem } from '../platform/node-file-system.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import {
   ensureDirectory,
   hasCode,

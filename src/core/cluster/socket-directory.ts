@@ -15,8 +15,8 @@ import { encodeSocketPointer, readSocketPointer } from '../config/socket-pointer
 import { OmnikvError } from '../errors.js';
 import { MAX_PID } from '../limits.js';
 import { machine } from '../platform/machine.js';
-import { refusalOf, tryPrivateDirectory } from '../platform/private-directory.js';
-import { socketRefusal } from '../platform/socket-probe.js';
+import { refusalOf, tryPrivateDirectory } from '../platform/node/private-directory.js';
+import { socketRefusal } from '../platform/node/socket-probe.js';
 import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
 

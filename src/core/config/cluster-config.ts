@@ -6,7 +6,7 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
 
 /** The only format so far (D4). */

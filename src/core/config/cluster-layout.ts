@@ -11,7 +11,7 @@ import { join, resolve } from 'node:path';
 
 import { OmnikvError } from '../errors.js';
 import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../limits.js';
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 import { readSocketPointer } from './socket-pointer.js';
 
 const NODE_FILE = /^node([1-9][0-9]{0,9})\.toml$/;

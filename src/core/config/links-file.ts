@@ -7,7 +7,7 @@
  */
 
 import { MAX_PID } from '../limits.js';
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
 import { NO_FAULT, type DirectedFault, type LinkFault } from '../wire/link-fault.js';
 

@@ -14,9 +14,9 @@ import {
 } from '../limits.js';
 import { membershipOf, type FlexibleQuorum, type Membership } from '../membership.js';
 import { OmniPaxos } from '../omnipaxos/omnipaxos.js';
-import type { StopSigns } from '../omnipaxos/stop-sign.js';
-import type { Storage } from '../omnipaxos/storage-port.js';
-import { nodeFileSystem } from '../platform/node-file-system.js';
+import type { StopSigns } from '../omnipaxos/model/stop-sign.js';
+import type { Storage } from '../omnipaxos/model/storage-port.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { CONFIG_FIELDS, fieldOfOption } from './config-fields.js';
 import { readConfigFile } from './config-file.js';
 import { configError, shown } from './config-problem.js';

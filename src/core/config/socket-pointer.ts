@@ -8,7 +8,7 @@
  * A moved cluster keeps it. Files of earlier versions have one line.
  */
 
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 
 export interface SocketPointer {
   readonly directory: string;

@@ -17,7 +17,7 @@ import {
   MIN_SEGMENT_BYTES,
   TICK_MS,
 } from '../limits.js';
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 import type { NodeConfig } from './node-config.js';
 
 const PLACEHOLDER = /\{\{([a-z_]+)\}\}/g;

@@ -8,7 +8,7 @@
 import toml from '@iarna/toml';
 
 import { OmnikvError } from '../errors.js';
-import type { FileSystem } from '../platform/ports.js';
+import type { FileSystem } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
 import { configError } from './config-problem.js';
 import { textOfFile } from './file-text.js';

@@ -9,7 +9,7 @@
 import { ensureDirectory, readIfThere, writeFileAtomically } from '../cluster/cluster-files.js';
 import type { Cluster } from '../cluster/find-cluster.js';
 import { machine } from '../platform/machine.js';
-import type { ProcessIdentity } from '../platform/processes.js';
+import type { ProcessIdentity } from '../platform/ports/processes.js';
 
 export interface LastRun {
   readonly port: number;

@@ -7,8 +7,8 @@
  */
 
 import { unreachable } from '../assert.js';
-import type { CommandReply, OperationReply, VersionedValue } from './command.js';
-import type { Value } from './value.js';
+import type { CommandReply, OperationReply } from './operations/command.js';
+import type { VersionedValue, Value } from './model/value.js';
 
 const PRIME_A = 0x85ebca6b;
 const PRIME_B = 0xc2b2ae35;

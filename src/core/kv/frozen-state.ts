@@ -7,8 +7,8 @@
 
 import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
 import type { Configuration } from '../membership.js';
-import type { CommandReply } from './command.js';
-import { RECORD_BYTES, type FrozenRows, type RowsPart } from './frozen-rows.js';
+import type { CommandReply } from './operations/command.js';
+import { RECORD_BYTES, type FrozenRows, type RowsPart } from './table/frozen-rows.js';
 import { replySizeBytes, type OneShot } from './one-shots.js';
 import type { Session } from './sessions.js';
 

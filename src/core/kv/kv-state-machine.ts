@@ -8,14 +8,16 @@
 
 import { assert, unreachable } from '../assert.js';
 import type { Configuration } from '../membership.js';
-import type { Command, CommandReply, VersionedValue } from './command.js';
+import type { Command, CommandReply } from './operations/command.js';
+import type { VersionedValue } from './model/value.js';
 import { Digest } from './digest.js';
-import { RECORD_BYTES } from './frozen-rows.js';
+import { RECORD_BYTES } from './table/frozen-rows.js';
 import { FrozenState, type StatePart } from './frozen-state.js';
-import { nonceKey } from './nonce.js';
+import { nonceKey } from './model/nonce.js';
 import { OneShotTable } from './one-shots.js';
 import { SessionTable } from './sessions.js';
-import { Store, type ScanBounds, type ScanResult } from './store.js';
+import { Store } from './store.js';
+import type { ScanBounds, ScanResult } from './model/scan.js';
 
 interface Tables {
   readonly sessions: SessionTable;

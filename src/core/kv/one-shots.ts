@@ -10,8 +10,8 @@
 
 import { assert } from '../assert.js';
 import { MAX_ONE_SHOT_REPLY_BYTES } from '../limits.js';
-import type { CommandReply, OperationReply } from './command.js';
-import { valueSizeBytes } from './value.js';
+import type { CommandReply, OperationReply } from './operations/command.js';
+import { valueSizeBytes } from './model/value.js';
 
 export interface OneShot {
   readonly index: number;

@@ -8,7 +8,7 @@
  */
 
 import { assert } from '../assert.js';
-import type { CommandReply } from './command.js';
+import type { CommandReply } from './operations/command.js';
 
 export interface Session {
   readonly id: number;

@@ -8,41 +8,25 @@
 
 import { unreachable } from '../assert.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
-import type { Condition, Operation } from '../operations/index.js';
-import type { OperationReply, VersionedValue } from './command.js';
-import type { RowsPart } from './frozen-rows.js';
+import type { Condition, Operation } from './operations/index.js';
+import type { OperationReply } from './operations/command.js';
+import {
+  type VersionedValue,
+  isEqualValue,
+  isU64,
+  valueSizeBytes,
+  type Value,
+} from './model/value.js';
+import type { RowsPart } from './table/frozen-rows.js';
 import type { StateHead } from './frozen-state.js';
-import { KeyTable, NO_ROW } from './key-table.js';
-import { OrderedKeys } from './ordered-keys.js';
-import { Rows } from './rows.js';
-import { compareKeys, utf8SizeBytes } from './utf8.js';
-import { isEqualValue, isU64, valueSizeBytes, type Value } from './value.js';
+import { KeyTable, NO_ROW } from './table/key-table.js';
+import { OrderedKeys } from './table/ordered-keys.js';
+import { Rows } from './table/rows.js';
+import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
+import type { ScanBounds, ScanResult, StoredItem } from './model/scan.js';
 
 /** With fewer keys than this, the whole store is in the processor's cache. */
 const LARGE_SIZE = 32_768;
-
-/** Keys are ordered by their UTF-8 bytes. */
-export interface ScanBounds {
-  readonly prefix: string;
-  /** First key, inclusive; undefined: from the start. */
-  readonly from: string | undefined;
-  /** Last key, exclusive; undefined: to the end. */
-  readonly to: string | undefined;
-  readonly limit: number;
-  /** From the last key down; `from` and `to` keep their meaning. */
-  readonly isReverse: boolean;
-  readonly isKeysOnly: boolean;
-}
-
-export interface StoredItem extends VersionedValue {
-  readonly key: string;
-}
-
-export interface ScanResult {
-  readonly items: readonly StoredItem[];
-  /** True if the scan ended at a limit: continue from the last key. */
-  readonly hasMore: boolean;
-}
 
 /** Stands for the value in a scan of keys only. */
 const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };

@@ -10,7 +10,7 @@ import type { Client, Value } from '../client/index.js';
 import { unreachable } from '../assert.js';
 import { hexOf } from '../bytes.js';
 import { OmnikvError } from '../errors.js';
-import type { Random } from '../platform/ports.js';
+import type { Random } from '../platform/ports/index.js';
 import type { LoadOperation } from './workload.js';
 
 export interface RecordedWorkloadOptions {

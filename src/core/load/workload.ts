@@ -7,7 +7,7 @@
 
 import type { Client, Value } from '../client/index.js';
 import { unreachable } from '../assert.js';
-import type { Random } from '../platform/ports.js';
+import type { Random } from '../platform/ports/index.js';
 
 export type LoadOperation = 'put' | 'get' | 'incr' | 'mixed';
 type SingleOperation = Exclude<LoadOperation, 'mixed'>;

@@ -14,22 +14,22 @@ import {
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
 } from '../limits.js';
-import { FIRST_N, type ConfigurationId, type LogIndex, type Pid } from './ballot.js';
-import { isTransfer } from './catch-up.js';
-import { compactLog, requestDecided, sendChunk, sendNews } from './decided-transfer.js';
-import { LeaderElection } from './leader-election.js';
-import { Members } from './members.js';
-import type { Message, SnapshotInfo, SnapshotOffer } from './messages.js';
-import type { OmniPaxosOptions } from './options.js';
-import type { Outbox } from './outbox.js';
-import { Outsider, type Part } from './outsider.js';
-import { Participant } from './participant.js';
-import type { ProtocolContext, ProtocolEvent } from './protocol-context.js';
-import type { ReadOutcome } from './reads.js';
+import { FIRST_N, type ConfigurationId, type LogIndex, type Pid } from './model/ballot.js';
+import { isTransfer } from './roles/catch-up.js';
+import { compactLog, requestDecided, sendChunk, sendNews } from './roles/decided-transfer.js';
+import { LeaderElection } from './roles/leader-election.js';
+import { Members } from './model/members.js';
+import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
+import type { OmniPaxosOptions } from './model/options.js';
+import type { Outbox } from './roles/outbox.js';
+import { Outsider, type Part } from './roles/learner.js';
+import { Participant } from './roles/participant.js';
+import type { ProtocolContext, ProtocolEvent } from './roles/protocol-context.js';
+import type { ReadOutcome } from './roles/reads.js';
 import { checkNextMembers, nextConfiguration, type NextMembers } from './reconfiguration.js';
-import type { MeasuredEntries, ReplicatedLog } from './replicated-log.js';
-import type { StopSigns } from './stop-sign.js';
-import { TransferPace } from './transfer-pace.js';
+import type { MeasuredEntries, ReplicatedLog } from './log/replicated-log.js';
+import type { StopSigns } from './model/stop-sign.js';
+import { TransferPace } from './roles/transfer-pace.js';
 
 interface ConfigurationsOptions<T> {
   readonly protocol: OmniPaxosOptions<T>;

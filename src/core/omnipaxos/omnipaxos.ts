@@ -12,22 +12,22 @@
 
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import { membershipOf, type Configuration } from '../membership.js';
-import type { Ballot, LogIndex, Pid, StoragePosition } from './ballot.js';
+import type { Ballot, LogIndex, Pid, StoragePosition } from './model/ballot.js';
 import { Configurations } from './configurations.js';
-import { areEntriesEqual } from './entry-equality.js';
-import { readRange, type LogRead } from './log-reads.js';
-import { malformedField } from './message-check.js';
-import type { Message, SnapshotInfo, SnapshotOffer } from './messages.js';
-import type { OmniPaxosOptions } from './options.js';
-import { Outbox } from './outbox.js';
-import type { Part } from './outsider.js';
-import type { ProtocolEvent } from './protocol-context.js';
-import type { ReadFailure, ReadOutcome } from './reads.js';
-import { ReplicatedLog } from './replicated-log.js';
-import type { ElectionStatus, ParticipantStatus } from './participant-status.js';
+import { areEntriesEqual } from './model/entry-equality.js';
+import { readRange, type LogRead } from './log/log-reads.js';
+import { malformedField } from './model/message-check.js';
+import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
+import type { OmniPaxosOptions } from './model/options.js';
+import { Outbox } from './roles/outbox.js';
+import type { Part } from './roles/learner.js';
+import type { ProtocolEvent } from './roles/protocol-context.js';
+import type { ReadFailure, ReadOutcome } from './roles/reads.js';
+import { ReplicatedLog } from './log/replicated-log.js';
+import type { ElectionStatus, ParticipantStatus } from './roles/participant-status.js';
 import type { NextMembers } from './reconfiguration.js';
-import { plainStopSigns } from './stop-sign.js';
-import type { Storage } from './storage-port.js';
+import { plainStopSigns } from './model/stop-sign.js';
+import type { Storage } from './model/storage-port.js';
 
 export type {
   ElectionStatus,

@@ -8,8 +8,8 @@
 import { OmnikvError, type ErrorId } from '../errors.js';
 import { MAX_PID } from '../limits.js';
 import { membershipOf, type Configuration, type FlexibleQuorum } from '../membership.js';
-import type { LogIndex, Pid } from './ballot.js';
-import type { StopSign } from './stop-sign.js';
+import type { LogIndex, Pid } from './model/ballot.js';
+import type { StopSign } from './model/stop-sign.js';
 
 /** What `reconfigure` takes. */
 export interface NextMembers {

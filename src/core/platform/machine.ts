@@ -9,7 +9,7 @@ import { lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../limits.js';
-import type { HeldDirectories } from './held-directories.js';
+import type { HeldDirectories } from './ports/held-directories.js';
 import { NodeDirectFiles } from './linux/direct-files.js';
 import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.js';
 import { readAbstractGuards } from './linux/guard-holders.js';
@@ -21,12 +21,12 @@ import { readOpenFileLimit } from './linux/open-file-limit.js';
 import { linuxProcesses } from './linux/processes.js';
 import { setModest } from './linux/session-priority.js';
 import { lowerOtherThreads } from './linux/thread-priority.js';
-import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports.js';
+import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports/index.js';
 import { NamedDirectoryGuard } from './portable/directory-guard.js';
 import { readNamedGuards } from './portable/held-directories.js';
 import { reportOpenFileLimit } from './portable/open-file-limit.js';
 import { PortableProcesses } from './portable/processes.js';
-import type { ProcessTable } from './processes.js';
+import type { ProcessTable } from './ports/processes.js';
 import { systemKind, unsupportedSystem } from './system.js';
 
 export interface Machine {

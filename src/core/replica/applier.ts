@@ -7,13 +7,13 @@
 
 import { AssertionError } from '../assert.js';
 import { SLICE_MS } from '../limits.js';
-import type { Command, CommandReply } from '../kv/command.js';
-import type { Clock } from '../platform/ports.js';
-import { decodeCommand } from '../wire/command-codec.js';
-import type { Consensus } from './consensus.js';
-import type { Proposal } from './request.js';
-import type { Snapshots } from './snapshots.js';
-import type { StateMachine } from './state-machine.js';
+import type { Command, CommandReply } from '../kv/operations/command.js';
+import type { Clock } from '../platform/ports/index.js';
+import { decodeCommand } from '../kv/operations/command-codec.js';
+import type { Consensus } from './ports/consensus.js';
+import type { Proposal } from './requests/request.js';
+import type { Snapshots } from './snapshot/snapshots.js';
+import type { StateMachine } from './ports/state-machine.js';
 
 /** So many entries are decoded before the first of them is applied. */
 const GROUP_SIZE = 64;

@@ -7,7 +7,7 @@
  * little later. No other message is ever held back.
  */
 
-import type { Message } from '../omnipaxos/messages.js';
+import type { Message } from '../omnipaxos/model/messages.js';
 
 export class DecideDelay {
   /** The latest for each peer. */

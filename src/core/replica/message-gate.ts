@@ -3,10 +3,10 @@
  * are simply dropped.
  */
 
-import type { Message } from '../omnipaxos/messages.js';
-import type { DiskRoom } from '../storage/disk-reserve.js';
-import type { Consensus } from './consensus.js';
-import type { Proposer } from './proposer.js';
+import type { Message } from '../omnipaxos/model/messages.js';
+import type { DiskRoom } from '../storage/directory/disk-reserve.js';
+import type { Consensus } from './ports/consensus.js';
+import type { Proposer } from './requests/proposer.js';
 
 export interface MessageGateOptions {
   readonly consensus: Pick<Consensus, 'status' | 'getAcceptedIdx'>;

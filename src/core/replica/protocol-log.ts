@@ -2,10 +2,10 @@
  * What happens in the protocol, as lines of the node's log.
  */
 
-import { formatBallot } from '../omnipaxos/ballot.js';
+import { formatBallot } from '../omnipaxos/model/ballot.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
-import type { Logger } from '../platform/ports.js';
-import type { ReplicaPorts } from './replica-options.js';
+import type { Logger } from '../platform/ports/index.js';
+import type { ReplicaPorts } from './ports/replica-ports.js';
 
 type BallotEvent = Extract<ProtocolEvent, { readonly ballot: unknown }>;
 

@@ -1,21 +1,15 @@
 /** What a replica is made of, and whom it tells. */
 
-import type { Message } from '../omnipaxos/messages.js';
+import type { Message } from '../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
-import type { Storage } from '../omnipaxos/storage-port.js';
-import type { DiskRoom } from '../storage/disk-reserve.js';
-import type { Clock, Logger, Scheduler } from '../platform/ports.js';
+import type { Storage } from '../omnipaxos/model/storage-port.js';
+import type { DiskRoom } from '../storage/directory/disk-reserve.js';
 import type { SideMessage } from '../wire/relay-codec.js';
-import type { Consensus } from './consensus.js';
-import type { TableLimits } from './proposer.js';
-import type { SnapshotSettings } from './snapshots.js';
-import type { StateMachine } from './state-machine.js';
-
-export interface ReplicaPorts {
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
+import type { Consensus } from './ports/consensus.js';
+import type { TableLimits } from './requests/proposer.js';
+import type { SnapshotSettings } from './snapshot/snapshots.js';
+import type { ReplicaPorts } from './ports/replica-ports.js';
+import type { StateMachine } from './ports/state-machine.js';
 
 export interface ReplicaHandlers {
   /** Messages that may leave now, each for the node in its `to`. */

@@ -11,28 +11,28 @@
 
 import { DEADLINE_CHECK_TICKS, KEY_SORT_SLICE, SHUTDOWN_HAND_OVER_MS } from '../limits.js';
 import type { Configuration } from '../membership.js';
-import type { StoragePosition } from '../omnipaxos/ballot.js';
-import type { Message } from '../omnipaxos/messages.js';
+import type { StoragePosition } from '../omnipaxos/model/ballot.js';
+import type { Message } from '../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
-import type { DiskRoom } from '../storage/disk-reserve.js';
+import type { DiskRoom } from '../storage/directory/disk-reserve.js';
 import type { ReceivedRequest } from '../wire/client-request-codec.js';
 import type { ReceivedSideMessage } from '../wire/relay-codec.js';
-import { encodeCommand } from '../wire/command-codec.js';
+import { encodeCommand } from '../kv/operations/command-codec.js';
 import { Applier } from './applier.js';
 import { asFatal } from './as-fatal.js';
-import type { Consensus, OmniPaxosStatus } from './consensus.js';
+import type { Consensus, OmniPaxosStatus } from './ports/consensus.js';
 import { DecideDelay } from './decide-delay.js';
-import { HandOver, type HandOverRequest, type OnHandOver } from './hand-over.js';
-import { dispositionOf, isAdopted, SERVE } from './leadership.js';
-import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './proposer.js';
+import { HandOver, type HandOverRequest, type OnHandOver } from './requests/hand-over.js';
+import { dispositionOf, isAdopted, SERVE } from './requests/leadership.js';
+import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './requests/proposer.js';
 import { MessageGate } from './message-gate.js';
-import { proposeMembers } from './propose-members.js';
+import { proposeMembers } from './requests/propose-members.js';
 import { ProtocolLog } from './protocol-log.js';
-import { Reader } from './reader.js';
-import { Relay } from './relay.js';
+import { Reader } from './requests/reader.js';
+import { Relay } from './requests/relay.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { Rest } from './rest.js';
-import { Snapshots, type SnapshotSettings } from './snapshots.js';
+import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
 import {
   refuse,
   SHUTTING_DOWN,
@@ -40,7 +40,7 @@ import {
   type Refusal,
   type ReplySink,
   type Waiter,
-} from './request.js';
+} from './requests/request.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 
 export class Replica {

@@ -10,7 +10,7 @@
  */
 
 import { MAX_TICKS_AT_ONCE } from '../limits.js';
-import type { Clock, Scheduler, Timer } from '../platform/ports.js';
+import type { Clock, Scheduler, Timer } from '../platform/ports/index.js';
 
 export interface TickDriverOptions {
   readonly tickMs: number;

@@ -5,10 +5,10 @@
  * of consensus. Every request gets exactly one answer; the connection counts on it.
  */
 
-import { valueSizeBytes } from '../kv/value.js';
+import { valueSizeBytes } from '../kv/model/value.js';
 import { HAND_OVER_PATIENCE_MS } from '../limits.js';
 import type { Replica } from '../replica/replica.js';
-import type { Refusal, ReplySink } from '../replica/request.js';
+import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import type { ReceivedRequest, ServerReplyBody } from '../wire/index.js';

@@ -7,7 +7,7 @@
  */
 
 import type { KvStateMachine } from '../kv/kv-state-machine.js';
-import type { Clock } from '../platform/ports.js';
+import type { Clock } from '../platform/ports/index.js';
 import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS, MAX_DIGEST_KEYS_AT_WORK } from '../limits.js';
 
 type State = Pick<

@@ -8,7 +8,7 @@
  */
 
 import { readLinksFile, type LinksFile } from '../config/links-file.js';
-import type { FileSystem, Logger } from '../platform/ports.js';
+import type { FileSystem, Logger } from '../platform/ports/index.js';
 import type { PeerLinks } from '../transport/peer-links.js';
 
 export interface FaultLoaderOptions {

@@ -7,7 +7,7 @@
 
 import { MODEST_MS, MODEST_RETRY_MS } from '../limits.js';
 import type { Machine } from '../platform/machine.js';
-import type { Scheduler, Timer } from '../platform/ports.js';
+import type { Scheduler, Timer } from '../platform/ports/index.js';
 
 export interface ModestStartOptions {
   readonly machine: Pick<Machine, 'setModest'>;

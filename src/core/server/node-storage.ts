@@ -6,12 +6,12 @@ import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { NodeConfig } from '../config/node-config.js';
 import { OmnikvError } from '../errors.js';
 import { machine } from '../platform/machine.js';
-import { nodeFileSystem } from '../platform/node-file-system.js';
-import { nodeRandom } from '../platform/node-random.js';
-import { nodeScheduler } from '../platform/node-scheduler.js';
-import { MeasuredSyncPace } from '../platform/measured-sync-pace.js';
-import { nodeClock } from '../platform/node-clock.js';
-import type { Logger } from '../platform/ports.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { nodeRandom } from '../platform/node/node-random.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { MeasuredSyncPace } from '../platform/node/measured-sync-pace.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import type { Logger } from '../platform/ports/index.js';
 import {
   adoptMembershipFile,
   bytesCodec,

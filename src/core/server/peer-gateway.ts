@@ -5,7 +5,7 @@
  * connection (N5), and the replica never sees it.
  */
 
-import type { Message } from '../omnipaxos/messages.js';
+import type { Message } from '../omnipaxos/model/messages.js';
 import { MAX_PEER_SEND_BUFFER_BYTES, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
 import type { Replica } from '../replica/replica.js';
 import type { PeerLinks } from '../transport/peer-links.js';

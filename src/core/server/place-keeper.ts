@@ -17,8 +17,8 @@ import { type ClusterLayout, socketName } from '../config/cluster-layout.js';
 import { unixEndpoint, type Endpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import { PLACE_LOOK_MS } from '../limits.js';
-import { tryPrivateDirectory } from '../platform/private-directory.js';
-import type { FileSystem, Logger, Scheduler, Timer } from '../platform/ports.js';
+import { tryPrivateDirectory } from '../platform/node/private-directory.js';
+import type { FileSystem, Logger, Scheduler, Timer } from '../platform/ports/index.js';
 import type { SocketServer } from '../transport/socket-server.js';
 import type { RunDirectory } from './run-directory.js';
 

@@ -2,7 +2,7 @@
  * What a node says about itself (`status`): for people and commands, off the hot path.
  */
 
-import { formatBallot } from '../omnipaxos/ballot.js';
+import { formatBallot } from '../omnipaxos/model/ballot.js';
 import type { ElectionStatus, OmniPaxosStatus } from '../omnipaxos/omnipaxos.js';
 import type { PeerLinks } from '../transport/peer-links.js';
 import type { HeartbeatStatus, LinkStatus } from '../wire/node-status.js';

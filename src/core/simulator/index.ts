@@ -2,10 +2,10 @@
  * The door of the simulator: a whole cluster in one thread, from one seed.
  */
 
-export { LEGEND } from './event-trace.js';
+export { LEGEND } from './base/event-trace.js';
 export { MARKS, type Mark } from './marks.js';
-export { Prng } from './prng.js';
-export { formatSeed, parseSeed } from './seed.js';
+export { Prng } from './base/prng.js';
+export { formatSeed, parseSeed } from './base/seed.js';
 export {
   simulate,
   type SimulationOptions,

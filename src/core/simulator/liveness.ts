@@ -12,8 +12,8 @@ import { differenceOf } from '../membership.js';
 import { MAX_KEY_COUNT, type ClientPlan } from './clients/client-plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import type { CutLink } from './network/partitions.js';
-import type { ClusterPlan } from './plan.js';
-import type { Prng } from './prng.js';
+import type { ClusterPlan } from './base/plan.js';
+import type { Prng } from './base/prng.js';
 import type { World } from './world.js';
 
 /** One for the phase of the round in which the cut fell, four for the pattern. */

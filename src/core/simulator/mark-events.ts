@@ -2,7 +2,7 @@
  * Which events hit which coverage mark.
  */
 
-import type { Message } from '../omnipaxos/messages.js';
+import type { Message } from '../omnipaxos/model/messages.js';
 import type { ConfigurationHistory } from './invariants/configuration-history.js';
 import type { CrashSummary } from './disk/crash.js';
 import type { DiskEvent } from './disk/simulated-disk.js';

@@ -6,8 +6,8 @@
  * fewer members than a quorum needs (`NeededMembers`).
  */
 
-import { MAX_NODES } from './plan.js';
-import type { Prng } from './prng.js';
+import { MAX_NODES } from './base/plan.js';
+import type { Prng } from './base/prng.js';
 import type { World } from './world.js';
 
 export interface MemberChangesOptions {

@@ -8,13 +8,13 @@
  */
 
 import type { FlexibleQuorum } from '../membership.js';
-import type { EventQueue } from './event-queue.js';
+import type { EventQueue } from './base/event-queue.js';
 import { MemberChanges } from './member-changes.js';
 import { PARTITIONS, type CutLink, type PartitionKind } from './network/partitions.js';
 import { FAIR, type LinkWeather } from './network/path.js';
-import type { NemesisPlan } from './plan.js';
-import type { Prng } from './prng.js';
-import type { NodeState } from './simulated-node.js';
+import type { NemesisPlan } from './base/plan.js';
+import type { Prng } from './base/prng.js';
+import type { NodeState } from './node/simulated-node.js';
 import type { World } from './world.js';
 
 export interface NemesisOptions {

@@ -5,7 +5,7 @@
  */
 
 import { checkHistory } from '../checker/index.js';
-import { drawPlan } from './plan.js';
+import { drawPlan } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import {
   checkFetches,
@@ -16,8 +16,8 @@ import {
   requireSettledMembers,
 } from './liveness.js';
 import { Nemesis } from './nemesis.js';
-import { Prng } from './prng.js';
-import { formatSeed } from './seed.js';
+import { Prng } from './base/prng.js';
+import { formatSeed } from './base/seed.js';
 import type { Mark } from './marks.js';
 import { World } from './world.js';
 

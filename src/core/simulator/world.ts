@@ -9,15 +9,15 @@
 import { OmnikvError, reasonOf } from '../errors.js';
 import { HAND_OVER_PATIENCE_MS } from '../limits.js';
 import { differenceOf, membershipOf, type Configuration, type Membership } from '../membership.js';
-import { parseBallot } from '../omnipaxos/ballot.js';
-import type { Message } from '../omnipaxos/messages.js';
+import { parseBallot } from '../omnipaxos/model/ballot.js';
+import type { Message } from '../omnipaxos/model/messages.js';
 import { ClientNetwork, type AnswerListener } from './clients/client-network.js';
 import type { ClientPlan } from './clients/client-plan.js';
 import { SimulatedClient } from './clients/simulated-client.js';
-import { describeMessage } from './describe-message.js';
+import { describeMessage } from './base/describe-message.js';
 import type { DiskEvent } from './disk/simulated-disk.js';
-import { EventQueue } from './event-queue.js';
-import { checksumOf, EventTrace } from './event-trace.js';
+import { EventQueue } from './base/event-queue.js';
+import { checksumOf, EventTrace } from './base/event-trace.js';
 import { violationIn, type Violation } from './invariants/invariant-violation.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
@@ -39,11 +39,11 @@ import { NeededMembers } from './needed-members.js';
 import type { CutLink } from './network/partitions.js';
 import { SimulatedNetwork } from './network/simulated-network.js';
 import type { LinkWeather } from './network/path.js';
-import { PeerReceiver } from './peer-traffic.js';
-import type { RunPlan } from './plan.js';
-import type { Prng } from './prng.js';
+import { PeerReceiver } from './node/peer-traffic.js';
+import type { RunPlan } from './base/plan.js';
+import type { Prng } from './base/prng.js';
 import { RecordedHistory } from './recorded-history.js';
-import { copiesOf, SimulatedNode, type NodeState } from './simulated-node.js';
+import { copiesOf, SimulatedNode, type NodeState } from './node/simulated-node.js';
 import {
   encodePeerMessage,
   encodeRelay,

@@ -13,7 +13,7 @@ export {
   type PersistentStorageSettings,
   type StorageIdentity,
   type StoragePorts,
-} from './persistent-storage-config.js';
+} from './format/persistent-storage-config.js';
 export {
   createDataDirectory,
   listDataDirectory,
@@ -21,22 +21,22 @@ export {
   snapshotFile,
   type CreateDataDirectoryOptions,
   type ReadIdentityOptions,
-} from './data-directory.js';
+} from './directory/data-directory.js';
 export {
   adoptMembershipFile,
   createJoiningDirectory,
   membershipRefusal,
   readMembershipFile,
-} from './membership-file.js';
+} from './directory/membership-file.js';
 export type { HeldDirectory } from './open-data.js';
 export type {
   SnapshotDone,
   SnapshotReader,
   SnapshotStore,
   SnapshotWriter,
-} from './snapshot-store.js';
-export type { DirectoryIdentity } from './identity.js';
-export { bytesCodec, jsonCodec, type EntryCodec } from './entry-codec.js';
+} from './snapshot/snapshot-store.js';
+export type { DirectoryIdentity } from './format/identity.js';
+export { bytesCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
 export {
   inspectLog,
   verifyLog,

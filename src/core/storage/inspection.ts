@@ -6,9 +6,9 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { StorageOperation, StoredState } from '../omnipaxos/storage-port.js';
-import type { FileSystem, FileSystemError } from '../platform/ports.js';
-import { entryAt, skipEntries, type StoredOperation } from './batch-codec.js';
+import type { StorageOperation, StoredState } from '../omnipaxos/model/storage-port.js';
+import type { FileSystem, FileSystemError } from '../platform/ports/index.js';
+import { entryAt, skipEntries, type StoredOperation } from './format/batch-codec.js';
 import {
   logPathOf,
   readIdentity,
@@ -16,14 +16,14 @@ import {
   snapshotIdxOf,
   snapshotPathOf,
   withoutTrailingSlash,
-} from './data-directory.js';
-import type { ReplayedRecord } from './log-replay.js';
-import { writtenEnd, type ScannedRecord, type SegmentEnd } from './log-scan.js';
-import { LogWalk, type SegmentBytes } from './log-walk.js';
-import { describeEnd, listSegments } from './recovery.js';
-import type { SegmentName } from './segment-header.js';
-import { EMPTY_STATE } from './stored-state.js';
-import { missingSnapshot, withIo } from './storage-errors.js';
+} from './directory/data-directory.js';
+import type { ReplayedRecord } from './recovery/log-replay.js';
+import { writtenEnd, type ScannedRecord, type SegmentEnd } from './recovery/log-scan.js';
+import { LogWalk, type SegmentBytes } from './recovery/log-walk.js';
+import { describeEnd, listSegments } from './recovery/recovery.js';
+import type { SegmentName } from './format/segment-header.js';
+import { EMPTY_STATE } from './format/stored-state.js';
+import { missingSnapshot, withIo } from './format/storage-errors.js';
 
 /** Entries are encoded. */
 export type InspectedOperation = StorageOperation<Uint8Array>;

@@ -11,9 +11,9 @@ import type {
   Storage,
   StorageBatch,
   StoredState,
-} from '../omnipaxos/storage-port.js';
+} from '../omnipaxos/model/storage-port.js';
 import { utf8ByteLength } from '../text.js';
-import { applyBatch, EMPTY_STATE, isUsedState } from './stored-state.js';
+import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
 /** How large entries are. */
 export interface MemoryStorageOptions<T> {

@@ -5,9 +5,9 @@
  * here unless the caller asked for a new one.
  */
 
-import type { StoredState } from '../omnipaxos/storage-port.js';
-import type { HeldGuard } from '../platform/ports.js';
-import { crc32 } from '../wire/checksum.js';
+import type { StoredState } from '../omnipaxos/model/storage-port.js';
+import type { HeldGuard } from '../platform/ports/index.js';
+import { crc32 } from '../codec/checksum.js';
 import {
   checkDirectory,
   cleanDirectory,
@@ -20,16 +20,16 @@ import {
   syncNameOf,
   withoutTrailingSlash,
   writeLockText,
-} from './data-directory.js';
-import type { DirectoryIdentity } from './identity.js';
-import { LogFiles } from './log-files.js';
+} from './directory/data-directory.js';
+import type { DirectoryIdentity } from './format/identity.js';
+import { LogFiles } from './log/log-files.js';
 import {
   resolveLogOptions,
   type LogOptions,
   type PersistentStorageOptions,
-} from './persistent-storage-config.js';
-import { recoverLog, type RecoveredLog } from './recovery.js';
-import { dataMissing, missingSnapshot, withIo } from './storage-errors.js';
+} from './format/persistent-storage-config.js';
+import { recoverLog, type RecoveredLog } from './recovery/recovery.js';
+import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.js';
 
 export interface OpenedData {
   readonly path: string;

@@ -7,12 +7,12 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import type { LogIndex } from '../omnipaxos/ballot.js';
-import type { SnapshotInfo } from '../omnipaxos/messages.js';
-import { crc32 } from '../wire/checksum.js';
-import { readU32, writeU32 } from './little-endian.js';
-import type { SnapshotDone, SnapshotStore } from './snapshot-store.js';
-import { corruptData, unsupportedFormat } from './storage-errors.js';
+import type { LogIndex } from '../omnipaxos/model/ballot.js';
+import type { SnapshotInfo } from '../omnipaxos/model/messages.js';
+import { crc32 } from '../codec/checksum.js';
+import { readU32, writeU32 } from './format/little-endian.js';
+import type { SnapshotDone, SnapshotStore } from './snapshot/snapshot-store.js';
+import { corruptData, unsupportedFormat } from './format/storage-errors.js';
 
 const MAGIC = Uint8Array.from('OMNIKVOS', (letter) => letter.charCodeAt(0));
 const VERSION = 1;

@@ -8,32 +8,32 @@
 
 import { assert } from '../assert.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../errors.js';
-import type { FileSystem } from '../platform/ports.js';
-import type { DiskCall } from './background-calls.js';
+import type { FileSystem } from '../platform/ports/index.js';
+import type { DiskCall } from './snapshot/background-calls.js';
 import { LOG_TAIL_CACHE_BYTES, MAX_RECORD_BYTES } from '../limits.js';
 import type { Membership } from '../membership.js';
-import type { LogIndex } from '../omnipaxos/ballot.js';
-import type { SnapshotInfo } from '../omnipaxos/messages.js';
+import type { LogIndex } from '../omnipaxos/model/ballot.js';
+import type { SnapshotInfo } from '../omnipaxos/model/messages.js';
 import type {
   FlushOutcome,
   Storage,
   StorageBatch,
   StoredState,
-} from '../omnipaxos/storage-port.js';
+} from '../omnipaxos/model/storage-port.js';
 import {
   batchBodyBytes,
   ENTRY_PREFIX_BYTES,
   isOperationWritable,
   type EncodedOperation,
-} from './batch-codec.js';
-import { isDataAbsent, logPathOf, withoutTrailingSlash } from './data-directory.js';
-import { DiskReserve, type DiskRoom } from './disk-reserve.js';
-import { jsonCodec, type EntryCodec } from './entry-codec.js';
-import { EntryLog } from './entry-log.js';
-import { FlushQueue, type Placed } from './flush-queue.js';
-import { recordSeed, type DirectoryIdentity } from './identity.js';
-import type { Trim } from './log-trimmer.js';
-import { MembershipFile } from './membership-file.js';
+} from './format/batch-codec.js';
+import { isDataAbsent, logPathOf, withoutTrailingSlash } from './directory/data-directory.js';
+import { DiskReserve, type DiskRoom } from './directory/disk-reserve.js';
+import { jsonCodec, type EntryCodec } from './format/entry-codec.js';
+import { EntryLog } from './log/entry-log.js';
+import { FlushQueue, type Placed } from './log/flush-queue.js';
+import { recordSeed, type DirectoryIdentity } from './format/identity.js';
+import type { Trim } from './snapshot/log-trimmer.js';
+import { MembershipFile } from './directory/membership-file.js';
 import { checkRange } from './memory-storage.js';
 import { OwnSnapshots, type SavedSnapshot } from './own-snapshots.js';
 import {
@@ -43,15 +43,15 @@ import {
   type HeldDirectory,
   type OpenedData,
 } from './open-data.js';
-import type { PersistentStorageOptions } from './persistent-storage-config.js';
-import { RECORD_HEADER_BYTES } from './record.js';
-import { SegmentPreparer } from './segment-preparer.js';
-import { SegmentReader } from './segment-reader.js';
-import { SegmentWriter } from './segment-writer.js';
-import { SnapshotKeeper } from './snapshot-keeper.js';
-import type { SnapshotStore } from './snapshot-store.js';
-import { ioError } from './storage-errors.js';
-import { applyBatch, isUsedState } from './stored-state.js';
+import type { PersistentStorageOptions } from './format/persistent-storage-config.js';
+import { RECORD_HEADER_BYTES } from './format/record.js';
+import { SegmentPreparer } from './log/segment-preparer.js';
+import { SegmentReader } from './log/segment-reader.js';
+import { SegmentWriter } from './log/segment-writer.js';
+import { SnapshotKeeper } from './snapshot/snapshot-keeper.js';
+import type { SnapshotStore } from './snapshot/snapshot-store.js';
+import { ioError } from './format/storage-errors.js';
+import { applyBatch, isUsedState } from './format/stored-state.js';
 
 /** A log, and whether there was one before. */
 export interface OpenedStorage<T> {

@@ -35,7 +35,7 @@ import {
 } from '../cluster/index.js';
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
-import { randomOf } from '../simulator/seed.js';
+import { randomOf } from '../simulator/base/seed.js';
 import { inWordsOfTest, refuse } from './advice.js';
 import { judgeHistory, judgeStates } from './judge.js';
 import type { Reaper } from './spawn-reaper.js';

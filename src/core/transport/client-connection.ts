@@ -11,8 +11,8 @@ import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_CLIENT_REQUEST_BUFFER_BYTES,
 } from '../limits.js';
-import type { Pid } from '../omnipaxos/ballot.js';
-import type { Scheduler } from '../platform/ports.js';
+import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Scheduler } from '../platform/ports/index.js';
 import type { Acceptance, ClientRequest, RejectionReason } from '../wire/index.js';
 import type { ConnectionHandlers } from '../wire/connection-handlers.js';
 import {

@@ -15,7 +15,7 @@ import {
   MAX_CLIENT_INFLIGHT_REQUESTS,
   MAX_CLIENT_SEND_BUFFER_BYTES,
 } from '../limits.js';
-import type { Clock, Scheduler } from '../platform/ports.js';
+import type { Clock, Scheduler } from '../platform/ports/index.js';
 import type { ReceivedRequest, ServerReply } from '../wire/index.js';
 import { decodeClientRequests, FRAME_KIND, serverReplyBatch } from '../wire/index.js';
 import type { FrameSocket } from './frame-socket.js';

@@ -11,7 +11,7 @@ import { createConnection } from 'node:net';
 import { hasEqualBytes } from '../bytes.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES } from '../limits.js';
 import { differenceOf, type Membership } from '../membership.js';
-import type { Scheduler } from '../platform/ports.js';
+import type { Scheduler } from '../platform/ports/index.js';
 import type { Acceptance, Hello, HelloReply, RejectionReason } from '../wire/index.js';
 import { decodeHelloReply, encodeHello, FRAME_KIND } from '../wire/index.js';
 import type { Endpoint } from '../endpoint.js';

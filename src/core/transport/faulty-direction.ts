@@ -9,7 +9,7 @@
  */
 
 import { MAX_PEER_SEND_BUFFER_BYTES } from '../limits.js';
-import type { Clock, Random, Scheduler, Timer } from '../platform/ports.js';
+import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
 import type { LinkFault } from '../wire/link-fault.js';
 
 export interface FaultyDirectionOptions {

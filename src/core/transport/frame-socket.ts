@@ -13,7 +13,7 @@
 import type { Socket } from 'node:net';
 
 import { FAREWELL_MS } from '../limits.js';
-import type { Scheduler, Timer } from '../platform/ports.js';
+import type { Scheduler, Timer } from '../platform/ports/index.js';
 import type { FrameKind } from '../wire/index.js';
 import { FrameReader } from '../wire/index.js';
 import type { CloseReason } from './close-reason.js';

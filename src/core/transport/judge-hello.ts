@@ -14,7 +14,7 @@
  */
 
 import { hasEqualBytes } from '../bytes.js';
-import type { Pid } from '../omnipaxos/ballot.js';
+import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Hello, Rejection, RejectionReason } from '../wire/index.js';
 import { PROTOCOL_VERSIONS } from '../wire/index.js';
 

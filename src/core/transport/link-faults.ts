@@ -6,8 +6,8 @@
  * end is over by itself.
  */
 
-import type { Pid } from '../omnipaxos/ballot.js';
-import type { Clock, Random, Scheduler, Timer } from '../platform/ports.js';
+import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
 import { NO_FAULT, type LinkFault } from '../wire/link-fault.js';
 import { FaultyDirection } from './faulty-direction.js';
 

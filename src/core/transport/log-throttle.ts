@@ -6,7 +6,7 @@
  */
 
 import { BAD_INPUT_LOG_INTERVAL_MS } from '../limits.js';
-import type { Clock, Logger } from '../platform/ports.js';
+import type { Clock, Logger } from '../platform/ports/index.js';
 
 interface Silence {
   untilMs: number;

@@ -2,7 +2,7 @@
  * Waits for the other end as long as something moves, however slowly.
  */
 
-import type { Scheduler, Timer } from '../platform/ports.js';
+import type { Scheduler, Timer } from '../platform/ports/index.js';
 
 export interface PatienceOptions {
   readonly scheduler: Scheduler;

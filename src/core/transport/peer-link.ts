@@ -26,8 +26,8 @@ import {
   STABLE_LINK_MS,
 } from '../limits.js';
 import type { Membership } from '../membership.js';
-import type { Pid } from '../omnipaxos/ballot.js';
-import type { Clock, Random, Scheduler, Timer } from '../platform/ports.js';
+import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
 import type { Hello, RelayFrameKind } from '../wire/index.js';
 import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../wire/index.js';
 import type { CloseReason } from './close-reason.js';

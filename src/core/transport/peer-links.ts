@@ -14,8 +14,8 @@
 
 import type { Endpoint } from '../endpoint.js';
 import type { Membership } from '../membership.js';
-import type { Pid } from '../omnipaxos/ballot.js';
-import type { Clock, Logger, Random, Scheduler } from '../platform/ports.js';
+import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Clock, Logger, Random, Scheduler } from '../platform/ports/index.js';
 import type { LinkFault, RelayFrameKind } from '../wire/index.js';
 import { PROTOCOL_VERSIONS } from '../wire/index.js';
 import type { FrameSocket } from './frame-socket.js';

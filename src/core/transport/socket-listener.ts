@@ -16,7 +16,7 @@ import type { Server } from 'node:net';
 import { createConnection } from 'node:net';
 
 import { OmnikvError } from '../errors.js';
-import type { SocketFiles } from '../platform/ports.js';
+import type { SocketFiles } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
 import { checkSocketPath } from './unix-address.js';
 

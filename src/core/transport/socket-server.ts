@@ -21,8 +21,8 @@ import {
   VISITOR_PLACES,
 } from '../limits.js';
 import type { Membership } from '../membership.js';
-import type { Pid } from '../omnipaxos/ballot.js';
-import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports.js';
+import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/index.js';
 import type { Hello, Rejection } from '../wire/index.js';
 import { decodeHello, encodeHelloReply, FRAME_KIND } from '../wire/index.js';
 import { ClientGatewayConnection } from './client-gateway-connection.js';

@@ -6,7 +6,8 @@
  */
 
 import type { ErrorId } from '../errors.js';
-import type { Command, CommandReply, VersionedValue } from '../kv/command.js';
+import type { Command, CommandReply } from '../kv/operations/command.js';
+import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../membership.js';
 
 export type Consistency = 'linearizable' | 'local';

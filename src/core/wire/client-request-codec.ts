@@ -15,8 +15,8 @@
 import { assert } from '../assert.js';
 import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_FRAME_BYTES, MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../limits.js';
-import type { ByteReader } from './byte-reader.js';
-import type { ByteWriter } from './byte-writer.js';
+import type { ByteReader } from '../codec/byte-reader.js';
+import type { ByteWriter } from '../codec/byte-writer.js';
 import type {
   ClientRequest,
   ClientRequestBody,
@@ -24,17 +24,17 @@ import type {
   Reconfiguration,
   ScanRange,
 } from './client-messages.js';
-import { members, readCommand, writeCommand } from './command-codec.js';
-import { DecodeFailure } from './decode-failure.js';
-import type { Decoded } from './decoded.js';
-import { decodeAll, decodeEach, type ProtocolError } from './decoded.js';
-import { bool, oneOf, optional, record, uint, type Field } from './fields.js';
+import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
+import { DecodeFailure } from '../codec/decode-failure.js';
+import type { Decoded } from '../codec/decoded.js';
+import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
+import { bool, oneOf, optional, record, uint, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
-import { SlabCopies } from './slab-copies.js';
+import { SlabCopies } from '../codec/slab-copies.js';
 import type { FlexibleQuorum } from '../membership.js';
 import { utf8ByteLength } from '../text.js';
-import { readKey, writeKey } from './value-codec.js';
+import { readKey, writeKey } from '../kv/model/value-codec.js';
 
 const REQUEST_KIND = {
   execute: 1,

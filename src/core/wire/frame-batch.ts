@@ -7,7 +7,7 @@
  * affected.
  */
 
-import type { ByteWriter } from './byte-writer.js';
+import type { ByteWriter } from '../codec/byte-writer.js';
 import { beginFrame, endFrame, frameBodyBytes, type FrameKind } from './frame.js';
 
 /** Both ends check it, which bounds what one frame can ask of a server (R1). */

@@ -12,10 +12,10 @@
  * were given out are never overwritten.
  */
 
-import { crc32OfRange } from './checksum.js';
-import { readU32 } from './byte-reader.js';
-import type { ProtocolError } from './decoded.js';
-import { protocolError } from './decoded.js';
+import { crc32OfRange } from '../codec/checksum.js';
+import { readU32 } from '../codec/byte-reader.js';
+import type { ProtocolError } from '../codec/decoded.js';
+import { protocolError } from '../codec/decoded.js';
 import type { FrameKind } from './frame.js';
 import {
   FRAME_HEADER_BYTES,

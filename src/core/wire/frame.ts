@@ -11,8 +11,8 @@
  */
 
 import { assert } from '../assert.js';
-import { ByteWriter, writeU32 } from './byte-writer.js';
-import { crc32OfRange, joinCrc32 } from './checksum.js';
+import { ByteWriter, writeU32 } from '../codec/byte-writer.js';
+import { crc32OfRange, joinCrc32 } from '../codec/checksum.js';
 
 export const FRAME_MAGIC = 0x4b4f; // "OK" in the stream
 export const FRAME_VERSION = 1;

@@ -16,15 +16,15 @@
 import { assert } from '../assert.js';
 import { MAX_HANDSHAKE_BYTES, MAX_PID } from '../limits.js';
 import type { Membership } from '../membership.js';
-import type { ConfigurationId, LogIndex, Pid } from '../omnipaxos/ballot.js';
-import type { ByteReader } from './byte-reader.js';
-import type { ByteWriter } from './byte-writer.js';
-import { DecodeFailure } from './decode-failure.js';
-import type { Decoded } from './decoded.js';
-import { decodeAll } from './decoded.js';
-import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from './fields.js';
+import type { ConfigurationId, LogIndex, Pid } from '../omnipaxos/model/ballot.js';
+import type { ByteReader } from '../codec/byte-reader.js';
+import type { ByteWriter } from '../codec/byte-writer.js';
+import { DecodeFailure } from '../codec/decode-failure.js';
+import type { Decoded } from '../codec/decoded.js';
+import { decodeAll } from '../codec/decoded.js';
+import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from './message-text.js';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
 
 /**
  * What this program speaks: an inclusive range. 3 adds the hand-over of the lead (E8), 4 relayed

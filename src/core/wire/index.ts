@@ -5,9 +5,9 @@
  * a limit; decoders take the body of a frame and never throw.
  */
 
-export type { ByteReader } from './byte-reader.js';
-export { ByteWriter } from './byte-writer.js';
-export { checkChecksum, crc32, crc32OfRange } from './checksum.js';
+export type { ByteReader } from '../codec/byte-reader.js';
+export { ByteWriter } from '../codec/byte-writer.js';
+export { checkChecksum, crc32, crc32OfRange } from '../codec/checksum.js';
 export type {
   ClientRequest,
   ClientRequestBody,
@@ -22,9 +22,9 @@ export {
   decodeClientRequests,
   encodeClientRequest,
 } from './client-request-codec.js';
-export { commandStopSigns, decodeCommand, encodeCommand } from './command-codec.js';
-export type { Decoded } from './decoded.js';
-export { decodeAll } from './decoded.js';
+export { commandStopSigns, decodeCommand, encodeCommand } from '../kv/operations/command-codec.js';
+export type { Decoded } from '../codec/decoded.js';
+export { decodeAll } from '../codec/decoded.js';
 export type { FrameKind } from './frame.js';
 export { FRAME_KIND } from './frame.js';
 export { MAX_ITEMS_PER_FRAME } from './frame-batch.js';

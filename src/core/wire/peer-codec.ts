@@ -16,14 +16,23 @@
  */
 
 import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../limits.js';
-import type { Ballot, Pid } from '../omnipaxos/ballot.js';
-import type { LogSlice, Message, MessageBody } from '../omnipaxos/messages.js';
-import type { ByteReader } from './byte-reader.js';
-import type { ByteWriter } from './byte-writer.js';
-import { crc32 } from './checksum.js';
-import { DecodeFailure } from './decode-failure.js';
-import { decodeAll, type Decoded } from './decoded.js';
-import { bool, oneOf, optional, pid, record, uint, type Field, type Fields } from './fields.js';
+import type { Ballot, Pid } from '../omnipaxos/model/ballot.js';
+import type { LogSlice, Message, MessageBody } from '../omnipaxos/model/messages.js';
+import type { ByteReader } from '../codec/byte-reader.js';
+import type { ByteWriter } from '../codec/byte-writer.js';
+import { crc32 } from '../codec/checksum.js';
+import { DecodeFailure } from '../codec/decode-failure.js';
+import { decodeAll, type Decoded } from '../codec/decoded.js';
+import {
+  bool,
+  oneOf,
+  optional,
+  pid,
+  record,
+  uint,
+  type Field,
+  type Fields,
+} from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND, type CheckedTail } from './frame.js';
 
 type Body = MessageBody<Uint8Array>;

@@ -13,11 +13,11 @@
 
 import { MAX_CLIENT_FRAME_BYTES } from '../limits.js';
 import type { ClientRequest, ServerReply } from './client-messages.js';
-import type { ByteReader } from './byte-reader.js';
-import type { ByteWriter } from './byte-writer.js';
+import type { ByteReader } from '../codec/byte-reader.js';
+import type { ByteWriter } from '../codec/byte-writer.js';
 import { readRequest, writeRequest, type ReceivedRequest } from './client-request-codec.js';
-import { DecodeFailure } from './decode-failure.js';
-import { decodeAll, type Decoded } from './decoded.js';
+import { DecodeFailure } from '../codec/decode-failure.js';
+import { decodeAll, type Decoded } from '../codec/decoded.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { readReply, writeReply } from './server-reply-codec.js';
 

@@ -14,16 +14,16 @@
 
 import { isErrorId } from '../errors.js';
 import { MAX_CLIENT_FRAME_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../limits.js';
-import type { ByteReader } from './byte-reader.js';
-import type { ByteWriter } from './byte-writer.js';
+import type { ByteReader } from '../codec/byte-reader.js';
+import type { ByteWriter } from '../codec/byte-writer.js';
 import type { ScanItem, ServerReply, ServerReplyBody } from './client-messages.js';
-import { DecodeFailure } from './decode-failure.js';
-import type { Decoded } from './decoded.js';
-import { decodeAll, decodeEach, type ProtocolError } from './decoded.js';
+import { DecodeFailure } from '../codec/decode-failure.js';
+import type { Decoded } from '../codec/decoded.js';
+import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from './message-text.js';
-import { readCommandReply, writeCommandReply } from './reply-codec.js';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
+import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import {
   readOptionalVersioned,
   readVersioned,
@@ -31,7 +31,7 @@ import {
   writeVersioned,
   readKey,
   writeKey,
-} from './value-codec.js';
+} from '../kv/model/value-codec.js';
 
 const REPLY_KIND = {
   executed: 1,

@@ -19,21 +19,21 @@
  */
 
 import { bytesOfHex, hexOf } from '../bytes.js';
-import type { BesideRecord, RowsPart } from '../kv/frozen-rows.js';
+import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
 import type { StateHead, StatePart } from '../kv/frozen-state.js';
-import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/nonce.js';
-import type { EncodedValue } from '../kv/row-values.js';
-import { isUtf8 } from '../kv/utf8.js';
+import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
+import type { EncodedValue } from '../kv/table/row-values.js';
+import { isUtf8 } from '../codec/utf8.js';
 import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNK_ITEMS, MAX_VALUE_BYTES } from '../limits.js';
-import { readU32, type ByteReader } from './byte-reader.js';
-import { ByteWriter, writeU32 } from './byte-writer.js';
-import { crc32, crc32OfRange, joinCrc32 } from './checksum.js';
-import { configuration } from './command-codec.js';
-import { DecodeFailure } from './decode-failure.js';
-import { decodeAll, protocolError, type Decoded } from './decoded.js';
-import { optional } from './fields.js';
-import { readCommandReply, writeCommandReply } from './reply-codec.js';
-import { readKey, VALUE_KIND, writeKey } from './value-codec.js';
+import { readU32, type ByteReader } from '../codec/byte-reader.js';
+import { ByteWriter, writeU32 } from '../codec/byte-writer.js';
+import { crc32, crc32OfRange, joinCrc32 } from '../codec/checksum.js';
+import { configuration } from '../kv/operations/command-codec.js';
+import { DecodeFailure } from '../codec/decode-failure.js';
+import { decodeAll, protocolError, type Decoded } from '../codec/decoded.js';
+import { optional } from '../codec/fields.js';
+import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
+import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 
 /** The number of the layout of records. */
 export const SNAPSHOT_LAYOUT = 1;

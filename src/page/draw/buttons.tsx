@@ -4,7 +4,7 @@
 
 import type { JSX } from 'preact';
 
-import type { Action } from '../commands.js';
+import type { Action } from '../state/commands.js';
 
 export interface ActionsProps {
   readonly actions: readonly Action[];

@@ -4,7 +4,7 @@
 
 import type { JSX } from 'preact';
 
-import type { Deed } from '../scene.js';
+import type { Deed } from '../state/scene.js';
 import { timeText } from './words.js';
 
 export interface DeedsCardProps {

@@ -6,8 +6,8 @@
 
 import type { JSX } from 'preact';
 
-import type { Scene } from '../scene.js';
-import { isSame, type Selection } from '../selection.js';
+import type { Scene } from '../state/scene.js';
+import { isSame, type Selection } from '../state/selection.js';
 import { linksCrossed, type PlacedLink, type PlacedNode } from './cut-line.js';
 import { linkLooks, type LinkLook } from './link-look.js';
 import { Flow, Line, LinkDrawing } from './link.js';

@@ -4,7 +4,7 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 
-import type { Scene } from '../scene.js';
+import type { Scene } from '../state/scene.js';
 import { asSentence } from './words.js';
 
 /** `away`: the command has ended, or cannot be reached. */

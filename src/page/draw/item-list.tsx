@@ -5,8 +5,8 @@
 
 import type { JSX } from 'preact';
 
-import type { ClusterPicture } from '../scene.js';
-import { isSame, nameOf, type Selection } from '../selection.js';
+import type { ClusterPicture } from '../state/scene.js';
+import { isSame, nameOf, type Selection } from '../state/selection.js';
 import { describeLink, linkLooks } from './link-look.js';
 import { describeNode, nodeLooks } from './node-look.js';
 

@@ -10,7 +10,7 @@
  * | off    | faint dots: an end is down, or there is no connection        |
  */
 
-import type { ClusterPicture, LinkPicture } from '../scene.js';
+import type { ClusterPicture, LinkPicture } from '../state/scene.js';
 import { countText } from './words.js';
 
 export interface LinkLook {

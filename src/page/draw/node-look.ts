@@ -12,7 +12,7 @@
  * | outside   | +    | dots                           | has no vote: it joins, or is out   |
  */
 
-import type { ClusterPicture, NodePicture, OutsiderPicture } from '../scene.js';
+import type { ClusterPicture, NodePicture, OutsiderPicture } from '../state/scene.js';
 import { countText } from './words.js';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';

@@ -3,7 +3,7 @@
  * Pure.
  */
 
-import type { Scene } from '../scene.js';
+import type { Scene } from '../state/scene.js';
 
 export interface Reign {
   /** Undefined: nobody led. */

@@ -4,9 +4,9 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 
-import { actionsOn } from '../commands.js';
-import type { ClusterPicture, LinkPicture, NodePicture, OutsiderPicture } from '../scene.js';
-import type { Selection } from '../selection.js';
+import { actionsOn } from '../state/commands.js';
+import type { ClusterPicture, LinkPicture, NodePicture, OutsiderPicture } from '../state/scene.js';
+import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
 import { faultText } from './link-look.js';
 import { nodeLooks } from './node-look.js';

@@ -6,7 +6,7 @@
 
 import type { JSX } from 'preact';
 
-import type { Scene } from '../scene.js';
+import type { Scene } from '../state/scene.js';
 import { curveOf, happeningsOf, reignsOf, spanOf, type Reign } from './reigns.js';
 import { asSentence, countText, timeText } from './words.js';
 

@@ -4,7 +4,7 @@
 
 import type { JSX } from 'preact';
 
-import { STEP_COUNT, type TourStep } from '../tour.js';
+import { STEP_COUNT, type TourStep } from './tour.js';
 
 export interface TourCardProps {
   readonly number: number;

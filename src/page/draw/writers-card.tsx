@@ -6,7 +6,7 @@
 
 import type { JSX } from 'preact';
 
-import type { WriterOutcome, WriterPicture } from '../scene.js';
+import type { WriterOutcome, WriterPicture } from '../state/scene.js';
 
 export interface WritersCardProps {
   readonly writers: readonly WriterPicture[];

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 
 import type * as OneShotModule from '../../../src/core/client/one-shot-exchange.js';
-import type { Operation } from '../../../src/core/operations/index.js';
+import type { Operation } from '../../../src/core/kv/operations/index.js';
 import type * as FakeClusterModule from '../../client/fake-cluster.js';
 import type { FakeCluster, FakeNode } from '../../client/fake-cluster.js';
 import type { Load, Mutant } from '../mutant.js';

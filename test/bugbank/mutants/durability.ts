@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 
 import type * as MembershipModule from '../../../src/core/membership.js';
-import type { PromiseMessage } from '../../../src/core/omnipaxos/messages.js';
+import type { PromiseMessage } from '../../../src/core/omnipaxos/model/messages.js';
 import type { Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
-const WAITS_FOR = 'src/core/omnipaxos/waits-for.ts';
+const WAITS_FOR = 'src/core/omnipaxos/model/waits-for.ts';
 
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
@@ -59,7 +59,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd #14370',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader.ts',
+        file: 'src/core/omnipaxos/roles/leader.ts',
         find: `this.#context.log.append(entries, this.#context.log.decidedIdx);`,
         replace: `this.#context.log.append(entries, this.#context.log.decidedIdx);
     this.handleAccepted(this.#context.pid, this.ballot, this.#context.log.acceptedIdx);`,
@@ -82,7 +82,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'P4: between them stands a log under a round it was not accepted in',
     edits: [
       {
-        file: 'src/core/omnipaxos/replicated-log.ts',
+        file: 'src/core/omnipaxos/log/replicated-log.ts',
         find: `    this.#submit([
       { kind: 'appendOnPrefix', fromIdx: sync.cutIdx, entries: sync.entries },
       { kind: 'setAcceptedRound', ballot: round },`,
@@ -110,7 +110,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
       'the storage clamps a decided index to the entries that are there (P6), so nothing comes of it',
     edits: [
       {
-        file: 'src/core/omnipaxos/replicated-log.ts',
+        file: 'src/core/omnipaxos/log/replicated-log.ts',
         find: `this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }, this.#decidedOperation()]);`,
         replace: `this.#submit([this.#decidedOperation()]);
     this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);`,
@@ -135,7 +135,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
       'not in 500 seeds: it takes a death between two chunks, and a leader that then trusts the first',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader.ts',
+        file: 'src/core/omnipaxos/roles/leader.ts',
         find: `const endIdx = Math.max(firstIdx, this.#adopted.length);`,
         replace: `const endIdx = Math.min(firstIdx + 1, Math.max(firstIdx, this.#adopted.length));`,
       },
@@ -162,7 +162,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'P0: who wrote nothing still waits for what others wrote',
     edits: [
       {
-        file: 'src/core/omnipaxos/outbox.ts',
+        file: 'src/core/omnipaxos/roles/outbox.ts',
         find: `const after = this.#positionOf(WAITS_FOR[body.kind]);`,
         replace: `const isRepeated = this.#held.some(({ message }) => message.body.kind === 'promise');
     const after = isRepeated ? 0 : this.#positionOf(WAITS_FOR[body.kind]);`,

@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type * as Config from '../../../src/core/config/cluster-layout.js';
-import type * as NodeFileSystem from '../../../src/core/platform/node-file-system.js';
+import type * as NodeFileSystem from '../../../src/core/platform/node/node-file-system.js';
 import type * as LinuxProcessesModule from '../../../src/core/platform/linux/processes.js';
-import type * as SocketFileModule from '../../../src/core/platform/socket-file.js';
+import type * as SocketFileModule from '../../../src/core/platform/node/socket-file.js';
 import type * as NodeStorage from '../../../src/core/server/node-storage.js';
 import type * as SocketListener from '../../../src/core/transport/socket-listener.js';
 import type * as UnixAddress from '../../../src/core/transport/unix-address.js';
@@ -61,7 +61,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
       const { openNodeStorage } = await load<typeof NodeStorage>('src/core/server/node-storage.ts');
       const { ClusterLayout } = await load<typeof Config>('src/core/config/cluster-layout.ts');
       const { nodeFileSystem: fileSystem } = await load<typeof NodeFileSystem>(
-        'src/core/platform/node-file-system.ts',
+        'src/core/platform/node/node-file-system.ts',
       );
       const silent = () => undefined;
       await inDirectory(async (directory) => {
@@ -120,7 +120,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
         'src/core/transport/socket-listener.ts',
       );
       const { nodeSocketFiles } = await load<typeof SocketFileModule>(
-        'src/core/platform/socket-file.ts',
+        'src/core/platform/node/socket-file.ts',
       );
       await inDirectory(async (directory) => {
         const path = join(directory, 'node1.sock');

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 
 import type { Configuration } from '../../../src/core/membership.js';
-import type { StopSign, StopSigns } from '../../../src/core/omnipaxos/stop-sign.js';
+import type { StopSign, StopSigns } from '../../../src/core/omnipaxos/model/stop-sign.js';
 import type { Load, Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
 const CONFIGURATIONS = 'src/core/omnipaxos/configurations.ts';
-const REPLICATED_LOG = 'src/core/omnipaxos/replicated-log.ts';
+const REPLICATED_LOG = 'src/core/omnipaxos/log/replicated-log.ts';
 
 const NEXT: Configuration = {
   ...{ configurationId: 2, members: [2, 3], readQuorumSize: 2, writeQuorumSize: 2 },
@@ -36,7 +36,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'X10: nodes missed a configuration, and stayed behind for ever',
     edits: [
       {
-        file: 'src/core/omnipaxos/decided-transfer.ts',
+        file: 'src/core/omnipaxos/roles/decided-transfer.ts',
         find: `const entries = stopSignAt < 0 ? chunk : chunk.slice(0, stopSignAt + 1);`,
         replace: `const entries = stopSignAt < 0 ? chunk : chunk.slice(0);`,
       },
@@ -75,7 +75,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'M9: one position got two values in 86 of 100 runs',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader.ts',
+        file: 'src/core/omnipaxos/roles/leader.ts',
         find: `return this.#phase === 'accept' && this.#context.log.stopSign === undefined;`,
         replace: `return this.#phase === 'accept';`,
       },
@@ -116,7 +116,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       'dozens of seeds: the newer promise comes with a snapshot that ends right before the stop sign',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader-election.ts',
+        file: 'src/core/omnipaxos/roles/leader-election.ts',
         find: `return promise.configurationId > this.#options.members.configurationId;`,
         replace: `return promise.configurationId > Infinity;`,
       },
@@ -157,7 +157,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       'dozens of seeds: even where members changed all the time, 2 of 3,000 runs of the bare protocol met it',
     edits: [
       {
-        file: 'src/core/omnipaxos/catch-up.ts',
+        file: 'src/core/omnipaxos/roles/catch-up.ts',
         find: `log.decide(Math.min(decidedIdx, log.acceptedIdx));`,
         replace: `log.decide(Math.min(decidedIdx, log.decidedIdx));`,
       },
@@ -180,7 +180,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       '197 seeds: two leaders must both see the end of one configuration as chosen, before anybody else does',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader.ts',
+        file: 'src/core/omnipaxos/roles/leader.ts',
         find: `return this.#stopSignEndIdx !== undefined && chosenIdx >= this.#stopSignEndIdx;`,
         replace: `return this.#stopSignEndIdx !== undefined || chosenIdx >= 0;`,
       },
@@ -252,7 +252,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: '119 seeds: every other way to the missing entries must be closed, too',
     edits: [
       {
-        file: 'src/core/omnipaxos/decided-transfer.ts',
+        file: 'src/core/omnipaxos/roles/decided-transfer.ts',
         find: `if (message.fromIdx > context.log.decidedIdx) requestDecided(context, from);`,
         replace: `if (message.fromIdx > context.log.decidedIdx) return;`,
       },
@@ -270,7 +270,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'M8: the removed nodes go, and one disk is left that has everything',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader.ts',
+        file: 'src/core/omnipaxos/roles/leader.ts',
         find: `    if (this.#isReady || chosenIdx < this.#adopted.length) return;
     if (!members.isAcceptQuorum(this.#acceptedIdxs.size)) return;`,
         replace: `    const isHeld = chosenIdx >= this.#adopted.length && members.isAcceptQuorum(this.#acceptedIdxs.size);

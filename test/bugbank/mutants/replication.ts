@@ -4,13 +4,13 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Ballots from '../../../src/core/omnipaxos/ballot.js';
+import type * as Ballots from '../../../src/core/omnipaxos/model/ballot.js';
 import type { Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
-const FOLLOWER = 'src/core/omnipaxos/follower.ts';
-const PARTICIPANT = 'src/core/omnipaxos/participant.ts';
-const REPLICATED_LOG = 'src/core/omnipaxos/replicated-log.ts';
+const FOLLOWER = 'src/core/omnipaxos/roles/follower.ts';
+const PARTICIPANT = 'src/core/omnipaxos/roles/participant.ts';
+const REPLICATED_LOG = 'src/core/omnipaxos/log/replicated-log.ts';
 
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
@@ -239,7 +239,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'what it costs is an election too many, and no invariant counts elections',
     edits: [
       {
-        file: 'src/core/omnipaxos/decided-transfer.ts',
+        file: 'src/core/omnipaxos/roles/decided-transfer.ts',
         find: `const { decidedIdx, decidedRound } = log;
   const maxBytes`,
         replace: `const { decidedIdx, promise: decidedRound } = log;
@@ -263,13 +263,13 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'one configuration is all that this version has',
     edits: [
       {
-        file: 'src/core/omnipaxos/ballot.ts',
+        file: 'src/core/omnipaxos/model/ballot.ts',
         find: `a.configurationId - b.configurationId || a.n - b.n`,
         replace: `a.n - b.n`,
       },
     ],
     async kill(load) {
-      const { compareBallots } = await load<typeof Ballots>('src/core/omnipaxos/ballot.ts');
+      const { compareBallots } = await load<typeof Ballots>('src/core/omnipaxos/model/ballot.ts');
       const older = { configurationId: 1, n: 7, priority: 0, pid: 1 };
       const newer = { configurationId: 2, n: 1, priority: 0, pid: 1 };
       assert.ok(compareBallots(newer, older) > 0);

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 
 import type * as Kv from '../../../src/core/kv/index.js';
-import type { Command } from '../../../src/core/kv/command.js';
-import type { Operation } from '../../../src/core/operations/index.js';
+import type { Command } from '../../../src/core/kv/operations/command.js';
+import type { Operation } from '../../../src/core/kv/operations/index.js';
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
 

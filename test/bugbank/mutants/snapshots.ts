@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 
 import type * as Kv from '../../../src/core/kv/index.js';
-import type { Command } from '../../../src/core/kv/command.js';
-import type { Operation } from '../../../src/core/operations/index.js';
+import type { Command } from '../../../src/core/kv/operations/command.js';
+import type { Operation } from '../../../src/core/kv/operations/index.js';
 import type * as CrashStates from '../../support/crash-states.js';
 import type * as Bench from '../../support/storage-bench.js';
 import type * as Snapshots from '../../support/write-snapshot.js';
@@ -73,7 +73,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       'dozens of seeds: none restarts from a log that was cut right at its snapshot',
     edits: [
       {
-        file: 'src/core/storage/stored-state.ts',
+        file: 'src/core/storage/format/stored-state.ts',
         find: `state.acceptedIdx = operation.fromIdx + operation.entryCount;`,
         replace: `state.acceptedIdx = Math.max(
         operation.fromIdx + operation.entryCount,
@@ -98,12 +98,12 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd; raft-wal, ALICE',
     edits: [
       {
-        file: 'src/core/storage/snapshot-writer.ts',
+        file: 'src/core/storage/snapshot/snapshot-writer.ts',
         find: `yield (done) => written.sync(done);`,
         replace: `void written;`,
       },
       {
-        file: 'src/core/storage/buffered-large-file.ts',
+        file: 'src/core/storage/snapshot/buffered-large-file.ts',
         find: `if (error === undefined && !this.#isHalted()) this.#handle.sync(done);
       else done(error);`,
         replace: `done(error);`,
@@ -128,7 +128,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'no caller names a snapshot too early: this is the second guard',
     edits: [
       {
-        file: 'src/core/storage/snapshot-keeper.ts',
+        file: 'src/core/storage/snapshot/snapshot-keeper.ts',
         find: `assert(this.has(snapshotIdx), 'a snapshot is on the disk before the log names it');`,
         replace: ``,
       },
@@ -160,7 +160,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'camunda #4451',
     edits: [
       {
-        file: 'src/core/omnipaxos/decided-transfer.ts',
+        file: 'src/core/omnipaxos/roles/decided-transfer.ts',
         find: `if (snapshot === undefined) return undefined;`,
         replace: `if (snapshot === undefined || isAnswer) return undefined;`,
       },
@@ -197,7 +197,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'D25',
     edits: [
       {
-        file: 'src/core/kv/rows.ts',
+        file: 'src/core/kv/table/rows.ts',
         find: `const row = this.#firstFree;
     this.#keep(row);`,
         replace: `const row = this.#firstFree;`,
@@ -216,7 +216,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'D33',
     edits: [
       {
-        file: 'src/core/storage/log-trimmer.ts',
+        file: 'src/core/storage/snapshot/log-trimmer.ts',
         find: `this.#isBusy || trim.position > this.#provenPosition`,
         replace: `this.#isBusy`,
       },
@@ -247,7 +247,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the entries are lost only if every other disk that has them is lost too',
     edits: [
       {
-        file: 'src/core/omnipaxos/replicated-log.ts',
+        file: 'src/core/omnipaxos/log/replicated-log.ts',
         find: `    if (snapshotIdx >= this.#acceptedIdx) {`,
         replace: `    if (snapshotIdx < this.#acceptedIdx) {
       this.#submit([{ kind: 'appendOnPrefix', fromIdx: snapshotIdx, entries: [] }]);
@@ -276,7 +276,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       'its clients go on writing, and a node keeps log below its own snapshots (L7)',
     edits: [
       {
-        file: 'src/core/omnipaxos/leader.ts',
+        file: 'src/core/omnipaxos/roles/leader.ts',
         find: `      offerSnapshot(this.#context, pid);`,
         replace: `      if (log.compactedIdx < log.acceptedIdx) offerSnapshot(this.#context, pid);`,
       },

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { runOperation, type Outcome } from '../../../src/cli/operations/operation-outcome.js';
 import type { Client, Value } from '../../../src/core/client/index.js';
 import { UnknownOutcomeError } from '../../../src/core/errors.js';
-import type { Operation } from '../../../src/core/operations/index.js';
+import type { Operation } from '../../../src/core/kv/operations/index.js';
 
 it('a change that the cluster no longer remembers is unknown, and only a read tells more (K3)', async () => {
   const expired = new UnknownOutcomeError('forgotten', {

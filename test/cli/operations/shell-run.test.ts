@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { ShellRun } from '../../../src/cli/operations/shell-run.js';
 import type { Client } from '../../../src/core/client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
-import type { Operation } from '../../../src/core/operations/index.js';
+import type { Operation } from '../../../src/core/kv/operations/index.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 /** Each get waits until the client is closed; each put ends unknown. */

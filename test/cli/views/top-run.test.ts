@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { Screen } from '../../../src/cli/views/screen.js';
+import { Screen } from '../../../src/cli/terminal/screen.js';
 import { TopRun } from '../../../src/cli/views/top-run.js';
 import type { ClusterLook } from '../../../src/core/cluster/index.js';
 import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';

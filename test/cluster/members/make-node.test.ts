@@ -9,7 +9,7 @@ import { findCluster, validateCluster } from '../../../src/core/cluster/index.js
 import { joiningPids, makeNode, retireNode } from '../../../src/core/cluster/members/make-node.js';
 import { loadNodeConfig } from '../../../src/core/config/node-config.js';
 import type { Configuration } from '../../../src/core/membership.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/platform/node-file-system.js';
+import { nodeFileSystem as fileSystem } from '../../../src/core/platform/node/node-file-system.js';
 import { readIdentity, readMembershipFile } from '../../../src/core/storage/index.js';
 import { FakeCluster } from '../../support/fake-cluster.js';
 

@@ -9,7 +9,7 @@ import {
   parseChaosKinds,
   type PlannedFault,
 } from '../../../src/core/cluster/nodes/chaos-draws.js';
-import { Prng } from '../../../src/core/simulator/prng.js';
+import { Prng } from '../../../src/core/simulator/base/prng.js';
 
 function faultsOf(seed: string, count = 500): readonly PlannedFault[] {
   const prng = new Prng(seed);

@@ -9,7 +9,7 @@ import {
   type ClusterPicture,
 } from '../../../src/core/cluster/picture/cluster-picture.js';
 import { situationOf } from '../../../src/core/cluster/picture/situation.js';
-import { formatBallot, parseBallot } from '../../../src/core/omnipaxos/ballot.js';
+import { formatBallot, parseBallot } from '../../../src/core/omnipaxos/model/ballot.js';
 import type { LinkStatus } from '../../../src/core/wire/node-status.js';
 import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readSnapshot } from '../../../src/core/backup/index.js';
 import type { Client } from '../../../src/core/client/index.js';
 import { connectToCluster, findCluster } from '../../../src/core/cluster/index.js';
-import { nodeFileSystem } from '../../../src/core/platform/node-file-system.js';
+import { nodeFileSystem } from '../../../src/core/platform/node/node-file-system.js';
 import { snapshotFile } from '../../../src/core/storage/index.js';
 import { SnapshotEncoder } from '../../../src/core/wire/snapshot-codec.js';
 import { TempCluster } from '../../support/temp-cluster.js';

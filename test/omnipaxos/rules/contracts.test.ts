@@ -5,9 +5,9 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Ballot } from '../../../src/core/omnipaxos/ballot.js';
-import { ReplicatedLog } from '../../../src/core/omnipaxos/replicated-log.js';
-import { plainStopSigns } from '../../../src/core/omnipaxos/stop-sign.js';
+import type { Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
+import { ReplicatedLog } from '../../../src/core/omnipaxos/log/replicated-log.js';
+import { plainStopSigns } from '../../../src/core/omnipaxos/model/stop-sign.js';
 import { ControlledStorage, Disk } from '../../support/controlled-storage.js';
 import { ballot } from '../../support/step-node.js';
 

@@ -6,7 +6,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { MAX_INFLIGHT_BYTES } from '../../../src/core/limits.js';
-import { ZERO_BALLOT } from '../../../src/core/omnipaxos/ballot.js';
+import { ZERO_BALLOT } from '../../../src/core/omnipaxos/model/ballot.js';
 import {
   acceptDecide,
   ballot,

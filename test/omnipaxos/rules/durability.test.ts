@@ -5,7 +5,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { ZERO_BALLOT } from '../../../src/core/omnipaxos/ballot.js';
+import { ZERO_BALLOT } from '../../../src/core/omnipaxos/model/ballot.js';
 import { Disk } from '../../support/controlled-storage.js';
 import {
   acceptDecide,

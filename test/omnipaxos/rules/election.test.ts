@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { compareBallots, ZERO_BALLOT } from '../../../src/core/omnipaxos/ballot.js';
+import { compareBallots, ZERO_BALLOT } from '../../../src/core/omnipaxos/model/ballot.js';
 import {
   ballot,
   ELECTION_TICKS,

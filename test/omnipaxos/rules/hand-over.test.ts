@@ -3,7 +3,7 @@
  */
 
 import { beforeEach, describe, expect, test } from 'vitest';
-import { compareBallots, type Ballot } from '../../../src/core/omnipaxos/ballot.js';
+import { compareBallots, type Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
 import {
   acceptDecide,
   ballot,

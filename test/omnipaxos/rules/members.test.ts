@@ -7,7 +7,7 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT } from '../../../src/core/limits.js';
 import type { Configuration } from '../../../src/core/membership.js';
-import { FIRST_N, type Ballot } from '../../../src/core/omnipaxos/ballot.js';
+import { FIRST_N, type Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
 import { checkNextMembers } from '../../../src/core/omnipaxos/reconfiguration.js';
 import { textStopSigns } from '../../support/changing-cluster.js';
 import {

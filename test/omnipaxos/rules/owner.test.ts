@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { formatBallot } from '../../../src/core/omnipaxos/ballot.js';
+import { formatBallot } from '../../../src/core/omnipaxos/model/ballot.js';
 import { acceptSync, ballot, ELECTION_TICKS, prepare, StepNode } from '../../support/step-node.js';
 
 const n1 = ballot(1, 1);

@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Ballot } from '../../../src/core/omnipaxos/ballot.js';
+import type { Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
 import { ballot, ELECTION_TICKS, prepare, promise, StepNode } from '../../support/step-node.js';
 
 const n1 = ballot(1, 1);

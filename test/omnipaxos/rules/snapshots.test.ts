@@ -5,7 +5,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { SnapshotInfo } from '../../../src/core/omnipaxos/messages.js';
+import type { SnapshotInfo } from '../../../src/core/omnipaxos/model/messages.js';
 import { numbered } from '../../support/scenarios.js';
 import {
   acceptDecide,

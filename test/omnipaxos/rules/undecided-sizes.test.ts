@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { UndecidedSizes } from '../../../src/core/omnipaxos/undecided-sizes.js';
+import { UndecidedSizes } from '../../../src/core/omnipaxos/log/undecided-sizes.js';
 
 function sizesOf(...sizes: number[]) {
   const undecided = new UndecidedSizes();

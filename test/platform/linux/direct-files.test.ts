@@ -12,8 +12,8 @@ import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
 import { FILL_BYTES } from '../../../src/core/limits.js';
 import { NodeDirectFiles } from '../../../src/core/platform/linux/direct-files.js';
-import type { LogFile } from '../../../src/core/platform/ports.js';
-import { Prng } from '../../../src/core/simulator/prng.js';
+import type { LogFile } from '../../../src/core/platform/ports/index.js';
+import { Prng } from '../../../src/core/simulator/base/prng.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-'));
 let fileCount = 0;

@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
 import { NodeLargeFiles } from '../../../src/core/platform/linux/large-files.js';
-import type { LargeFile, LargeFiles } from '../../../src/core/platform/ports.js';
-import { Prng } from '../../../src/core/simulator/prng.js';
+import type { LargeFile, LargeFiles } from '../../../src/core/platform/ports/index.js';
+import { Prng } from '../../../src/core/simulator/base/prng.js';
 import { ended } from '../../support/write-snapshot.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-large-'));

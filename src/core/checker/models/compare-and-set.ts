@@ -2,7 +2,7 @@
  * The checker's compareAndSet: equal in kind and in content.
  */
 
-import { valueOf } from '../json-fields.js';
+import { valueOf } from '../data/json-fields.js';
 import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
 
 export const compareAndSet: Model<OperationOf<'compareAndSet'>> = {

@@ -2,7 +2,7 @@
  * The checker's delete, of one key.
  */
 
-import { ABSENT } from '../value-table.js';
+import { ABSENT } from '../data/value-table.js';
 import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
 
 export const deletion: Model<OperationOf<'delete'>> = {

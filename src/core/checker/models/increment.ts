@@ -2,8 +2,8 @@
  * The checker's increment: a key without a value counts from 0.
  */
 
-import { bigintOf } from '../json-fields.js';
-import type { State } from '../value-table.js';
+import { bigintOf } from '../data/json-fields.js';
+import type { State } from '../data/value-table.js';
 import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
 
 const MAX_NUMBER = 2n ** 64n - 1n;

@@ -2,8 +2,8 @@
  * What each operation does to one key and says of it, and what both prunings of the search ask.
  */
 
-import type { HistoryOperation } from '../history.js';
-import { ABSENT, type State, type ValueTable } from '../value-table.js';
+import type { HistoryOperation } from '../data/history.js';
+import { ABSENT, type State, type ValueTable } from '../data/value-table.js';
 import { compareAndSet } from './compare-and-set.js';
 import { deletion } from './delete.js';
 import { get } from './get.js';

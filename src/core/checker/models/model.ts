@@ -5,8 +5,8 @@
  * legal or not, and leads to one state. A result that is not known makes every state legal.
  */
 
-import type { HistoryOperation, HistoryResult } from '../history.js';
-import type { State, ValueTable } from '../value-table.js';
+import type { HistoryOperation, HistoryResult } from '../data/history.js';
+import type { State, ValueTable } from '../data/value-table.js';
 
 export const ILLEGAL: State = -1;
 

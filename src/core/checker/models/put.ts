@@ -2,8 +2,8 @@
  * The checker's put: a condition on the version is believed, for versions are not judged.
  */
 
-import { booleanOf, valueOf, wholeNumberOf } from '../json-fields.js';
-import { ABSENT } from '../value-table.js';
+import { booleanOf, valueOf, wholeNumberOf } from '../data/json-fields.js';
+import { ABSENT } from '../data/value-table.js';
 import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
 
 export const put: Model<OperationOf<'put'>> = {

@@ -8,7 +8,7 @@
 import { loadNodeConfig } from '../../config/node-config.js';
 import { renderNodeFile } from '../../config/templates.js';
 import { membershipOf, type Configuration } from '../../membership.js';
-import { nodeRandom } from '../../platform/node-random.js';
+import { nodeRandom } from '../../platform/node/node-random.js';
 import { createJoiningDirectory, readMembershipFile } from '../../storage/index.js';
 import { listIfThere, removeIfThere, writeFileAtomically, writing } from '../cluster-files.js';
 import type { Cluster } from '../find-cluster.js';

@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 
 import { parseFailureFile } from '../../config/run-file.js';
 import { isErrorId, OmnikvError } from '../../errors.js';
-import type { ProcessIdentity } from '../../platform/processes.js';
+import type { ProcessIdentity } from '../../platform/ports/processes.js';
 import { withCliLock, type OnStep } from '../cli-lock.js';
 import { ensureDirectory, readIfThere } from '../cluster-files.js';
 import { checkCopy } from '../picture/copied-cluster.js';

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseRunFile, parseSpawnFile, type RunFile } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
 import { machine } from '../../platform/machine.js';
-import type { LivingProcess, ProcessIdentity } from '../../platform/processes.js';
+import type { LivingProcess, ProcessIdentity } from '../../platform/ports/processes.js';
 import { hasCode, readIfThere, removeIfThere } from '../cluster-files.js';
 import type { Cluster } from '../find-cluster.js';
 import { untilChanged } from '../kept-files.js';

@@ -7,9 +7,9 @@
 
 import { join } from 'node:path';
 
-import type { HeldDirectories } from '../../platform/held-directories.js';
+import type { HeldDirectories } from '../../platform/ports/held-directories.js';
 import { machine } from '../../platform/machine.js';
-import type { NodeCommand, ProcessIdentity } from '../../platform/processes.js';
+import type { NodeCommand, ProcessIdentity } from '../../platform/ports/processes.js';
 import type { Cluster } from '../find-cluster.js';
 
 type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;

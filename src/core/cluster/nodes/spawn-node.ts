@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { encodeRunDirectoryFile } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
 import { machine } from '../../platform/machine.js';
-import type { ProcessIdentity } from '../../platform/processes.js';
+import type { ProcessIdentity } from '../../platform/ports/processes.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically, writing } from '../cluster-files.js';
 import type { Cluster } from '../find-cluster.js';
 

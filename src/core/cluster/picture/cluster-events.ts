@@ -5,7 +5,7 @@
  * says why it lost the lead. If neither shows a reason, none is made up.
  */
 
-import type { Ballot } from '../../omnipaxos/ballot.js';
+import type { Ballot } from '../../omnipaxos/model/ballot.js';
 import type { LinkFault } from '../../wire/link-fault.js';
 import { compareShown, nodeIn, quorumSize, type ClusterPicture } from './cluster-picture.js';
 import type { NodeState } from './cluster-status.js';

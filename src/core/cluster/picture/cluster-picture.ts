@@ -6,7 +6,12 @@
  * they say is taken together: a set cut or a node that stands still counts at once.
  */
 
-import { compareBallots, parseBallot, ZERO_BALLOT, type Ballot } from '../../omnipaxos/ballot.js';
+import {
+  compareBallots,
+  parseBallot,
+  ZERO_BALLOT,
+  type Ballot,
+} from '../../omnipaxos/model/ballot.js';
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
 import type { Standing } from '../members/in-force.js';
 import { lacksRoom, type ClusterStatus, type NodeState, type NodeView } from './cluster-status.js';

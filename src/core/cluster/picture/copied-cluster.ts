@@ -8,7 +8,7 @@
 
 import { OmnikvError } from '../../errors.js';
 import type { Configuration } from '../../membership.js';
-import { compareBallots, compareLogs, FIRST_N, type Ballot } from '../../omnipaxos/ballot.js';
+import { compareBallots, compareLogs, FIRST_N, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { LogVerification } from '../../storage/index.js';
 import type { Cluster } from '../find-cluster.js';
 import { forgetRunFile, readRunFile } from '../nodes/node-process.js';

@@ -6,7 +6,7 @@
  * logs show when the leader was lost.
  */
 
-import { parseBallot } from '../../omnipaxos/ballot.js';
+import { parseBallot } from '../../omnipaxos/model/ballot.js';
 import type { LinkFault } from '../../wire/link-fault.js';
 
 /** A line of a node's log. */

@@ -3,7 +3,7 @@
  * what keeps every node from leading. Pure.
  */
 
-import { formatBallot, type Ballot } from '../../omnipaxos/ballot.js';
+import { formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
 import {
   claimantOf,
   compareShown,

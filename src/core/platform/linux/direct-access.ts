@@ -4,7 +4,7 @@
 
 import * as fs from 'node:fs';
 
-import type { FileSystemError } from '../ports.js';
+import type { FileSystemError } from '../ports/index.js';
 
 /** A multiple of the logical block of every common disk, and its physical one. */
 export const BLOCK_BYTES = 4_096;

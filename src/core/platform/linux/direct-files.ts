@@ -11,9 +11,9 @@ import * as fs from 'node:fs';
 
 import { assert } from '../../assert.js';
 import { FILL_BYTES } from '../../limits.js';
-import { alignedMemory } from '../aligned-memory.js';
-import { NodeFileHandle } from '../node-file-system.js';
-import type { DirectFiles, FileHandle, LogFile } from '../ports.js';
+import { alignedMemory } from '../node/aligned-memory.js';
+import { NodeFileHandle } from '../node/node-file-system.js';
+import type { DirectFiles, FileHandle, LogFile } from '../ports/index.js';
 import { alignUp, BLOCK_BYTES, ifTaken, openDirectly, O_DIRECT } from './direct-access.js';
 
 type Done = (error: Error | undefined) => void;

@@ -14,7 +14,7 @@ import { createServer, type Server } from 'node:net';
 import { OmnikvError } from '../../errors.js';
 import { systemError } from '../../system-error.js';
 import { NamedDirectoryGuard } from '../portable/directory-guard.js';
-import type { DirectoryGuard, HeldGuard } from '../ports.js';
+import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
 
 export const namedGuard = new NamedDirectoryGuard();
 

@@ -8,7 +8,7 @@
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
-import type { HeldDirectories } from '../held-directories.js';
+import type { HeldDirectories } from '../ports/held-directories.js';
 import { GUARD_NAME } from './directory-guard.js';
 
 /** `dev:inode` of the guarded directories, by the inode of the guard's socket. */

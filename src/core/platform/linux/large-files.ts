@@ -10,10 +10,10 @@ import * as fs from 'node:fs';
 
 import { assert } from '../../assert.js';
 import { SNAPSHOT_RUN_BYTES } from '../../limits.js';
-import { alignedMemory } from '../aligned-memory.js';
-import type { LargeFile, LargeFiles, ReadDone } from '../ports.js';
-import { readFully, type ReadOnce } from '../read-fully.js';
-import { writeFully } from '../write-fully.js';
+import { alignedMemory } from '../node/aligned-memory.js';
+import type { LargeFile, LargeFiles, ReadDone } from '../ports/index.js';
+import { readFully, type ReadOnce } from '../node/read-fully.js';
+import { writeFully } from '../node/write-fully.js';
 import { alignUp, BLOCK_BYTES, ifTaken, openDirectly } from './direct-access.js';
 
 type Done = (error: Error | undefined) => void;

@@ -8,8 +8,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 
-import { nodeFileSystem } from '../node-file-system.js';
-import type { LivingProcess, NodeCommand, ProcessIdentity, ProcessTable } from '../processes.js';
+import { nodeFileSystem } from '../node/node-file-system.js';
+import type {
+  LivingProcess,
+  NodeCommand,
+  ProcessIdentity,
+  ProcessTable,
+} from '../ports/processes.js';
 
 export interface ProcessStat {
   /** R, S, D, T, Z … as in proc(5). */

@@ -16,8 +16,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { OmnikvError } from '../../errors.js';
 import { systemError } from '../../system-error.js';
-import type { DirectoryGuard, HeldGuard } from '../ports.js';
-import { refusalOf, tryPrivateDirectory } from '../private-directory.js';
+import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
+import { refusalOf, tryPrivateDirectory } from '../node/private-directory.js';
 import {
   askGuard,
   isOriginal,

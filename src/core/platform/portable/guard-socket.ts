@@ -22,7 +22,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { MAX_PORTABLE_SOCKET_PATH_BYTES } from '../../limits.js';
-import { GUARD_FILE } from '../ports.js';
+import { GUARD_FILE } from '../ports/index.js';
 import { ownStartTime } from './own-start-time.js';
 
 export interface GuardFile {

@@ -5,8 +5,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { HeldDirectories } from '../held-directories.js';
-import { nodeFileSystem } from '../node-file-system.js';
+import type { HeldDirectories } from '../ports/held-directories.js';
+import { nodeFileSystem } from '../node/node-file-system.js';
 import type { NamedDirectoryGuard } from './directory-guard.js';
 
 export async function readNamedGuards(

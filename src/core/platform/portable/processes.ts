@@ -9,7 +9,12 @@
 import { execFile } from 'node:child_process';
 
 import { systemError } from '../../system-error.js';
-import type { LivingProcess, NodeCommand, ProcessIdentity, ProcessTable } from '../processes.js';
+import type {
+  LivingProcess,
+  NodeCommand,
+  ProcessIdentity,
+  ProcessTable,
+} from '../ports/processes.js';
 import { ownStartTime } from './own-start-time.js';
 
 /** Instead of a boot id: who wrote the start time. */

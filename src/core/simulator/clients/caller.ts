@@ -15,11 +15,11 @@ import {
 import type { CallbackClient } from '../../client/callback-client.js';
 import type { Settle } from '../../client/exchange.js';
 import { errorIdOf, UnknownOutcomeError, type ErrorId, type OmnikvError } from '../../errors.js';
-import type { OperationReply } from '../../kv/command.js';
-import type { Operation } from '../../operations/index.js';
+import type { OperationReply } from '../../kv/operations/command.js';
+import type { Operation } from '../../kv/operations/index.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { Life } from '../life.js';
-import type { Prng } from '../prng.js';
+import type { Life } from '../base/life.js';
+import type { Prng } from '../base/prng.js';
 import { MAX_KEY_COUNT, type ClientPlan } from './client-plan.js';
 import { keyName, OperationMix, type ClientOperation } from './operation-mix.js';
 

@@ -23,9 +23,9 @@ import {
   type ServerReply,
   type ServerReplyBody,
 } from '../../wire/index.js';
-import type { EventQueue } from '../event-queue.js';
-import type { Life } from '../life.js';
-import type { SimulatedNode } from '../simulated-node.js';
+import type { EventQueue } from '../base/event-queue.js';
+import type { Life } from '../base/life.js';
+import type { SimulatedNode } from '../node/simulated-node.js';
 
 export interface ClientConnectionOptions {
   readonly queue: EventQueue;

@@ -5,13 +5,13 @@
 import type { Connector } from '../../client/connector.js';
 import { CLIENT_HIGH_WATER_BYTES } from '../../limits.js';
 import type { ReceivedRequest, ServerReplyBody } from '../../wire/index.js';
-import { describeClientFrame } from '../describe-message.js';
-import type { EventQueue } from '../event-queue.js';
-import { checksumOf, type EventTrace } from '../event-trace.js';
-import type { Life } from '../life.js';
-import type { RunPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
-import type { SimulatedNode } from '../simulated-node.js';
+import { describeClientFrame } from '../base/describe-message.js';
+import type { EventQueue } from '../base/event-queue.js';
+import { checksumOf, type EventTrace } from '../base/event-trace.js';
+import type { Life } from '../base/life.js';
+import type { RunPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
+import type { SimulatedNode } from '../node/simulated-node.js';
 import { ClientConnection } from './client-connection.js';
 
 export interface ClientNetworkOptions {

@@ -5,7 +5,7 @@
  * that repeat a request for seconds.
  */
 
-import type { Prng } from '../prng.js';
+import type { Prng } from '../base/prng.js';
 import { drawWeights } from './operation-mix.js';
 
 export type ClientPlan = Readonly<ReturnType<typeof drawClientPlan>>;

@@ -8,8 +8,8 @@
 import { unreachable } from '../../assert.js';
 import type { HistoryResult } from '../../checker/index.js';
 import type { Value } from '../../kv/index.js';
-import type { Operation } from '../../operations/index.js';
-import type { Prng } from '../prng.js';
+import type { Operation } from '../../kv/operations/index.js';
+import type { Prng } from '../base/prng.js';
 import type { ClientPlan } from './client-plan.js';
 
 export type ClientOperation = Operation | { readonly kind: 'get'; readonly key: string };

@@ -6,10 +6,10 @@
 import { CallbackClient } from '../../client/callback-client.js';
 import type { HistoryRecorder } from '../../checker/index.js';
 import { reasonOf } from '../../errors.js';
-import type { EventQueue } from '../event-queue.js';
+import type { EventQueue } from '../base/event-queue.js';
 import { InvariantViolation, violationIn } from '../invariants/invariant-violation.js';
-import { Life } from '../life.js';
-import { seededRandom, type Prng } from '../prng.js';
+import { Life } from '../base/life.js';
+import { seededRandom, type Prng } from '../base/prng.js';
 import { Caller } from './caller.js';
 import type { ClientNetwork } from './client-network.js';
 import { drawClientPlan, type ClientPlan } from './client-plan.js';

@@ -8,8 +8,8 @@
  * Pages that a failed sync left behind were never written and are always gone.
  */
 
-import type { CrashWeights, DiskPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
+import type { CrashWeights, DiskPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
 import { setName, type DirectoryNode, type NameChange, type Node } from './directory.js';
 import { SECTOR_BYTES, type SectorFile, type UnsyncedSector } from './sectors.js';
 import type { Volume } from './volume.js';

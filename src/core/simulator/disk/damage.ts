@@ -7,7 +7,7 @@
  */
 
 import { hasEqualBytes } from '../../bytes.js';
-import type { Prng } from '../prng.js';
+import type { Prng } from '../base/prng.js';
 import type { FileNode } from './directory.js';
 import { SECTOR_BYTES } from './sectors.js';
 import { visit, type Volume } from './volume.js';

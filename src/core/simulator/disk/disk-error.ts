@@ -2,7 +2,7 @@
  * The errors of the simulated disk: a Node errno in `code`, as the real file system throws them.
  */
 
-import type { FileSystemError } from '../../platform/ports.js';
+import type { FileSystemError } from '../../platform/ports/index.js';
 
 export type DiskErrorCode =
   'EBADF' | 'EEXIST' | 'EINVAL' | 'EIO' | 'EISDIR' | 'ENOENT' | 'ENOSPC' | 'ENOTDIR' | 'ENOTEMPTY';

@@ -5,8 +5,8 @@
  * without it runs as if there were no such class.
  */
 
-import type { DiskPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
+import type { DiskPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
 import type { DiskEvent } from './simulated-disk.js';
 
 export interface FaultsOptions {

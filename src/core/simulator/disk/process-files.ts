@@ -11,7 +11,7 @@ import type {
   FileSystem,
   FileSystemError,
   ReadDone,
-} from '../../platform/ports.js';
+} from '../../platform/ports/index.js';
 import { assert } from '../../assert.js';
 import type { FileNode } from './directory.js';
 import { endDirectorySync } from './directory.js';

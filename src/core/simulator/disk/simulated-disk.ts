@@ -7,10 +7,10 @@
  */
 
 import { assert } from '../../assert.js';
-import type { FileSystem } from '../../platform/ports.js';
-import type { EventQueue } from '../event-queue.js';
-import type { DiskPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
+import type { FileSystem } from '../../platform/ports/index.js';
+import type { EventQueue } from '../base/event-queue.js';
+import type { DiskPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
 import { cutPower, type CrashSummary } from './crash.js';
 import { damageAtRest } from './damage.js';
 import { Faults } from './faults.js';

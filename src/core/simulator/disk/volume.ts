@@ -5,7 +5,7 @@
  * durable only after a sync of the directory or the file.
  */
 
-import type { FileStatus } from '../../platform/ports.js';
+import type { FileStatus } from '../../platform/ports/index.js';
 import {
   changeName,
   directoryNode,

@@ -6,9 +6,9 @@
  * events, and before anything it says or applies is believed.
  */
 
-import { compareBallots, formatBallot, type Ballot } from '../../omnipaxos/ballot.js';
+import { compareBallots, formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Membership } from '../../membership.js';
-import type { MessageBody } from '../../omnipaxos/messages.js';
+import type { MessageBody } from '../../omnipaxos/model/messages.js';
 import { areBytesEqual, describeEntry } from './entry-bytes.js';
 import { ConfigurationHistory } from './configuration-history.js';
 import { InvariantViolation } from './invariant-violation.js';

@@ -5,11 +5,11 @@
  * Replies are compared at every entry, digests every now and then and at the end.
  */
 
-import type { Command, CommandReply } from '../../kv/command.js';
+import type { Command, CommandReply } from '../../kv/operations/command.js';
 import { KvStateMachine } from '../../kv/kv-state-machine.js';
-import { nonceKey } from '../../kv/nonce.js';
-import { areEntriesEqual } from '../../omnipaxos/entry-equality.js';
-import { decodeCommand, encodeCommand } from '../../wire/command-codec.js';
+import { nonceKey } from '../../kv/model/nonce.js';
+import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
+import { decodeCommand, encodeCommand } from '../../kv/operations/command-codec.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';

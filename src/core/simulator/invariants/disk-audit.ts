@@ -8,15 +8,15 @@
  */
 
 import { reasonOf } from '../../errors.js';
-import type { FileSystem } from '../../platform/ports.js';
+import type { FileSystem } from '../../platform/ports/index.js';
 import {
   bytesCodec,
   PersistentStorage,
   type LogOptionFields,
   type StorageIdentity,
 } from '../../storage/index.js';
-import { snapshotFileName, snapshotPathOf } from '../../storage/data-directory.js';
-import type { StoredState } from '../../omnipaxos/storage-port.js';
+import { snapshotFileName, snapshotPathOf } from '../../storage/directory/data-directory.js';
+import type { StoredState } from '../../omnipaxos/model/storage-port.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 import type { SnapshotFold } from './snapshot-fold.js';

@@ -5,8 +5,13 @@
  * looked at in disk-audit.ts. P1: promises; P2: own ballots; P3: accepted entries with their round.
  */
 
-import { compareBallots, FIRST_N, formatBallot, type Ballot } from '../../omnipaxos/ballot.js';
-import type { MessageBody, PromiseMessage } from '../../omnipaxos/messages.js';
+import {
+  compareBallots,
+  FIRST_N,
+  formatBallot,
+  type Ballot,
+} from '../../omnipaxos/model/ballot.js';
+import type { MessageBody, PromiseMessage } from '../../omnipaxos/model/messages.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { NodeShadow } from './node-shadow.js';

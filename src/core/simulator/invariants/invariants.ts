@@ -21,9 +21,9 @@
  */
 
 import type { Verdict } from '../../checker/index.js';
-import type { Command, CommandReply } from '../../kv/command.js';
+import type { Command, CommandReply } from '../../kv/operations/command.js';
 import type { Membership } from '../../membership.js';
-import type { Message } from '../../omnipaxos/messages.js';
+import type { Message } from '../../omnipaxos/model/messages.js';
 import { Agreement } from './agreement.js';
 import { Application } from './application.js';
 import { DiskAudit, type OpenCopy } from './disk-audit.js';

@@ -6,8 +6,13 @@
  * used again: its promise was lost with the process (P2).
  */
 
-import { ballotsEqual, compareBallots, formatBallot, type Ballot } from '../../omnipaxos/ballot.js';
-import type { MessageBody } from '../../omnipaxos/messages.js';
+import {
+  ballotsEqual,
+  compareBallots,
+  formatBallot,
+  type Ballot,
+} from '../../omnipaxos/model/ballot.js';
+import type { MessageBody } from '../../omnipaxos/model/messages.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 

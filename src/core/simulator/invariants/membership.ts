@@ -4,8 +4,8 @@
  */
 
 import type { Configuration } from '../../membership.js';
-import type { MessageBody } from '../../omnipaxos/messages.js';
-import { areEntriesEqual } from '../../omnipaxos/entry-equality.js';
+import type { MessageBody } from '../../omnipaxos/model/messages.js';
+import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { ConfigurationHistory } from './configuration-history.js';
 import { InvariantViolation } from './invariant-violation.js';

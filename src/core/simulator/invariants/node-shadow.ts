@@ -6,8 +6,8 @@
  * durable, then whole batches in their order, and nothing that was never submitted (2, 3, 11).
  */
 
-import { compareBallots } from '../../omnipaxos/ballot.js';
-import type { StorageBatch, StoredState } from '../../omnipaxos/storage-port.js';
+import { compareBallots } from '../../omnipaxos/model/ballot.js';
+import type { StorageBatch, StoredState } from '../../omnipaxos/model/storage-port.js';
 import { areBytesEqual, describeEntry } from './entry-bytes.js';
 import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
 import { describeState, ShadowLog } from './shadow-log.js';

@@ -2,7 +2,7 @@
  * Tells of every entry that a state machine applies, with its answer, and of every state it loads.
  */
 
-import type { Command, CommandReply } from '../../kv/command.js';
+import type { Command, CommandReply } from '../../kv/operations/command.js';
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 
 export function observeApplies(

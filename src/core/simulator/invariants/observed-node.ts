@@ -7,7 +7,7 @@
 
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import type { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
-import type { FileSystem } from '../../platform/ports.js';
+import type { FileSystem } from '../../platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
 import type { NodeShadow } from './node-shadow.js';
 

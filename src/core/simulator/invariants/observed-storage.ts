@@ -11,7 +11,7 @@ import type {
   Storage,
   StorageBatch,
   StoredState,
-} from '../../omnipaxos/storage-port.js';
+} from '../../omnipaxos/model/storage-port.js';
 import { commandStopSigns } from '../../wire/index.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { NodeShadow } from './node-shadow.js';

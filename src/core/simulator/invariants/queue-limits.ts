@@ -8,7 +8,7 @@ import {
   MAX_UNDECIDED_BYTES,
   MAX_WAITING_REQUESTS,
 } from '../../limits.js';
-import type { MessageBody } from '../../omnipaxos/messages.js';
+import type { MessageBody } from '../../omnipaxos/model/messages.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 

@@ -15,10 +15,10 @@ import {
   formatBallot,
   ZERO_BALLOT,
   type Ballot,
-} from '../../omnipaxos/ballot.js';
+} from '../../omnipaxos/model/ballot.js';
 import type { Configuration } from '../../membership.js';
-import { areEntriesEqual } from '../../omnipaxos/entry-equality.js';
-import type { StorageBatch, StoredState } from '../../omnipaxos/storage-port.js';
+import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
+import type { StorageBatch, StoredState } from '../../omnipaxos/model/storage-port.js';
 import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
 
 export class ShadowLog {

@@ -4,8 +4,8 @@
  */
 
 import { KvStateMachine } from '../../kv/kv-state-machine.js';
-import { ByteWriter } from '../../wire/byte-writer.js';
-import { decodeCommand } from '../../wire/command-codec.js';
+import { ByteWriter } from '../../codec/byte-writer.js';
+import { decodeCommand } from '../../kv/operations/command-codec.js';
 import {
   decodeChunk,
   readChunkHeader,

@@ -6,7 +6,7 @@
  * that the receiver's stream stays a sequence of whole frames. After `end` nothing arrives any more.
  */
 
-import type { EventQueue } from '../event-queue.js';
+import type { EventQueue } from '../base/event-queue.js';
 import type { Path } from './path.js';
 
 interface Chunk {

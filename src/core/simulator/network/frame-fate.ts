@@ -6,8 +6,8 @@
  */
 
 import { MAX_PEER_SEND_BUFFER_BYTES } from '../../limits.js';
-import type { NetworkPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
+import type { NetworkPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
 import type { Connection } from './connection.js';
 import type { Path } from './path.js';
 

@@ -11,8 +11,8 @@ import {
   RECONNECT_BACKOFF_MIN_MS,
   STABLE_LINK_MS,
 } from '../../limits.js';
-import type { EventQueue } from '../event-queue.js';
-import type { Prng } from '../prng.js';
+import type { EventQueue } from '../base/event-queue.js';
+import type { Prng } from '../base/prng.js';
 import type { Connection } from './connection.js';
 
 export interface LinkEndOptions {

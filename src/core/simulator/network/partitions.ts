@@ -5,7 +5,7 @@
  * as two directions. A node reaches another only if both directions between them are left.
  */
 
-import type { Prng } from '../prng.js';
+import type { Prng } from '../base/prng.js';
 
 /** One direction: from, to. */
 export type CutLink = readonly [from: number, to: number];

@@ -5,8 +5,8 @@
  * another. Every latency is drawn here: a floor and an exponential on top.
  */
 
-import type { NetworkPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
+import type { NetworkPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
 
 /** What is bad about one direction for a while, beside what the plan says of all. */
 export interface LinkWeather {

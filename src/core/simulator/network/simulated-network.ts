@@ -10,9 +10,9 @@
  */
 
 import { HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
-import type { EventQueue } from '../event-queue.js';
-import type { NetworkPlan } from '../plan.js';
-import type { Prng } from '../prng.js';
+import type { EventQueue } from '../base/event-queue.js';
+import type { NetworkPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
 import { Connection } from './connection.js';
 import { FrameFate, type NetworkEvent } from './frame-fate.js';
 import { LinkEnd } from './link-end.js';

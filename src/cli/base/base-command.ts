@@ -1,0 +1,117 @@
+/**
+ * What every command shares: --dir and --json, one envelope, our errors and exit statuses.
+ *
+ * oclif alone exits 1 for every error under --json, prints its internals for a wrong argument and
+ * prints nothing for a falsy result; here all of that goes through Output. A command parses,
+ * calls, and renders; it never writes to a stream itself and never calls process.exit.
+ */
+
+import { Command } from '@oclif/core/command';
+import { boolean, string } from '@oclif/core/flags';
+import { EXIT, OmnikvError } from '../../core/errors.js';
+import { AnsweredError } from '../terminal/answered-error.js';
+import { givenDirectory, wantsJson } from './arguments.js';
+import { commandBegins } from '../terminal/end-process.js';
+import type { Effect } from '../terminal/end-process.js';
+import { Interruption } from '../terminal/interruption.js';
+import { Output, type JsonObject } from '../terminal/output.js';
+import { runStep } from '../terminal/progress.js';
+import { toOmnikvError } from './to-omnikv-error.js';
+
+export abstract class BaseCommand extends Command {
+  /** What a lost answer means (end-process.ts). A command that changes nothing says `reads`. */
+  static readonly effect: Effect = 'changes';
+
+  /** oclif leaves both undefined, against its own types. */
+  static override flags = {};
+  static override examples: string[] = [];
+
+  static override baseFlags = {
+    dir: string({
+      description: 'the cluster directory; else the nearest one from here upwards',
+      env: 'OMNIKV_DIR',
+      helpValue: 'DIR',
+      helpGroup: 'GLOBAL',
+    }),
+    json: boolean({ description: 'answer with one JSON object', helpGroup: 'GLOBAL' }),
+  };
+
+  protected readonly output = new Output({
+    isJson: wantsJson(this.argv),
+    directory: givenDirectory(this.argv),
+  });
+
+  /** Between its `begin` and `end`, Ctrl-C lets the command put something right first. */
+  protected readonly interruption = new Interruption();
+
+  /** As it is typed: `leader move`. */
+  protected get commandName(): string {
+    return (this.id ?? '').replaceAll(':', ' ');
+  }
+
+  override async init(): Promise<void> {
+    await super.init();
+    commandBegins((this.ctor as typeof BaseCommand).effect);
+    process.on('SIGINT', () => {
+      if (!this.interruption.interrupt()) this.interrupt();
+    });
+  }
+
+  /** Ctrl-C. A command that ends otherwise than by an error does it here. */
+  protected interrupt(): void {
+    this.output.endLine();
+    const message = `${this.commandName} was interrupted`;
+    this.output.failure(new OmnikvError('OMNIKV_INTERRUPTED', message));
+    process.exit(EXIT.interrupted);
+  }
+
+  /** The answer under --json, beside the error if there is one. */
+  protected conclude(answer: JsonObject, error?: OmnikvError): void {
+    if (error !== undefined) throw new AnsweredError(error, answer);
+    this.output.success(answer);
+  }
+
+  /** Whoever reads from a terminal without a word seems to hang. */
+  protected askTerminalFor(what: string): void {
+    if (process.stdin.isTTY) this.output.note(`type ${what}; Ctrl-D ends`);
+  }
+
+  /** Shows `label` on standard error while `work` takes longer than half a second. */
+  protected async step<Result>(
+    label: string,
+    work: (tell: (detail: string) => void) => Promise<Result>,
+  ): Promise<Result> {
+    return await runStep(this.output, label, work);
+  }
+
+  override jsonEnabled(): boolean {
+    return this.output.isJson;
+  }
+
+  /** Every error of every command ends here, once. */
+  override async catch(thrown: Error): Promise<void> {
+    // oclif warns about a command that never parsed, also when parsing is what failed.
+    this.parsed = true;
+    const isAnswered = thrown instanceof AnsweredError;
+    const facts = {
+      command: this.commandName,
+      flags: this.#flagNames(),
+      example: this.#firstExample(),
+    };
+    const error = isAnswered ? thrown.error : toOmnikvError(thrown, facts);
+    this.output.failure(error, isAnswered ? thrown.answer : {});
+    this.output.debug(thrown);
+    process.exitCode = error.exit;
+    await Promise.resolve();
+  }
+
+  #firstExample(): string | undefined {
+    const [example] = this.ctor.examples;
+    return typeof example === 'string' ? example.replace('<%= config.bin %>', 'omnikv') : undefined;
+  }
+
+  #flagNames(): string[] {
+    const own = Object.keys(this.ctor.flags);
+    return [...own, ...Object.keys(BaseCommand.baseFlags), 'help'];
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * What the commands on a cluster directory share: finding it, and showing steps.
+ *
+ * The cluster room is loaded here and nowhere earlier, so that help and usage errors stay quick.
+ */
+
+import { string } from '@oclif/core/args';
+import { findCluster, whoRuns, type Cluster } from '../../core/cluster/index.js';
+import { OmnikvError } from '../../core/errors.js';
+import { BaseCommand } from './base-command.js';
+import { describeTooFew } from '../../core/cluster/picture/describe-situation.js';
+
+/** What oclif's parser leaves of `--dir`. */
+export interface DirectoryFlags {
+  readonly dir?: string | undefined;
+}
+
+/** The argument NODE…, as many as are typed. */
+export function nodesArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {
+  // Whatever must be named is done to nodes that run.
+  const words = ['all', 'leader', 'followers', 'random', 'minority'];
+  const form = `2 or 1,3 or ${[...words, ...(options.isRequired ? [] : ['down'])].join(', ')}`;
+  const description = `${options.meaning}: ${form}`;
+  return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });
+}
+
+export abstract class ClusterCommand extends BaseCommand {
+  protected findCluster(flags: DirectoryFlags): Cluster {
+    checkDirectoryFlag(flags);
+    return findCluster({ directory: flags.dir });
+  }
+
+  /** Whoever has just taken a node away should not find out by a put that hangs. */
+  protected async noteLostQuorum(cluster: Cluster): Promise<void> {
+    const nodes = await whoRuns(cluster);
+    if (nodes.running >= nodes.needed) return;
+    const next = nodes.down.length > 0 ? 'recover' : 'resume';
+    this.output.note(`${describeTooFew(nodes)}: no writes until omnikv ${next}`);
+  }
+}
+
+export function checkDirectoryFlag(flags: DirectoryFlags): void {
+  if (flags.dir !== '') return;
+  throw new OmnikvError('OMNIKV_USAGE', '--dir is empty: it names the cluster directory', {
+    suggestions: ['leave --dir away to use the cluster around the working directory'],
+  });
+}
+
+/** "starting node 2", or that the nodes are only asked because there is nothing to do. */
+export function describeWork(verb: string, pids: readonly number[]): string {
+  return pids.length === 0 ? 'asking the nodes' : `${verb} ${nameNodes(pids)}`;
+}
+
+/** "node 2", "nodes 1 and 3", "3 nodes". */
+export function nameNodes(pids: readonly number[]): string {
+  if (pids.length === 1) return `node ${pids[0]}`;
+  if (pids.length === 2) return `nodes ${pids[0]} and ${pids[1]}`;
+  return `${pids.length} nodes`;
+}

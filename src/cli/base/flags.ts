@@ -1,0 +1,126 @@
+/**
+ * Flags that several commands share, each parsed in one way.
+ */
+
+import { boolean, custom, option, string } from '@oclif/core/flags';
+import { OmnikvError } from '../../core/errors.js';
+import {
+  DEFAULT_COMMAND_TIMEOUT_MS,
+  DEFAULT_SNAPSHOT_TIMEOUT_MS,
+  DEFAULT_START_TIMEOUT_MS,
+} from '../../core/limits.js';
+import { parseDuration } from './duration.js';
+import { parsePid, parseWholeNumber } from './value-argument.js';
+
+export const durationFlag = custom<number>({
+  helpValue: 'TIME',
+  parse: async (text) => await Promise.resolve(parseDuration(text)),
+});
+
+/** What a duration is if nothing is typed, and how help writes that. */
+export function byDefault(durationMs: number) {
+  const text = durationMs % 60_000 === 0 ? `${durationMs / 60_000}m` : `${durationMs / 1_000}s`;
+  return { default: durationMs, defaultHelp: async () => await Promise.resolve(text) };
+}
+
+const wholeNumber = custom<number>({
+  parse: async (text) => await Promise.resolve(parseWholeNumber(text)),
+});
+
+export function indexFlag(options: { readonly description: string; readonly char?: 'n' }) {
+  return wholeNumber({ helpValue: 'N', ...options });
+}
+
+export interface CountLimits {
+  readonly command: string;
+  readonly name: string;
+  readonly max: number;
+  readonly typical: number;
+}
+
+/** A whole number of the flag `name`, from 1 to `max`. */
+export function parseCount({ command, name, max, typical }: CountLimits) {
+  return async (text: string) => {
+    const count = parseWholeNumber(text);
+    if (count >= 1 && count <= max) return await Promise.resolve(count);
+    throw new OmnikvError('OMNIKV_USAGE', `--${name} ${text}: it is a number from 1 to ${max}`, {
+      suggestions: [`omnikv ${command} --${name} ${typical}`],
+    });
+  };
+}
+
+export function countFlag(options: CountLimits & { readonly description: string }) {
+  const { max, typical, description } = options;
+  return custom<number>({ helpValue: 'N', parse: parseCount(options) })({
+    description: `${description}, 1 to ${max}`,
+    default: typical,
+  });
+}
+
+export function timeoutFlag() {
+  const description = 'how long to wait for the answer';
+  return durationFlag({ description, ...byDefault(DEFAULT_COMMAND_TIMEOUT_MS) });
+}
+
+export function startTimeoutFlag() {
+  const description = 'how long to wait until the nodes are ready';
+  return durationFlag({ description, ...byDefault(DEFAULT_START_TIMEOUT_MS) });
+}
+
+/** For commands that need a snapshot of all data: it takes the longer, the more there is. */
+export function snapshotTimeoutFlag() {
+  const description = 'how long the leader may take to gather the data';
+  return durationFlag({ description, ...byDefault(DEFAULT_SNAPSHOT_TIMEOUT_MS) });
+}
+
+/** As xargs, grep and tar call it; -z is git's and sort's letter. `needs`: the flag it belongs to. */
+export function nullFlag(options: { readonly description: string; readonly needs: string }) {
+  return boolean({ char: 'z', description: options.description, dependsOn: [options.needs] });
+}
+
+const pid = custom<number>({ parse: async (text) => await Promise.resolve(parsePid(text)) });
+
+export function nodeFlag(options: { readonly description: string }) {
+  return pid({ helpValue: 'N', ...options });
+}
+
+const FIRST_FREE_PORT = 1_024;
+const LAST_PORT = 65_535;
+
+/** Below 1024 only root may listen, and browsers leave a port of 80 away. */
+export const portFlag = custom<number>({
+  helpValue: 'N',
+  parse: async (text) => {
+    const port = parseWholeNumber(text);
+    if (port >= FIRST_FREE_PORT && port <= LAST_PORT) return await Promise.resolve(port);
+    const range = `${FIRST_FREE_PORT} to ${LAST_PORT}`;
+    throw new OmnikvError('OMNIKV_USAGE', `--port ${text}: it is a number from ${range}`, {
+      suggestions: ['leave --port away, and a free one is taken'],
+    });
+  },
+});
+
+/** How a key is changed. */
+export function changeFlags() {
+  return {
+    'request-id': string({
+      description: 'repeat the request with this id: it takes effect at most once',
+      helpValue: 'ID',
+    }),
+    node: nodeFlag({ description: 'the node to ask first' }),
+    timeout: timeoutFlag(),
+  };
+}
+
+/** How a key or many are read. */
+export function readFlags() {
+  return {
+    consistency: option({
+      options: ['linearizable', 'local'] as const,
+      default: 'linearizable' as const,
+      description: 'how fresh the answer must be',
+    })(),
+    node: nodeFlag({ description: 'the node to ask first' }),
+    timeout: timeoutFlag(),
+  };
+}

@@ -1,0 +1,37 @@
+/**
+ * Why nobody answers or leads: the client knows sockets, and here processes are known, too.
+ */
+
+import { whoRuns, type Cluster } from '../../core/cluster/index.js';
+import { OmnikvError, type ErrorId } from '../../core/errors.js';
+import { describeTooFew } from '../../core/cluster/picture/describe-situation.js';
+
+const UNAVAILABLE: readonly ErrorId[] = [
+  'OMNIKV_NO_QUORUM',
+  'OMNIKV_NOT_LEADER',
+  'OMNIKV_TIMEOUT',
+  'OMNIKV_UNREACHABLE',
+];
+
+/** Names the nodes that are down or paused, and what brings them back; any other error as it is. */
+export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Error> {
+  if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
+  const nodes = await whoRuns(cluster);
+  const { down, paused } = nodes;
+  if (down.length + paused.length === 0) return thrown;
+  if (down.length === nodes.of) {
+    return new OmnikvError(thrown.code, 'the cluster is stopped: none of its nodes runs', {
+      suggestions: ['omnikv start'],
+      cause: thrown,
+    });
+  }
+  const suggestions = [
+    ...(paused.length === 0 ? [] : [`omnikv resume ${paused.join(',')}`]),
+    ...(down.length === 0 ? [] : [`omnikv recover ${down.join(',')}`]),
+    'omnikv status',
+  ];
+  const isReason = nodes.running < nodes.needed && thrown.code !== 'OMNIKV_UNREACHABLE';
+  const code = isReason ? 'OMNIKV_NO_QUORUM' : thrown.code;
+  const message = isReason ? describeTooFew(nodes) : thrown.message;
+  return new OmnikvError(code, message, { suggestions, cause: thrown });
+}

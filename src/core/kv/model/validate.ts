@@ -1,0 +1,100 @@
+/**
+ * What a key and a value may be (R5), checked by the client before it sends, and wherever one is
+ * encoded.
+ *
+ * These checks name what is wrong and repair nothing: no value is ever cut, trimmed or replaced.
+ */
+
+import { OmnikvError, type ErrorId } from '../../errors.js';
+import {
+  MAX_CLIENT_FRAME_BYTES,
+  MAX_KEY_BYTES,
+  MAX_KEYS_PER_DELETE,
+  MAX_VALUE_BYTES,
+} from '../../limits.js';
+import type { ScanBounds } from './scan.js';
+import { utf8SizeBytes } from '../../codec/utf8.js';
+import { isU64, MAX_U64, valueSizeBytes, type Value } from './value.js';
+
+export interface Violation {
+  readonly code: ErrorId;
+  readonly message: string;
+}
+
+/** What a frame needs besides keys and values, rounded up. */
+const FRAME_OVERHEAD_BYTES = 4_096;
+
+/** For encoders, which cannot go on after a violation. */
+export function refuse(violation: Violation | undefined): void {
+  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+}
+
+export function checkKey(key: string): Violation | undefined {
+  if (key.length === 0) return invalidKey('a key has at least 1 byte');
+  const sizeBytes = utf8SizeBytes(key);
+  if (sizeBytes === undefined) return invalidKey('the key has a lone surrogate: no UTF-8 form');
+  if (sizeBytes > MAX_KEY_BYTES) {
+    return invalidKey(`the key has ${sizeBytes} bytes, at most ${MAX_KEY_BYTES} are allowed`);
+  }
+  return undefined;
+}
+
+export function checkValue(value: Value): Violation | undefined {
+  if (value.kind === 'u64') return checkU64(value.value);
+  const sizeBytes = valueSizeBytes(value);
+  if (sizeBytes === Infinity) return invalidValue('the text has a lone surrogate: no UTF-8 form');
+  if (sizeBytes <= MAX_VALUE_BYTES) return undefined;
+  return tooLarge(`the value has ${sizeBytes} bytes, at most ${MAX_VALUE_BYTES} are allowed`);
+}
+
+export function checkU64(value: bigint): Violation | undefined {
+  return isU64(value) ? undefined : invalidValue(`${value} is not between 0 and ${MAX_U64}`);
+}
+
+/** Two values in one operation: each of the largest size fits a frame, both together do not. */
+export function checkPair(first: Value, second: Value): Violation | undefined {
+  const violation = checkValue(first) ?? checkValue(second);
+  if (violation !== undefined) return violation;
+  const sizeBytes = valueSizeBytes(first) + valueSizeBytes(second);
+  if (sizeBytes <= MAX_CLIENT_FRAME_BYTES - FRAME_OVERHEAD_BYTES) return undefined;
+  return tooLarge(`the two values have ${sizeBytes} bytes together`);
+}
+
+export function checkKeys(keys: readonly string[]): Violation | undefined {
+  if (keys.length < 1 || keys.length > MAX_KEYS_PER_DELETE) {
+    const message = `a delete names 1 to ${MAX_KEYS_PER_DELETE} keys, not ${keys.length}`;
+    return { code: 'OMNIKV_USAGE', message };
+  }
+  for (const key of keys) {
+    const violation = checkKey(key);
+    if (violation !== undefined) return violation;
+  }
+  return undefined;
+}
+
+/** A bound may be one byte longer than a key: the successor of the longest key is a bound. */
+export function checkScanBounds(bounds: ScanBounds): Violation | undefined {
+  for (const text of [bounds.prefix, bounds.from ?? '', bounds.to ?? '']) {
+    const sizeBytes = utf8SizeBytes(text);
+    if (sizeBytes === undefined) return invalidKey('a bound of the scan has a lone surrogate');
+    if (sizeBytes > MAX_KEY_BYTES + 1)
+      return invalidKey(`a bound of the scan has ${sizeBytes} bytes`);
+  }
+  if (Number.isSafeInteger(bounds.limit) && bounds.limit >= 1) return undefined;
+  return {
+    code: 'OMNIKV_USAGE',
+    message: `the limit of a scan is at least 1, not ${bounds.limit}`,
+  };
+}
+
+function invalidKey(message: string): Violation {
+  return { code: 'OMNIKV_INVALID_KEY', message };
+}
+
+function invalidValue(message: string): Violation {
+  return { code: 'OMNIKV_INVALID_VALUE', message };
+}
+
+function tooLarge(message: string): Violation {
+  return { code: 'OMNIKV_VALUE_TOO_LARGE', message };
+}

@@ -1,0 +1,95 @@
+/**
+ * Keys, values and versioned values as bytes. What breaks R5 is refused in both directions.
+ *
+ *     value:     1 | u64            a number, eight bytes
+ *                2 | length | UTF-8 a text
+ *                3 | length | bytes
+ *     versioned: version | value
+ */
+
+import type { VersionedValue, Value } from './value.js';
+import { checkKey, checkKeys, checkValue, refuse } from './validate.js';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../limits.js';
+import type { ByteReader } from '../../codec/byte-reader.js';
+import type { ByteWriter } from '../../codec/byte-writer.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+
+export const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<
+  Value['kind'],
+  number
+>;
+
+export function writeKey(writer: ByteWriter, key: string): void {
+  refuse(checkKey(key));
+  writer.text(key);
+}
+
+export function readKey(reader: ByteReader): string {
+  const key = reader.text(MAX_KEY_BYTES, 'key');
+  if (key === '') throw new DecodeFailure('an empty key');
+  return key;
+}
+
+export function writeKeys(writer: ByteWriter, keys: readonly string[]): void {
+  refuse(checkKeys(keys));
+  writer.uint(keys.length);
+  for (const key of keys) writer.text(key);
+}
+
+export function readKeys(reader: ByteReader): readonly string[] {
+  const count = reader.uintUpTo(MAX_KEYS_PER_DELETE, 'key count');
+  if (count === 0) throw new DecodeFailure('no keys');
+  return Array.from({ length: count }, () => readKey(reader));
+}
+
+export function writeValue(writer: ByteWriter, value: Value): void {
+  refuse(checkValue(value));
+  writer.u8(VALUE_KIND[value.kind]);
+  switch (value.kind) {
+    case 'u64':
+      writer.u64(value.value);
+      return;
+    case 'text':
+      writer.text(value.value);
+      return;
+    case 'bytes':
+      writer.bytes(value.value);
+      return;
+  }
+}
+
+export function readValue(reader: ByteReader): Value {
+  const kind = reader.u8();
+  switch (kind) {
+    case VALUE_KIND.u64:
+      return { kind: 'u64', value: reader.u64() };
+    case VALUE_KIND.text:
+      return { kind: 'text', value: reader.text(MAX_VALUE_BYTES, 'text') };
+    case VALUE_KIND.bytes:
+      return { kind: 'bytes', value: reader.bytes(MAX_VALUE_BYTES, 'value') };
+    default:
+      throw new DecodeFailure(`value kind ${kind} is not known`);
+  }
+}
+
+export function writeVersioned(writer: ByteWriter, versioned: VersionedValue): void {
+  writer.uint(versioned.version);
+  writeValue(writer, versioned.value);
+}
+
+export function readVersioned(reader: ByteReader): VersionedValue {
+  const version = reader.uint();
+  return { value: readValue(reader), version };
+}
+
+export function writeOptionalVersioned(
+  writer: ByteWriter,
+  versioned: VersionedValue | undefined,
+): void {
+  writer.bool(versioned !== undefined);
+  if (versioned !== undefined) writeVersioned(writer, versioned);
+}
+
+export function readOptionalVersioned(reader: ByteReader): VersionedValue | undefined {
+  return reader.bool() ? readVersioned(reader) : undefined;
+}

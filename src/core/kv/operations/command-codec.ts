@@ -1,0 +1,143 @@
+/**
+ * Commands of the store as bytes. These are the entries of the log.
+ *
+ *     command:   1 configure  | session limit | one-shot limit
+ *                2 register   | nonce (16 bytes)
+ *                3 request    | session id | sequence | operation
+ *                4 oneShot    | nonce (16 bytes) | floor index | operation
+ *                7 stopSign   | configuration that ends | the next one (5 and 6 are kept free)
+ *
+ * The bytes of each operation are defined in core/operations. Canonical: equal commands have equal
+ * bytes, and only those bytes decode to them. R5 is checked in both directions, so that no node
+ * ever applies a command that another could not have encoded. Kind numbers are on disks: they are
+ * never used twice (D4).
+ */
+
+import { assert } from '../../assert.js';
+import type { Command } from './command.js';
+import { NONCE_BYTES } from '../model/nonce.js';
+import { readOperation, writeOperation } from './index.js';
+import type { ByteReader } from '../../codec/byte-reader.js';
+import { ByteWriter } from '../../codec/byte-writer.js';
+import type { Configuration } from '../../membership.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { Decoded } from '../../codec/decoded.js';
+import { decodeAll } from '../../codec/decoded.js';
+import { pid, record, uint, type Field } from '../../codec/fields.js';
+import type { StopSigns } from '../../omnipaxos/model/stop-sign.js';
+
+const COMMAND_KIND = {
+  configure: 1,
+  register: 2,
+  request: 3,
+  oneShot: 4,
+  stopSign: 7,
+} as const satisfies Record<Command['kind'], number>;
+
+export const members: Field<readonly number[]> = {
+  write: (writer, pids) => {
+    writer.uint(pids.length);
+    for (const each of pids) writer.uint(each);
+  },
+  read: (reader) => {
+    const count = reader.uintUpTo(reader.remainingBytes, 'member count');
+    return Array.from({ length: count }, () => pid.read(reader));
+  },
+};
+
+export const configuration = record<Configuration>({
+  configurationId: uint,
+  members,
+  readQuorumSize: uint,
+  writeQuorumSize: uint,
+  sinceIdx: uint,
+  lastPid: pid,
+});
+
+const SCRATCH_BYTES = 1_024;
+
+/** Encoding is synchronous and never nested: one buffer serves all commands of usual size. */
+const scratch = new Uint8Array(SCRATCH_BYTES);
+
+/** Throws `OMNIKV_INVALID_KEY`, `OMNIKV_INVALID_VALUE` or `OMNIKV_VALUE_TOO_LARGE` (R5). */
+export function encodeCommand(command: Command): Uint8Array {
+  const writer = new ByteWriter(scratch);
+  writeCommand(writer, command);
+  // An exact copy, because the log keeps it. V8 keeps up to 64 bytes in its own heap.
+  return writer.copy();
+}
+
+/** Its values are views of the entry: the store copies what it keeps. */
+export function decodeCommand(bytes: Uint8Array): Decoded<Command> {
+  return decodeAll(bytes, readCommand, 'views');
+}
+
+/** Asked of every entry: one byte tells most of them. A damaged one stops whoever applies it (D4). */
+export const commandStopSigns: StopSigns<Uint8Array> = {
+  of: (entry) => {
+    if (entry[0] !== COMMAND_KIND.stopSign) return undefined;
+    const decoded = decodeCommand(entry);
+    return decoded.ok && decoded.value.kind === 'stopSign' ? decoded.value : undefined;
+  },
+  entryOf: ({ ends, next }) => encodeCommand({ kind: 'stopSign', ends, next }),
+};
+
+export function writeCommand(writer: ByteWriter, command: Command): void {
+  writer.u8(COMMAND_KIND[command.kind]);
+  switch (command.kind) {
+    case 'configure':
+      writer.uint(command.sessionLimit);
+      writer.uint(command.oneShotLimit);
+      return;
+    case 'stopSign':
+      writer.uint(command.ends);
+      configuration.write(writer, command.next);
+      return;
+    case 'register':
+      writeNonce(writer, command.nonce);
+      return;
+    case 'request':
+      writer.uint(command.sessionId);
+      writer.uint(command.sequence);
+      writeOperation(writer, command.operation);
+      return;
+    case 'oneShot':
+      writeNonce(writer, command.nonce);
+      writer.uint(command.floorIdx);
+      writeOperation(writer, command.operation);
+      return;
+  }
+}
+
+export function readCommand(reader: ByteReader): Command {
+  const kind = reader.u8();
+  switch (kind) {
+    case COMMAND_KIND.configure:
+      return { kind: 'configure', sessionLimit: reader.uint(), oneShotLimit: reader.uint() };
+    case COMMAND_KIND.stopSign:
+      return { kind: 'stopSign', ends: reader.uint(), next: configuration.read(reader) };
+    case COMMAND_KIND.register:
+      return { kind: 'register', nonce: reader.fixedBytes(NONCE_BYTES) };
+    case COMMAND_KIND.request:
+      return {
+        kind: 'request',
+        sessionId: reader.uint(),
+        sequence: reader.uint(),
+        operation: readOperation(reader),
+      };
+    case COMMAND_KIND.oneShot:
+      return {
+        kind: 'oneShot',
+        nonce: reader.fixedBytes(NONCE_BYTES),
+        floorIdx: reader.uint(),
+        operation: readOperation(reader),
+      };
+    default:
+      throw new DecodeFailure(`command kind ${kind} is not known`);
+  }
+}
+
+function writeNonce(writer: ByteWriter, nonce: Uint8Array): void {
+  assert(nonce.length === NONCE_BYTES, `a nonce of ${nonce.length} bytes, ${NONCE_BYTES} expected`);
+  writer.fixedBytes(nonce);
+}

@@ -1,0 +1,339 @@
+/**
+ * The key, value and version of each row, in records of bytes: a row is a number, not an object.
+ *
+ * With millions of small values, the engine's overhead for each object, and the time to visit them
+ * all, would limit a store. Records have neither. Pages do not move, except for the first while it
+ * is small, so growth copies little (R8). A record is half a cache line:
+ *
+ *     version (f64) | number (u64) | key length (u8) | key, a byte a character (15)
+ *
+ * A longer key, one with other characters, and a value that is not a number are stored beside the
+ * records.
+ *
+ * Which row a key gets, and every byte of a record, depend on the changes alone: the records of two
+ * nodes with the same log are equal, free ones too. Snapshots hold them as they are, so this layout
+ * is a format on disks.
+ */
+
+import { assert } from '../../assert.js';
+import type { VersionedValue, Value } from '../model/value.js';
+import {
+  copyRecord,
+  FrozenRows,
+  RECORD_BYTES,
+  type RowsPart,
+  type RowSource,
+} from './frozen-rows.js';
+import { hashKey, hashKeyBytes } from './key-hash.js';
+import { RowValues } from './row-values.js';
+import { shortAscii } from '../../codec/short-ascii.js';
+import { compareKeys } from '../../codec/utf8.js';
+
+const RECORD_WORDS = RECORD_BYTES / 8;
+const KEY_LENGTH_AT = 16;
+const KEY_AT = 17;
+const MAX_INLINE_KEY = RECORD_BYTES - KEY_AT;
+/** In the place of the key's length. */
+const KEY_BESIDE = 254;
+/** A free record is zero, but for this and, in the place of its version, the next free row. */
+const FREE = 255;
+const NO_ROW = -1;
+
+/**
+ * 4 MiB, of which the system only provides what is written. With so few pages, the list of them
+ * stays in the cache.
+ */
+const PAGE_BITS = 17;
+const PAGE_ROWS = 1 << PAGE_BITS;
+const PAGE_MASK = PAGE_ROWS - 1;
+/** The first page starts with this many rows, so that a small store is small and quickly made. */
+const FIRST_ROWS = 64;
+
+const BESIDE_BITS = 10;
+const BESIDE_ROWS = 1 << BESIDE_BITS;
+const BESIDE_MASK = BESIDE_ROWS - 1;
+
+/** Views of the same records. */
+interface Page {
+  readonly bytes: Uint8Array;
+  readonly ints: Int32Array;
+  readonly versions: Float64Array;
+  readonly numbers: BigUint64Array;
+}
+
+export class Rows implements RowSource {
+  readonly #pages: Page[] = [];
+  /** Keys that do not fit their records, in pages that are made when first needed. */
+  readonly #keys: ((string | undefined)[] | undefined)[] = [];
+  /** To be read only: a snapshot must hear of every change. */
+  readonly values = new RowValues();
+  #firstFree = NO_ROW;
+  #count = 0;
+  /** While a snapshot or a digest is made: what must hear of a record before it changes. */
+  #frozen: readonly FrozenRows[] | undefined;
+  #readAheadCount = 0;
+  #keysLength = 0;
+
+  /** Of all keys and values that do not fit their records, in characters and bytes. */
+  get besideLength(): number {
+    return this.#keysLength + this.values.sizeBytes;
+  }
+
+  add(key: string, value: Value, version: number): number {
+    const row = this.#firstFree === NO_ROW ? this.#addRows(1) : this.#takeFree();
+    this.#setKey(row, key);
+    this.set(row, value, version);
+    return row;
+  }
+
+  set(row: number, value: Value, version: number): void {
+    this.#keep(row);
+    const page = this.#pageOf(row);
+    const word = (row & PAGE_MASK) * RECORD_WORDS;
+    page.versions[word] = version;
+    if (value.kind !== 'u64') {
+      page.numbers[word + 1] = 0n;
+      this.values.set(row, value);
+      return;
+    }
+    page.numbers[word + 1] = value.value;
+    this.values.remove(row);
+  }
+
+  versionOf(row: number): number {
+    return this.#pageOf(row).versions[(row & PAGE_MASK) * RECORD_WORDS]!;
+  }
+
+  get(row: number): VersionedValue {
+    const page = this.#pageOf(row);
+    const word = (row & PAGE_MASK) * RECORD_WORDS;
+    const value = this.values.get(row) ?? { kind: 'u64', value: page.numbers[word + 1]! };
+    return { value, version: page.versions[word]! };
+  }
+
+  /**
+   * Counts the records that were prefetched, because the engine would drop a read whose result is
+   * not used.
+   */
+  get readAheadCount(): number {
+    return this.#readAheadCount;
+  }
+
+  /** Prefetches the records of the first `rowCount` rows. A negative row is skipped. */
+  readAhead(rows: Int32Array, rowCount: number): void {
+    let count = 0;
+    const pages = this.#pages;
+    for (let i = 0; i < rowCount; i++) {
+      const row = rows[i]!;
+      if (row < 0) continue;
+      const { bytes } = pages[row >> PAGE_BITS]!;
+      if (bytes[(row & PAGE_MASK) * RECORD_BYTES + KEY_LENGTH_AT] !== FREE) count += 1;
+    }
+    this.#readAheadCount += count;
+  }
+
+  /** False if the row is free. */
+  isKeyOf(row: number, key: string): boolean {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const length = bytes[from + KEY_LENGTH_AT]!;
+    if (length > MAX_INLINE_KEY) return length === KEY_BESIDE && this.keyBeside(row) === key;
+    if (length !== key.length) return false;
+    for (let i = 0; i < length; i++) {
+      if (bytes[from + KEY_AT + i] !== key.charCodeAt(i)) return false;
+    }
+    return true;
+  }
+
+  /** How the row's key compares with this one by UTF-8 bytes: negative, zero or positive. */
+  compareKey(row: number, key: string): number {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const length = bytes[from + KEY_LENGTH_AT]!;
+    if (length === KEY_BESIDE) return compareKeys(this.keyBeside(row)!, key);
+    const shared = Math.min(length, key.length);
+    for (let i = 0; i < shared; i++) {
+      // A character above U+00FF sorts behind all others, in UTF-16 as in UTF-8.
+      const difference = bytes[from + KEY_AT + i]! - key.charCodeAt(i);
+      if (difference !== 0) return difference;
+    }
+    return length - key.length;
+  }
+
+  /** Undefined if the row is free. */
+  keyOf(row: number): string | undefined {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const length = bytes[from + KEY_LENGTH_AT]!;
+    if (length === FREE) return undefined;
+    if (length === KEY_BESIDE) return this.keyBeside(row);
+    return shortAscii(bytes, from + KEY_AT, length);
+  }
+
+  remove(row: number): void {
+    this.#keep(row);
+    const { bytes, versions } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    bytes.fill(0, from, from + RECORD_BYTES);
+    bytes[from + KEY_LENGTH_AT] = FREE;
+    versions[from / 8] = this.#firstFree;
+    this.values.remove(row);
+    if (this.keyBeside(row) !== undefined) this.#setKeyBeside(row, undefined);
+    this.#firstFree = row;
+  }
+
+  get rowCount(): number {
+    return this.#count;
+  }
+
+  /** The free row that the next key gets; -1 if there is none. */
+  get firstFreeRow(): number {
+    return this.#firstFree;
+  }
+
+  /** The rows of this moment, until they are thawed. */
+  freeze(): FrozenRows {
+    const frozen = new FrozenRows(this);
+    this.#frozen = [...(this.#frozen ?? []), frozen];
+    return frozen;
+  }
+
+  thaw(frozen: FrozenRows): void {
+    const others = this.#frozen?.filter((other) => other !== frozen);
+    this.#frozen = others?.length === 0 ? undefined : others;
+  }
+
+  copyRecord(row: number, records: Int32Array, at: number): void {
+    copyRecord(this.#pageOf(row).ints, row & PAGE_MASK, records, at);
+  }
+
+  copyRecords(firstRow: number, records: Uint8Array): void {
+    for (let at = 0; at < records.length;) {
+      const row = firstRow + at / RECORD_BYTES;
+      const from = (row & PAGE_MASK) * RECORD_BYTES;
+      const found = this.#pageOf(row).bytes.subarray(from, from + records.length - at);
+      records.set(found, at);
+      at += found.length;
+    }
+  }
+
+  keyBeside(row: number): string | undefined {
+    return this.#keys[row >> BESIDE_BITS]?.[row & BESIDE_MASK];
+  }
+
+  mayHaveBeside(firstRow: number, endRow: number): boolean {
+    const pages = this.#keys.slice(firstRow >> BESIDE_BITS, ((endRow - 1) >> BESIDE_BITS) + 1);
+    return pages.some((page) => page !== undefined) || this.values.mayHave(firstRow, endRow);
+  }
+
+  /** Adds the rows of a part, which begins where these end. */
+  load({ firstRow, records, beside }: RowsPart): void {
+    assert(firstRow === this.#count, 'rows are loaded in their order');
+    this.#addRows(records.length / RECORD_BYTES);
+    this.#pageOf(firstRow).bytes.set(records, (firstRow & PAGE_MASK) * RECORD_BYTES);
+    for (const { row, key, value } of beside) {
+      if (key !== undefined) this.#setKeyBeside(row, key);
+      if (value !== undefined) this.values.setEncoded(row, value);
+    }
+  }
+
+  /** Before rows are loaded: which of them is the first free one. */
+  setFirstFree(row: number): void {
+    this.#firstFree = row;
+  }
+
+  isFree(row: number): boolean {
+    return this.#pageOf(row).bytes[(row & PAGE_MASK) * RECORD_BYTES + KEY_LENGTH_AT] === FREE;
+  }
+
+  /** Of the key in a row that is not free. */
+  hashOf(row: number): number {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const length = bytes[from + KEY_LENGTH_AT]!;
+    if (length === KEY_BESIDE) return hashKey(this.keyBeside(row)!);
+    return hashKeyBytes(bytes, from + KEY_AT, length);
+  }
+
+  #keep(row: number): void {
+    if (this.#frozen === undefined) return;
+    for (const frozen of this.#frozen) frozen.keep(row);
+  }
+
+  #takeFree(): number {
+    const row = this.#firstFree;
+    this.#keep(row);
+    this.#firstFree = this.versionOf(row);
+    return row;
+  }
+
+  /** The only place that makes room. The new rows are at most the rest of one page. */
+  #addRows(count: number): number {
+    const firstRow = this.#count;
+    this.#count += count;
+    const last = this.#count - 1;
+    if (last >> PAGE_BITS === this.#pages.length) {
+      this.#pages.push(makePage(firstRow === 0 ? FIRST_ROWS : PAGE_ROWS));
+    }
+    while (last < PAGE_ROWS && last >= this.#pages[0]!.versions.length / RECORD_WORDS) {
+      this.#pages[0] = grown(this.#pages[0]!);
+    }
+    while (last >> BESIDE_BITS >= this.#keys.length) this.#keys.push(undefined);
+    return firstRow;
+  }
+
+  #setKey(row: number, key: string): void {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    if (isInline(key)) {
+      bytes[from + KEY_LENGTH_AT] = key.length;
+      for (let i = 0; i < key.length; i++) bytes[from + KEY_AT + i] = key.charCodeAt(i);
+      return;
+    }
+    bytes[from + KEY_LENGTH_AT] = KEY_BESIDE;
+    this.#setKeyBeside(row, key);
+  }
+
+  #setKeyBeside(row: number, key: string | undefined): void {
+    const page = (this.#keys[row >> BESIDE_BITS] ??= Array.from({ length: BESIDE_ROWS }));
+    this.#keysLength += (key?.length ?? 0) - (page[row & BESIDE_MASK]?.length ?? 0);
+    page[row & BESIDE_MASK] = key;
+  }
+
+  #pageOf(row: number): Page {
+    const page = this.#pages[row >> PAGE_BITS];
+    assert(page !== undefined, 'a row is one that was added');
+    return page;
+  }
+}
+
+/** How many of these records have a key. */
+export function countKeys(records: Uint8Array): number {
+  let count = 0;
+  for (let at = KEY_LENGTH_AT; at < records.length; at += RECORD_BYTES) {
+    if (records[at] !== FREE) count += 1;
+  }
+  return count;
+}
+
+function isInline(key: string): boolean {
+  if (key.length > MAX_INLINE_KEY) return false;
+  for (let i = 0; i < key.length; i++) if (key.charCodeAt(i) > 0xff) return false;
+  return true;
+}
+
+function makePage(rowCount: number): Page {
+  const buffer = new ArrayBuffer(rowCount * RECORD_BYTES);
+  return {
+    bytes: new Uint8Array(buffer),
+    ints: new Int32Array(buffer),
+    versions: new Float64Array(buffer),
+    numbers: new BigUint64Array(buffer),
+  };
+}
+
+function grown({ bytes }: Page): Page {
+  const page = makePage((2 * bytes.length) / RECORD_BYTES);
+  page.bytes.set(bytes);
+  return page;
+}

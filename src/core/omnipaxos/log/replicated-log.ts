@@ -1,0 +1,424 @@
+/**
+ * The persistent state of one server: promise, rounds, log; and the only writer of its storage.
+ *
+ * Every method that writes submits exactly one batch, so what must change together does (P4, D12).
+ * What is remembered here runs ahead of the disk; a message that depends on a write is stamped with
+ * `lastPosition` and waits (P0).
+ *
+ * Invariants: decidedIdx ≤ acceptedIdx; decidedIdx, promise and acceptedRound never go back;
+ * promise ≥ acceptedRound.
+ */
+
+import { assert } from '../../assert.js';
+import { MAX_INFLIGHT_BYTES } from '../../limits.js';
+import type { Configuration } from '../../membership.js';
+import { AcceptedLog } from './accepted-log.js';
+import {
+  ZERO_BALLOT,
+  ballotsEqual,
+  compareBallots,
+  FIRST_N,
+  formatBallot,
+  maxBallot,
+  type Ballot,
+  type LogIndex,
+  type Pid,
+  type StoragePosition,
+} from '../model/ballot.js';
+import type { LogSlice, SnapshotInfo } from '../model/messages.js';
+import type { StopSign, StopSigns } from '../model/stop-sign.js';
+import type { Storage, StorageBatch, StorageOperation } from '../model/storage-port.js';
+import { UndecidedSizes } from './undecided-sizes.js';
+
+/** Entries and the encoded size of each. Measured once: some storages encode an entry to know it. */
+export interface MeasuredEntries<T> {
+  readonly entries: readonly T[];
+  readonly sizes: readonly number[];
+}
+
+interface ReplicatedLogOptions<T> {
+  readonly storage: Storage<T>;
+  readonly pid: Pid;
+  readonly isEqualEntry: (a: T, b: T) => boolean;
+  readonly stopSigns: StopSigns<T>;
+  /** In force until the data knows a later one. Undefined: this server waits to become a member. */
+  readonly firstConfiguration: Configuration | undefined;
+}
+
+export class ReplicatedLog<T> {
+  readonly #storage: Storage<T>;
+  readonly #pid: Pid;
+  readonly #isEqualEntry: (a: T, b: T) => boolean;
+  readonly #undecided = new UndecidedSizes();
+  #promise: Ballot;
+  #acceptedRound: Ballot;
+  #decidedRound: Ballot;
+  #decidedIdx: LogIndex;
+  #acceptedIdx: LogIndex;
+  #snapshotIdx: LogIndex;
+  #compactedIdx: LogIndex;
+  #snapshot: SnapshotInfo | undefined;
+  #lastPosition: StoragePosition;
+  #durablePosition: StoragePosition;
+  #ownBallotPosition: StoragePosition = 0;
+  #fetchedPosition: StoragePosition = 0;
+  /** Of what decided transfers have brought behind that position. */
+  #fetchedBytes = 0;
+  readonly #accepted: AcceptedLog;
+  readonly #stopSigns: StopSigns<T>;
+  #configuration: Configuration | undefined;
+  /** The last entry of the log, if it is a stop sign. */
+  #lastStopSign: StopSign | undefined;
+
+  constructor(options: ReplicatedLogOptions<T>) {
+    const { storage, pid, isEqualEntry, stopSigns, firstConfiguration } = options;
+    const state = storage.state();
+    this.#storage = storage;
+    this.#pid = pid;
+    this.#isEqualEntry = isEqualEntry;
+    this.#stopSigns = stopSigns;
+    this.#configuration = state.configuration ?? firstConfiguration;
+    this.#promise = state.promise;
+    this.#acceptedRound = state.acceptedRound;
+    this.#decidedRound = state.decidedRound;
+    this.#acceptedIdx = state.acceptedIdx;
+    this.#snapshotIdx = state.snapshotIdx;
+    this.#compactedIdx = state.compactedIdx;
+    // decidedIdx may lag behind the log that it was written with, but never exceed it (P6).
+    this.#decidedIdx = Math.min(state.decidedIdx, state.acceptedIdx);
+    this.#lastPosition = storage.durablePosition;
+    this.#durablePosition = storage.durablePosition;
+    this.#accepted = new AcceptedLog({
+      position: this.#durablePosition,
+      acceptedRound: this.#acceptedRound,
+      acceptedIdx: this.#acceptedIdx,
+    });
+    this.#lastStopSign = this.#stopSignBefore(this.#acceptedIdx);
+    const undecided = storage.entries(this.#decidedIdx, this.#acceptedIdx);
+    this.#undecided.append(this.measure(undecided).sizes);
+    assert(
+      compareBallots(this.#promise, this.#acceptedRound) >= 0,
+      'a server never accepts in a round that it has not promised',
+    );
+  }
+
+  get promise(): Ballot {
+    return this.#promise;
+  }
+  get acceptedRound(): Ballot {
+    return this.#acceptedRound;
+  }
+  get decidedIdx(): LogIndex {
+    return this.#decidedIdx;
+  }
+  get acceptedIdx(): LogIndex {
+    return this.#acceptedIdx;
+  }
+  get compactedIdx(): LogIndex {
+    return this.#compactedIdx;
+  }
+  /** The log names a snapshot of all entries below; 0: none. */
+  get snapshotIdx(): LogIndex {
+    return this.#snapshotIdx;
+  }
+  /** That snapshot, once its owner has described it. */
+  get snapshot(): SnapshotInfo | undefined {
+    return this.#snapshot;
+  }
+  get undecidedBytes(): number {
+    return this.#undecided.totalBytes;
+  }
+  /** The end of the write queue: what waits for it waits for everything written so far. */
+  get lastPosition(): StoragePosition {
+    return this.#lastPosition;
+  }
+  get durablePosition(): StoragePosition {
+    return this.#durablePosition;
+  }
+  /** Messages that show an own ballot wait for the batch that made it the promise (P2). */
+  get ownBallotPosition(): StoragePosition {
+    return this.#ownBallotPosition;
+  }
+  /** Less than MAX_INFLIGHT_BYTES were fetched behind this batch (X12). */
+  get fetchedPosition(): StoragePosition {
+    return this.#fetchedPosition;
+  }
+  /** What this server may say it has accepted: entries and round are on its disk (P3). */
+  get durableAccept(): { readonly acceptedRound: Ballot; readonly acceptedIdx: LogIndex } {
+    return this.#accepted.durable;
+  }
+  /** What a decided transfer shows: never a bare promise, which may be a dead candidate's (X1). */
+  get decidedRound(): Ballot {
+    // Perhaps only its leader knows the configuration yet: whoever promised a ballot of it too early could neither
+    // vote nor run any more (M10).
+    const isKnown = this.#decidedIdx > (this.#configuration?.sinceIdx ?? 0);
+    if (!isKnown && this.#isFirst(this.#acceptedRound)) return this.#decidedRound;
+    return maxBallot(this.#acceptedRound, this.#decidedRound);
+  }
+  /** Led without promises, by whoever ended the configuration before (M13). */
+  #isFirst({ configurationId, n }: Ballot): boolean {
+    const { configurationId: ownId, sinceIdx = 0 } = this.#configuration ?? {};
+    return n === FIRST_N && configurationId === ownId && sinceIdx > 0;
+  }
+  get isSynced(): boolean {
+    return (
+      ballotsEqual(this.#promise, this.#acceptedRound) && !ballotsEqual(this.#promise, ZERO_BALLOT)
+    );
+  }
+
+  get configuration(): Configuration | undefined {
+    return this.#configuration;
+  }
+  /** Ends the configuration in force as soon as it is decided. Nothing stands behind it (M9). */
+  get stopSign(): StopSign | undefined {
+    const stopSign = this.#lastStopSign;
+    if (stopSign === undefined) return undefined;
+    const ours = this.#configuration;
+    return ours === undefined || stopSign.ends === ours.configurationId ? stopSign : undefined;
+  }
+  /** The quick question after every input. The stop sign may be an old one. */
+  get endsInStopSign(): boolean {
+    return this.#lastStopSign !== undefined;
+  }
+  isStopSign(entry: T): boolean {
+    return this.#stopSigns.of(entry) !== undefined;
+  }
+
+  /** Throws `OMNIKV_INVALID_ENTRY`. */
+  measure(entries: readonly T[]): MeasuredEntries<T> {
+    return { entries, sizes: entries.map((entry) => this.#storage.sizeOf(entry)) };
+  }
+
+  entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[] {
+    if (fromIdx >= toIdx) return [];
+    return this.#storage.entries(fromIdx, toIdx, maxBytes);
+  }
+
+  /** The log from `fromIdx` on, up to `maxBytes` of it, but at least one entry. */
+  chunk(fromIdx: LogIndex, maxBytes: number): { entries: readonly T[]; sizeBytes: number } {
+    if (fromIdx < this.#decidedIdx) {
+      const { entries, sizes } = this.measure(this.entries(fromIdx, this.#acceptedIdx, maxBytes));
+      return { entries, sizeBytes: sizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0) };
+    }
+    const { count, sizeBytes } = this.#undecided.fit(fromIdx - this.#decidedIdx, maxBytes);
+    return { entries: this.entries(fromIdx, fromIdx + count), sizeBytes };
+  }
+
+  setPromise(ballot: Ballot): void {
+    assert(compareBallots(ballot, this.#promise) > 0, 'a promise only grows');
+    this.#promise = ballot;
+    this.#submit([{ kind: 'setPromise', ballot }]);
+    // The first ballot may be forgotten: after a crash nobody leads with it again.
+    if (ballot.pid === this.#pid && !this.#isFirst(ballot))
+      this.#ownBallotPosition = this.#lastPosition;
+  }
+
+  /** Only a leader, or a follower of the accepted round, appends: in one ballot a log only grows. */
+  append(measured: MeasuredEntries<T>, decidedIdx: LogIndex): void {
+    assert(this.isSynced, 'entries are appended only in the promised and accepted round');
+    const { entries } = measured;
+    const fromIdx = this.#acceptedIdx;
+    this.#appendOnPrefix(fromIdx, measured);
+    this.decide(Math.min(decidedIdx, this.#acceptedIdx));
+    this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }, this.#decidedOperation()]);
+  }
+
+  /**
+   * Writes cut, suffix, accepted round and decided length in one batch (P4). The log behind
+   * `cutIdx` was never chosen, or is in `entries`.
+   */
+  acceptRound(
+    round: Ballot,
+    sync: { cutIdx: LogIndex; entries: readonly T[]; decidedIdx: number },
+  ) {
+    assert(ballotsEqual(round, this.#promise), 'a round is accepted only where it is promised');
+    assert(sync.cutIdx >= this.#decidedIdx, 'a decided entry is never cut');
+    this.#appendOnPrefix(sync.cutIdx, this.measure(sync.entries));
+    this.#acceptedRound = round;
+    this.decide(Math.min(sync.decidedIdx, this.#acceptedIdx));
+    this.#submit([
+      { kind: 'appendOnPrefix', fromIdx: sync.cutIdx, entries: sync.entries },
+      { kind: 'setAcceptedRound', ballot: round },
+      this.#decidedOperation(),
+    ]);
+  }
+
+  /**
+   * Decided entries of another server, starting at or below decidedIdx and ending above it.
+   * Accepted entries after them stay if there is no disagreement: they may have been counted for a
+   * quorum.
+   */
+  installDecided(slice: LogSlice<T>, round: Ballot): void {
+    const endIdx = slice.firstIdx + slice.entries.length;
+    assert(slice.firstIdx <= this.#decidedIdx && endIdx > this.#decidedIdx, 'the slice joins');
+    const operations: StorageOperation<T>[] = [];
+    const fromIdx = this.#firstDisagreement(slice, this.#decidedIdx);
+    assert(
+      fromIdx >= Math.min(endIdx, this.#acceptedIdx) ||
+        compareBallots(round, this.#acceptedRound) > 0,
+      'the log of a round holds everything that was chosen up to that round',
+    );
+    if (fromIdx < endIdx) {
+      const entries = slice.entries.slice(fromIdx - slice.firstIdx);
+      const measured = this.measure(entries);
+      this.#appendOnPrefix(fromIdx, measured);
+      this.#fetchedBytes += measured.sizes.reduce((sum, size) => sum + size, 0);
+      operations.push({ kind: 'appendOnPrefix', fromIdx, entries });
+    }
+    operations.push(...this.#raiseRounds(round));
+    this.decide(endIdx);
+    this.#submit([...operations, this.#decidedOperation()]);
+    if (this.#fetchedBytes < MAX_INFLIGHT_BYTES) return;
+    this.#fetchedPosition = this.#lastPosition;
+    this.#fetchedBytes = 0;
+  }
+
+  /**
+   * What is written from now on is of this configuration. It stands behind this batch and the whole log before, so no
+   * disk holds a promise of the configuration without them (M1, M4).
+   */
+  enter(configuration: Configuration): void {
+    const ballot = maxBallot(this.#acceptedRound, this.#decidedRound);
+    this.#configuration = configuration;
+    this.#decidedRound = ballot;
+    this.#submit([
+      this.#decidedOperation(),
+      { kind: 'setDecidedRound', ballot },
+      { kind: 'setConfiguration', configuration },
+    ]);
+  }
+
+  /** Everything below `compactedIdx` may go: the owner's snapshot, which is durable, has it (P9). */
+  compact(snapshot: SnapshotInfo, compactedIdx: LogIndex): void {
+    const { snapshotIdx } = snapshot;
+    assert(snapshotIdx <= this.#decidedIdx, 'a snapshot holds what is decided');
+    if (snapshotIdx < this.#snapshotIdx) return;
+    this.#snapshot = snapshot;
+    if (snapshotIdx === this.#snapshotIdx && compactedIdx <= this.#compactedIdx) return;
+    this.#snapshotIdx = snapshotIdx;
+    this.#compactedIdx = Math.max(this.#compactedIdx, compactedIdx);
+    this.#submit([
+      this.#decidedOperation(),
+      { kind: 'setSnapshot', snapshotIdx, compactedIdx: this.#compactedIdx },
+    ]);
+  }
+
+  /**
+   * Another server's snapshot, which is durable here, takes the place of all entries below it. What was accepted at and
+   * above it stays, whatever its round: it may have been counted for a quorum (X4). `configuration` is the one in force
+   * at the end of the snapshot, if its owner knows of any change.
+   */
+  installSnapshot(snapshot: SnapshotInfo, round: Ballot, configuration?: Configuration): void {
+    const { snapshotIdx } = snapshot;
+    assert(snapshotIdx > this.#decidedIdx, 'a snapshot brings something new');
+    // If both are equal, too: a stop sign at the end of this log is covered, and may never have been chosen (H23).
+    if (snapshotIdx >= this.#acceptedIdx) {
+      this.#undecided.keep(0);
+      this.#acceptedIdx = snapshotIdx;
+      this.#decidedIdx = snapshotIdx;
+      this.#lastStopSign = undefined;
+    } else this.decide(snapshotIdx);
+    this.#snapshot = snapshot;
+    this.#snapshotIdx = snapshotIdx;
+    this.#compactedIdx = snapshotIdx;
+    this.#submit([
+      { kind: 'setSnapshot', snapshotIdx, compactedIdx: snapshotIdx },
+      ...this.#takeConfiguration(configuration),
+      ...this.#raiseRounds(round),
+      this.#decidedOperation(),
+    ]);
+  }
+
+  /** Needs no write of its own: the next batch with entries carries it (P6). */
+  decide(idx: LogIndex): void {
+    if (idx <= this.#decidedIdx) return;
+    assert(idx <= this.#acceptedIdx, 'only entries in the log are decided');
+    this.#undecided.decide(idx - this.#decidedIdx);
+    this.#decidedIdx = idx;
+  }
+
+  /** Decided entries are equal on all servers, so a difference stops this one (H3). */
+  assertDecidedAgree(slice: LogSlice<T>): void {
+    const from = Math.max(slice.firstIdx, this.compactedIdx);
+    const to = Math.min(slice.firstIdx + slice.entries.length, this.#decidedIdx);
+    const own = this.entries(from, to);
+    own.forEach((entry, at) => {
+      const other = slice.entries[from + at - slice.firstIdx] as T;
+      assert(
+        this.#isEqualEntry(entry, other),
+        `decided entry ${from + at} differs between servers`,
+      );
+    });
+  }
+
+  /** Everything up to `position` is durable. True if that is news. */
+  markDurable(position: StoragePosition): boolean {
+    assert(position <= this.#lastPosition, 'only submitted batches become durable');
+    if (position <= this.#durablePosition) return false;
+    this.#durablePosition = position;
+    this.#accepted.markDurable(position);
+    return true;
+  }
+
+  toString(): string {
+    return `promise ${formatBallot(this.#promise)}, accepted round ${formatBallot(this.#acceptedRound)}, ${this.#decidedIdx} decided of ${this.#acceptedIdx}`;
+  }
+
+  #takeConfiguration(configuration: Configuration | undefined): StorageOperation<T>[] {
+    const ownId = this.#configuration?.configurationId ?? 0;
+    if (configuration === undefined || configuration.configurationId <= ownId) return [];
+    this.#configuration = configuration;
+    return [{ kind: 'setConfiguration', configuration }];
+  }
+
+  #stopSignBefore(idx: LogIndex): StopSign | undefined {
+    const [entry] = idx > this.#compactedIdx ? this.entries(idx - 1, idx) : [];
+    return entry === undefined ? undefined : this.#stopSigns.of(entry);
+  }
+
+  /** What is decided brings its round, and whoever takes it has promised that one (X1). */
+  #raiseRounds(round: Ballot): StorageOperation<T>[] {
+    const operations: StorageOperation<T>[] = [];
+    if (compareBallots(round, this.#decidedRound) > 0) {
+      this.#decidedRound = round;
+      operations.push({ kind: 'setDecidedRound', ballot: round });
+    }
+    if (compareBallots(round, this.#promise) > 0) {
+      this.#promise = round;
+      operations.push({ kind: 'setPromise', ballot: round });
+    }
+    return operations;
+  }
+
+  #firstDisagreement(slice: LogSlice<T>, fromIdx: LogIndex): LogIndex {
+    const to = Math.min(slice.firstIdx + slice.entries.length, this.#acceptedIdx);
+    const own = this.entries(fromIdx, to);
+    const at = own.findIndex(
+      (entry, i) => !this.#isEqualEntry(entry, slice.entries[fromIdx + i - slice.firstIdx] as T),
+    );
+    return at < 0 ? Math.max(to, fromIdx) : fromIdx + at;
+  }
+
+  #appendOnPrefix(fromIdx: LogIndex, { entries, sizes }: MeasuredEntries<T>): void {
+    assert(fromIdx >= this.#decidedIdx && fromIdx <= this.#acceptedIdx, 'no gap, no decided cut');
+    this.#undecided.keep(fromIdx - this.#decidedIdx);
+    this.#undecided.append(sizes);
+    const last = entries.at(-1);
+    if (last !== undefined) this.#lastStopSign = this.#stopSigns.of(last);
+    else if (fromIdx < this.#acceptedIdx) this.#lastStopSign = this.#stopSignBefore(fromIdx);
+    this.#acceptedIdx = fromIdx + sizes.length;
+  }
+
+  #decidedOperation(): StorageOperation<T> {
+    return { kind: 'setDecidedIdx', idx: this.#decidedIdx };
+  }
+
+  #submit(batch: StorageBatch<T>): void {
+    this.#lastPosition = this.#storage.submit(batch);
+    this.#accepted.written({
+      position: this.#lastPosition,
+      acceptedRound: this.#acceptedRound,
+      acceptedIdx: this.#acceptedIdx,
+    });
+  }
+}

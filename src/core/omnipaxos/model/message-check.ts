@@ -1,0 +1,166 @@
+/**
+ * Whether a value has the form of a message that a server of this configuration could have sent.
+ *
+ * For owners whose network hands over whatever has arrived. No handler fails on the form of a
+ * message that passes. Every kind and every field is in the table: a new one does not compile
+ * without its line.
+ */
+
+import { MAX_PID } from '../../limits.js';
+import type { Ballot, ConfigurationId } from './ballot.js';
+import type {
+  Accepted,
+  LeaderProgress,
+  LogSlice,
+  Message,
+  MessageBody,
+  SnapshotInfo,
+} from './messages.js';
+
+interface Scope {
+  readonly configurationId: ConfigurationId;
+  /** Throws for an entry that cannot be stored. */
+  readonly sizeOf: (entry: unknown) => number;
+}
+
+/** What is wrong: the path of the first such field within the value, or '' for the value itself. */
+type Check = (value: unknown, scope: Scope) => string | undefined;
+type Shape<Value> = { readonly [Field in keyof Required<Omit<Value, 'kind'>>]: Check };
+type Shapes = {
+  readonly [Kind in MessageBody<unknown>['kind']]: Shape<
+    Extract<MessageBody<unknown>, { readonly kind: Kind }>
+  >;
+};
+
+const ITSELF = '';
+
+const count: Check = (value) => (isCount(value) ? undefined : ITSELF);
+const pid: Check = (value) => (isCount(value) && value <= MAX_PID ? undefined : ITSELF);
+const flag: Check = (value) => (typeof value === 'boolean' ? undefined : ITSELF);
+
+/** One of a later configuration would beat all that this one can ever have (E1). */
+const ballotConfiguration: Check = (value, { configurationId }) =>
+  isCount(value) && value <= configurationId ? undefined : ITSELF;
+
+/** What was decided or promised may belong to a configuration that the sender has not entered yet (M10). */
+const laterBallot = inside<Ballot>({ configurationId: count, n: count, priority: count, pid });
+
+const ballot = inside<Ballot>({
+  configurationId: ballotConfiguration,
+  n: count,
+  priority: count,
+  pid,
+});
+
+const entries: Check = (value, { sizeOf }) => {
+  if (!Array.isArray(value)) return ITSELF;
+  let at = 0;
+  try {
+    for (; at < value.length; at++) sizeOf(value[at]);
+  } catch {
+    return String(at);
+  }
+  return undefined;
+};
+
+const SLICE = { firstIdx: count, entries };
+
+const SHAPES: Shapes = {
+  prepare: { ballot, acceptedRound: ballot, decidedIdx: count, acceptedIdx: count },
+  promise: {
+    ballot,
+    acceptedRound: ballot,
+    decidedIdx: count,
+    acceptedIdx: count,
+    suffix: inside<LogSlice<unknown>>(SLICE),
+  },
+  prepareRequest: { ballot: laterBallot },
+  acceptSync: { ballot, decidedIdx: count, ...SLICE },
+  acceptDecide: { ballot, decidedIdx: count, ...SLICE },
+  decide: { ballot, decidedIdx: count },
+  accepted: { ballot, acceptedIdx: count },
+  notAccepted: { promise: laterBallot },
+  proposalForward: { entries },
+  decidedRequest: { fromIdx: count },
+  decidedEntries: { decidedIdx: count, decidedRound: laterBallot, ...SLICE },
+  snapshotOffer: {
+    snapshot: inside<SnapshotInfo>({
+      snapshotIdx: count,
+      layout: count,
+      digest: count,
+      chunkCount: count,
+      sizeBytes: count,
+    }),
+    isAnswer: flag,
+    decidedIdx: count,
+    decidedRound: laterBallot,
+  },
+  readRequest: { ballot, readRound: count },
+  readConfirmation: { ballot, readRound: count },
+  handOver: { ballot, acceptedIdx: count },
+  heartbeatRequest: {
+    heartbeatRound: count,
+    decidedIdx: count,
+    progress: optional(inside<LeaderProgress>({ ballot, acceptedIdx: count, decidedIdx: count })),
+  },
+  heartbeatReply: {
+    heartbeatRound: count,
+    ballot,
+    followed: laterBallot,
+    isHappy: flag,
+    accepted: optional(inside<Omit<Accepted, 'kind'>>({ ballot, acceptedIdx: count })),
+  },
+};
+
+const BODIES = new Map<unknown, Check>(
+  Object.entries(SHAPES).map(([kind, shape]) => [
+    kind,
+    inside<Readonly<Record<string, unknown>>>(shape),
+  ]),
+);
+
+const ENVELOPE: Shape<Message<unknown>> = {
+  configurationId: count,
+  from: pid,
+  to: pid,
+  body: (value, scope) => {
+    const check = isObject(value) ? BODIES.get(value.kind) : undefined;
+    return check === undefined ? 'kind' : check(value, scope);
+  },
+};
+const checkMessage = inside<Message<unknown>>(ENVELOPE);
+
+/** The first field whose form is wrong, such as `body.ballot.pid`; undefined if all is well. */
+export function malformedField(
+  message: unknown,
+  sizeOf: (entry: never) => number,
+): string | undefined {
+  const configurationId = isObject(message) ? (message.configurationId as number) : 0;
+  const path = checkMessage(message, { configurationId, sizeOf: sizeOf as Scope['sizeOf'] });
+  return path === ITSELF ? 'the message' : path;
+}
+
+/** This runs for every message, so no path is built until something is wrong. */
+function inside<Value>(shape: Shape<Value>): Check {
+  const fields = Object.entries<Check>(shape);
+  return (value, scope) => {
+    if (!isObject(value)) return ITSELF;
+    for (const [field, check] of fields) {
+      const path = check(value[field], scope);
+      if (path !== undefined) return path === ITSELF ? field : `${field}.${path}`;
+    }
+    return undefined;
+  };
+}
+
+function optional(check: Check): Check {
+  return (value, scope) => (value === undefined ? undefined : check(value, scope));
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}

@@ -1,0 +1,92 @@
+/**
+ * The linearizable reads that were asked of one server.
+ *
+ * It confirms them while it leads, and refuses them otherwise (Q1). Every read gets one outcome, which
+ * waits here until the owner takes it.
+ */
+
+import { MAX_WAITING_READS } from '../../limits.js';
+import { ballotsEqual, type Pid } from '../model/ballot.js';
+import type { Leader } from './leader.js';
+import type { ReadConfirmation } from '../model/messages.js';
+import type { ProtocolContext } from './protocol-context.js';
+import { ReadRounds, type ReadFailure, type ReadOutcome } from './reads.js';
+
+export class LeaderReads<T> {
+  readonly #context: ProtocolContext<T>;
+  /** Undefined while this server does not lead. */
+  readonly #leadership: () => Leader<T> | undefined;
+  #rounds: ReadRounds;
+  #outcomes: ReadOutcome[] = [];
+
+  constructor(context: ProtocolContext<T>, leadership: () => Leader<T> | undefined) {
+    this.#context = context;
+    this.#leadership = leadership;
+    this.#rounds = new ReadRounds(context.members);
+  }
+
+  request(id: number): void {
+    const code = this.#refusal();
+    if (code === undefined) this.#rounds.add(id);
+    else this.#outcomes.push({ kind: 'failed', id, code });
+  }
+
+  takeOutcomes(): ReadOutcome[] {
+    const outcomes = this.#outcomes;
+    this.#outcomes = [];
+    return outcomes;
+  }
+
+  /** What was confirmed in an earlier ballot counts no more. */
+  beginBallot(): void {
+    this.#rounds = new ReadRounds(this.#context.members);
+  }
+
+  failAll(code: ReadFailure): void {
+    this.#outcomes.push(...this.#rounds.failAll(code));
+  }
+
+  /** One round for all reads of a turn. The leader is ready: before, it may not know what was decided (Q4). */
+  startRound(): void {
+    const round = this.#rounds.startRound(this.#context.log.decidedIdx);
+    if (round !== undefined) this.#send(round);
+    this.takeConfirmed();
+  }
+
+  get isWaiting(): boolean {
+    return this.#rounds.openRound !== undefined;
+  }
+
+  resend(): void {
+    const round = this.#rounds.openRound;
+    if (round !== undefined) this.#send(round);
+  }
+
+  handleConfirmation(from: Pid, { ballot, readRound }: ReadConfirmation): void {
+    const leadership = this.#leadership();
+    if (leadership === undefined || !ballotsEqual(ballot, leadership.ballot)) return;
+    this.#rounds.confirm(from, readRound);
+  }
+
+  takeConfirmed(): void {
+    // Asked after every message, and mostly there is none.
+    if (this.#rounds.openRound === undefined || this.#leadership()?.phase !== 'accept') return;
+    this.#outcomes.push(...this.#rounds.takeConfirmed());
+  }
+
+  #refusal(): ReadFailure | undefined {
+    const leadership = this.#leadership();
+    if (leadership === undefined) return 'OMNIKV_NOT_LEADER';
+    const isAccepting = leadership.phase === 'accept';
+    if (isAccepting && !this.#context.election.hasAcceptQuorum) return 'OMNIKV_NO_QUORUM';
+    return this.#rounds.waitingCount >= MAX_WAITING_READS ? 'OMNIKV_OVERLOADED' : undefined;
+  }
+
+  #send(readRound: number): void {
+    const ballot = this.#leadership()?.ballot;
+    if (ballot === undefined) return;
+    for (const pid of this.#context.members.peers) {
+      this.#context.outbox.send(pid, { kind: 'readRequest', ballot, readRound });
+    }
+  }
+}

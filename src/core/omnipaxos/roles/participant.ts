@@ -1,0 +1,390 @@
+/**
+ * One server's part in the protocol: routes each input to its roles, and changes between them.
+ *
+ * Every server is an acceptor (Follower) always; while it leads a ballot it has a Leader too. The
+ * role changes in three places only: a takeover of the election, a higher promise, a restart.
+ */
+
+import { unreachable } from '../../assert.js';
+import { ballotsEqual, compareBallots, type Ballot, type Pid } from '../model/ballot.js';
+import { CatchUp } from './catch-up.js';
+import { Follower } from './follower.js';
+import { Leader } from './leader.js';
+import { LeaderReads } from './leader-reads.js';
+import type {
+  HandOver,
+  HeartbeatReply,
+  HeartbeatRequest,
+  Message,
+  MessageBody,
+  ReadRequest,
+} from '../model/messages.js';
+import { FlushAge, sendHeartbeatReply, sendHeartbeatRequests } from './heartbeats.js';
+import { statusOf, type ParticipantStatus } from './participant-status.js';
+import { Proposals, type BatchOptions } from './proposals.js';
+import type { ProtocolContext } from './protocol-context.js';
+import type { ReadOutcome } from './reads.js';
+import type { MeasuredEntries } from '../log/replicated-log.js';
+
+/** What a server was in a configuration that is over. `ended`: a leader whose own stop sign its own ballot chose. */
+export type EndedPart = 'followed' | 'led' | 'ended';
+
+export class Participant<T> {
+  readonly #context: ProtocolContext<T>;
+  readonly #follower: Follower<T>;
+  #leadership: Leader<T> | undefined;
+  readonly #reads: LeaderReads<T>;
+  readonly proposals: Proposals<T>;
+  readonly catchUp: CatchUp<T>;
+  readonly #flushAge = new FlushAge();
+  #resendTicks = 0;
+  #hadQuorum = true;
+
+  constructor(context: ProtocolContext<T>, batchOptions: BatchOptions) {
+    this.#context = context;
+    this.#follower = new Follower(context);
+    this.proposals = new Proposals(context, {
+      ...batchOptions,
+      destination: () => ({
+        leadership: this.#leadership,
+        forwardTo: this.#leadership === undefined ? this.#follower.leaderPid : undefined,
+      }),
+    });
+    this.#reads = new LeaderReads(context, () => this.#leadership);
+    this.catchUp = new CatchUp(context, {
+      leadership: () => this.#leadership,
+      giveUpLead: () => this.#giveUpLead(),
+      handleTransferEnd: () => this.#follower.handleTransferEnd(),
+      askWhereToGoOn: () => this.#follower.ask(),
+      isLedBy: (pid) => pid === context.log.promise.pid,
+    });
+  }
+
+  start(): void {
+    this.#openRound();
+    this.#follower.startRecovery();
+  }
+
+  /** Whoever led the configuration before goes on at once: nobody else can know of this one yet. */
+  lead({ isFirst }: { readonly isFirst: boolean }): void {
+    const { election, log } = this.#context;
+    this.#becomeLeader(isFirst ? election.takeFirst() : election.takeOver(log.promise));
+    if (isFirst) this.#leadership?.adoptOwnLog();
+    this.#openRound();
+  }
+
+  /** The stop sign is decided. If this server led, it has told the others. */
+  end(): EndedPart {
+    const leadership = this.#leadership;
+    if (leadership === undefined) return 'followed';
+    const { hasChosenStopSign } = leadership;
+    leadership.replicate();
+    this.#stepDown();
+    return hasChosenStopSign ? 'ended' : 'led';
+  }
+
+  /** How long the log was with which this server began to lead; 0 if it does not. */
+  get adoptedIdx(): number {
+    return this.#leadership?.adoptedIdx ?? 0;
+  }
+
+  acceptedIdxOf(pid: Pid): number | undefined {
+    return this.#leadership?.acceptedIdxOf(pid);
+  }
+
+  /** Ends this configuration. The caller has checked the next members. */
+  appendStopSign(entry: MeasuredEntries<T>): void {
+    this.#leadership?.appendStopSign(entry);
+  }
+
+  failRecovery(): void {
+    if (this.#leadership === undefined) this.#follower.startRecovery();
+  }
+
+  get currentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
+    const ballot = this.#context.log.promise;
+    if (this.#leadership !== undefined) {
+      // Behind a stop sign, requests wait for the next configuration as they wait for a leader (M9).
+      const isReady = this.#leadership.isReady && this.#leadership.takesEntries;
+      return { pid: this.#context.pid, ballot, isReady };
+    }
+    const pid = this.#follower.leaderPid;
+    return pid === undefined ? undefined : { pid, ballot, isReady: false };
+  }
+
+  get status(): ParticipantStatus {
+    return statusOf(this.#context, {
+      leadership: this.#leadership,
+      follower: this.#follower,
+      leaderPid: this.currentLeader?.pid,
+    });
+  }
+
+  /**
+   * Tells a follower to take over (E8). False if this server does not lead, or the other is not in
+   * step.
+   */
+  handOver(pid: Pid): boolean {
+    const { election } = this.#context;
+    const canBegin = election.hasAcceptQuorum && election.hasAnsweredLately(pid);
+    return canBegin && this.#leadership?.handOver(pid) === true;
+  }
+
+  /** Who can pass a request on to the leader; undefined if this server leads, or hears of none (X7). */
+  get routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
+    const { election, log } = this.#context;
+    // A leader without its quorum may have missed that another one leads.
+    if (this.#leadership !== undefined && election.hasAcceptQuorum) return undefined;
+    const leader = this.#follower.leaderPid;
+    const isHeard =
+      leader !== undefined && (election.isHappy || election.hasAnsweredLately(leader));
+    return election.routesToLeader(isHeard ? log.promise : undefined);
+  }
+
+  requestRead(id: number): void {
+    this.#reads.request(id);
+  }
+
+  takeReadOutcomes(): ReadOutcome[] {
+    return this.#reads.takeOutcomes();
+  }
+
+  /** What one turn has gathered becomes messages when the owner takes them. */
+  prepareMessages(): void {
+    const leadership = this.#leadership;
+    if (leadership === undefined) return;
+    leadership.replicate();
+    if (leadership.isReady) this.#reads.startRound();
+  }
+
+  handleDurable(): void {
+    this.#leadership?.handleDurable();
+    this.#afterProgress();
+  }
+
+  reconnected(pid: Pid): void {
+    // What was under way is lost.
+    this.#context.asked.delete(pid);
+    if (this.#context.election.reconnected(pid)) this.#openRound();
+    // A new Promise shows whatever was lost on the way (H19).
+    if (this.#leadership !== undefined) this.#leadership.prepare(pid);
+    else this.#follower.reconnected(pid);
+  }
+
+  disconnected(pid: Pid): void {
+    this.#leadership?.handleDisconnected(pid);
+    if (this.#context.election.disconnected(pid)) this.#openRound();
+    this.#endHurriedRound();
+  }
+
+  tick(): void {
+    const { election, log, resendMessageTickTimeout } = this.#context;
+    this.#flushAge.tick(log);
+    this.#follower.tick();
+    this.#leadership?.tick();
+    const step = election.tick();
+    if (step === 'endRound') this.#endRound();
+    if (step === 'startRound') this.#openRound();
+    this.#endHurriedRound();
+    this.#resendTicks += 1;
+    if (this.#resendTicks >= resendMessageTickTimeout) this.#resend();
+    this.proposals.tick();
+  }
+
+  /** See `OmniPaxos.quietTicks`. */
+  get quietTicks(): number {
+    const { election, log, resendMessageTickTimeout } = this.#context;
+    const isFlushing = log.lastPosition > log.durablePosition;
+    if (isFlushing || this.proposals.isWaiting || this.#leadership?.isCounting === true) return 0;
+    const isAsking = (this.#leadership ?? this.#follower).isWaiting || this.#reads.isWaiting;
+    if (!isAsking) return election.quietTicks;
+    return Math.min(election.quietTicks, resendMessageTickTimeout - this.#resendTicks - 1);
+  }
+
+  handle({ from, body }: Message<T>): void {
+    this.#dispatch(from, body);
+    this.#afterProgress();
+  }
+
+  #dispatch(from: Pid, body: MessageBody<T>): void {
+    switch (body.kind) {
+      case 'prepare':
+        if (body.ballot.pid === from && this.#follower.handlePrepare(from, body)) this.#stepDown();
+        break;
+      case 'promise':
+        this.#leadership?.handlePromise(from, body);
+        break;
+      case 'prepareRequest':
+        this.#handlePrepareRequest(from, body.ballot);
+        break;
+      case 'acceptSync':
+        this.#follower.handleAcceptSync(from, body);
+        break;
+      case 'acceptDecide':
+        this.#follower.handleAcceptDecide(from, body);
+        break;
+      case 'decide':
+        this.#follower.handleDecide(from, body);
+        break;
+      case 'accepted':
+        this.#leadership?.handleAccepted(from, body.ballot, body.acceptedIdx);
+        break;
+      case 'notAccepted':
+        this.#handleNotAccepted(from, body.promise);
+        break;
+      case 'proposalForward':
+        this.proposals.proposeForwarded(body.entries);
+        break;
+      case 'decidedRequest':
+      case 'decidedEntries':
+      case 'snapshotOffer':
+        this.catchUp.handle(from, body);
+        break;
+      case 'readRequest':
+        this.#handleReadRequest(from, body);
+        break;
+      case 'readConfirmation':
+        this.#reads.handleConfirmation(from, body);
+        break;
+      case 'handOver':
+        this.#handleHandOver(from, body);
+        break;
+      case 'heartbeatRequest':
+        this.#handleHeartbeat(from, body);
+        break;
+      case 'heartbeatReply':
+        this.#handleHeartbeatReply(from, body);
+        break;
+      default:
+        unreachable(body);
+    }
+  }
+
+  #handlePrepareRequest(from: Pid, ballot: Ballot): void {
+    if (this.#leadership === undefined) return;
+    if (compareBallots(ballot, this.#leadership.ballot) <= 0) this.#leadership.prepare(from);
+    else this.#context.election.noteBallot(ballot);
+  }
+
+  #handleNotAccepted(from: Pid, promise: Ballot): void {
+    if (this.#leadership === undefined) return;
+    if (compareBallots(promise, this.#leadership.ballot) <= 0) return;
+    this.#leadership.handleNotAccepted(from, promise);
+  }
+
+  /** As a leader, a server that learns of a newer round would spread a stale suffix (X2). */
+  #giveUpLead(): void {
+    if (this.#leadership === undefined) return;
+    this.#stepDown();
+    this.#follower.startRecovery();
+  }
+
+  /** Only the promise of Sequence Paxos speaks, never the election's leader (Q2). */
+  #handleReadRequest(from: Pid, { ballot, readRound }: ReadRequest): void {
+    const { promise } = this.#context.log;
+    const order = compareBallots(ballot, promise);
+    const { outbox } = this.#context;
+    if (order === 0) outbox.send(from, { kind: 'readConfirmation', ballot, readRound });
+    if (order < 0) outbox.send(from, { kind: 'notAccepted', promise });
+  }
+
+  /** In step with the sender's ballot, as long as its log, and connected to a quorum (E8). */
+  #handleHandOver(from: Pid, { ballot: told, acceptedIdx }: HandOver): void {
+    const { log, election } = this.#context;
+    const isInStep = this.#follower.leaderPid === from && ballotsEqual(told, log.promise);
+    if (!isInStep || log.acceptedIdx < acceptedIdx) return;
+    const { promise } = log;
+    const ballot = election.takeOverFromLeader({ promise, flushAgeTicks: this.#flushAge.ticks });
+    if (ballot === undefined) return;
+    this.#becomeLeader(ballot);
+    this.#context.emit({ kind: 'tookOver', ballot });
+  }
+
+  #handleHeartbeatReply(from: Pid, reply: HeartbeatReply): void {
+    this.#context.election.handleReply(from, reply);
+    if (reply.accepted !== undefined) {
+      this.#leadership?.handleAccepted(from, reply.accepted.ballot, reply.accepted.acceptedIdx);
+    }
+    this.#endHurriedRound();
+  }
+
+  #handleHeartbeat(from: Pid, { heartbeatRound, decidedIdx, progress }: HeartbeatRequest): void {
+    sendHeartbeatReply(this.#context, from, heartbeatRound);
+    if (progress !== undefined) this.#follower.handleProgress(from, progress);
+    this.#follower.handleDecidedHint(from, decidedIdx);
+  }
+
+  #openRound(): void {
+    this.#context.election.startRound();
+    sendHeartbeatRequests(this.#context, this.#leadership?.progress);
+  }
+
+  #endHurriedRound(): void {
+    if (this.#context.election.isHurriedRoundComplete) this.#endRound();
+  }
+
+  #endRound(): void {
+    const { election, log } = this.#context;
+    const result = election.endRound({
+      promise: log.promise,
+      isAccepting: this.#leadership?.phase === 'accept',
+      flushAgeTicks: this.#flushAge.ticks,
+      fetchAgeTicks: this.#leadership?.fetchAgeTicks ?? 0,
+    });
+    if (result.kind === 'takeover') this.#becomeLeader(result.ballot);
+    else this.#noteQuorum();
+    if (result.opensNextNow) this.#openRound();
+  }
+
+  #becomeLeader(ballot: Ballot): void {
+    this.#endLeadership();
+    this.#follower.stopAsking();
+    this.#reads.beginBallot();
+    this.#hadQuorum = true;
+    this.#leadership = new Leader(this.#context, ballot);
+    this.#context.emit({ kind: 'becameLeader', ballot });
+  }
+
+  /** A higher ballot was promised: the only way, but for a restart, to stop leading (H11). */
+  #stepDown(): void {
+    this.#endLeadership();
+    this.#leadership = undefined;
+  }
+
+  #endLeadership(): void {
+    if (this.#leadership === undefined) return;
+    this.#reads.failAll('OMNIKV_NOT_LEADER');
+    this.#context.emit({ kind: 'lostLeadership', ballot: this.#leadership.ballot });
+  }
+
+  /**
+   * Refuses requests while the quorum is away, but keeps ballot, role and log, which may still be
+   * chosen (H11).
+   */
+  #noteQuorum(): void {
+    const leadership = this.#leadership;
+    if (leadership?.phase !== 'accept') return;
+    const hasQuorum = this.#context.election.hasAcceptQuorum;
+    if (hasQuorum === this.#hadQuorum) return;
+    this.#hadQuorum = hasQuorum;
+    const { ballot } = leadership;
+    this.#context.emit({ kind: hasQuorum ? 'quorumBack' : 'quorumLost', ballot });
+    if (!hasQuorum) this.#reads.failAll('OMNIKV_NO_QUORUM');
+  }
+
+  #resend(): void {
+    this.#resendTicks = 0;
+    if (this.#leadership === undefined) {
+      this.#follower.resend();
+      return;
+    }
+    this.#leadership.resend();
+    this.#reads.resend();
+  }
+
+  /** After any input that may have moved the log: reads, waiting proposals. */
+  #afterProgress(): void {
+    this.#reads.takeConfirmed();
+    this.proposals.afterProgress();
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * The Logger port: one JSON object a line, appended to a file (S9).
+ *
+ * It never blocks the event loop: lines gather in memory and leave with one asynchronous write at a
+ * time. Memory and file are capped: what does not fit is dropped and counted, and a full file
+ * becomes `<path>.1`. Before each write it checks that the path still leads to the open file, and
+ * opens a new one if somebody moved or removed it. A log that cannot be written never stops a node.
+ */
+
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+
+import { MAX_NODE_LOG_BYTES } from '../../limits.js';
+import type { Logger } from '../ports/index.js';
+
+const MAX_WAITING_BYTES = 1024 * 1024;
+
+type Level = 'info' | 'warn' | 'error';
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface FileLoggerOptions {
+  readonly path: string;
+  /** Fields of every line. */
+  readonly base?: Fields;
+  readonly maxBytes?: number;
+}
+
+export class FileLogger implements Logger {
+  readonly #path: string;
+  readonly #base: Fields;
+  readonly #maxBytes: number;
+  #descriptor: number;
+  #fileBytes = 0;
+  #waiting: string[] = [];
+  #waitingBytes = 0;
+  #droppedCount = 0;
+  #isWriting = false;
+
+  /** Opens for append, and makes the directory if it is missing. Throws if it cannot. */
+  constructor(options: FileLoggerOptions) {
+    this.#path = options.path;
+    this.#base = options.base ?? {};
+    this.#maxBytes = options.maxBytes ?? MAX_NODE_LOG_BYTES;
+    fs.mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 });
+    this.#descriptor = fs.openSync(this.#path, 'a', 0o600);
+  }
+
+  info(event: string, fields?: Fields): void {
+    this.#log('info', event, fields);
+  }
+
+  warn(event: string, fields?: Fields): void {
+    this.#log('warn', event, fields);
+  }
+
+  error(event: string, fields?: Fields): void {
+    this.#log('error', event, fields);
+  }
+
+  /** For the last words of a process: writes what waits, and blocks while it does. */
+  flushNow(): void {
+    const text = this.#takeWaiting();
+    if (text.length === 0) return;
+    const ways = [
+      () => fs.appendFileSync(this.#path, text, { mode: 0o600 }),
+      // A process may end because it can open no more files.
+      () => fs.writeSync(this.#descriptor, text),
+    ];
+    for (const write of ways) {
+      try {
+        write();
+        return;
+      } catch {
+        // A log that cannot be written must never stop a node (S9).
+      }
+    }
+  }
+
+  #log(level: Level, event: string, fields: Fields | undefined): void {
+    const line = `${formatLine(level, event, this.#base, fields)}\n`;
+    if (this.#waitingBytes + line.length > MAX_WAITING_BYTES) {
+      this.#droppedCount += 1;
+      return;
+    }
+    this.#waiting.push(line);
+    this.#waitingBytes += line.length;
+    if (!this.#isWriting) this.#writeNext();
+  }
+
+  #writeNext(): void {
+    this.#isWriting = true;
+    this.#openWhereMoved(() => {
+      const bytes = Buffer.from(this.#takeWaiting(), 'utf8');
+      fs.write(this.#descriptor, bytes, 0, bytes.length, null, (error) => {
+        this.#fileBytes += error === null ? bytes.length : 0;
+        this.#rotateIfFull(() => {
+          this.#isWriting = false;
+          if (this.#waiting.length > 0) this.#writeNext();
+        });
+      });
+    });
+  }
+
+  /** Compared as bigints: on some file systems, inodes are too large for a number (S11). */
+  #openWhereMoved(done: () => void): void {
+    fs.stat(this.#path, { bigint: true }, (pathError, found) => {
+      fs.fstat(this.#descriptor, { bigint: true }, (fileError, own) => {
+        const areKnown = pathError === null && fileError === null;
+        const isMoved = !areKnown || found.ino !== own.ino || found.dev !== own.dev;
+        this.#fileBytes = fileError === null ? Number(own.size) : 0;
+        if (isMoved) this.#openAnew(done);
+        else done();
+      });
+    });
+  }
+
+  /** If no new file can be made, the old one stays in use. */
+  #openAnew(done: () => void): void {
+    // Only the log's own directory: a cluster that was removed on purpose must not come back.
+    fs.mkdir(dirname(this.#path), { mode: 0o700 }, () => {
+      fs.open(this.#path, 'a', 0o600, (error, descriptor) => {
+        if (error === null) {
+          fs.close(this.#descriptor, () => undefined);
+          this.#descriptor = descriptor;
+          this.#fileBytes = 0;
+        }
+        done();
+      });
+    });
+  }
+
+  #takeWaiting(): string {
+    if (this.#droppedCount > 0) {
+      const fields = { lineCount: this.#droppedCount };
+      this.#waiting.push(`${formatLine('warn', 'log-lines-dropped', this.#base, fields)}\n`);
+      this.#droppedCount = 0;
+    }
+    const text = this.#waiting.join('');
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+    return text;
+  }
+
+  #rotateIfFull(done: () => void): void {
+    if (this.#fileBytes < this.#maxBytes) {
+      done();
+      return;
+    }
+    fs.rename(this.#path, `${this.#path}.1`, () => this.#openAnew(done));
+  }
+}
+
+function formatLine(level: Level, event: string, base: Fields, fields: Fields | undefined): string {
+  const head = { time: new Date().toISOString(), level, event };
+  return JSON.stringify({ ...head, ...base, ...fields }, (_key, value: unknown) => plain(value));
+}
+
+function plain(value: unknown): unknown {
+  if (typeof value === 'bigint') return value.toString();
+  if (value instanceof Error)
+    return { name: value.name, message: value.message, stack: value.stack };
+  return value;
+}
+
+/** Writes nothing: for tests, and for programs that want silence. */
+export const silentLogger: Logger = {
+  info: () => undefined,
+  warn: () => undefined,
+  error: () => undefined,
+};

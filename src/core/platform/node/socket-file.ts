@@ -1,0 +1,48 @@
+/**
+ * Real files around Unix sockets: the adapter of the `SocketFiles` port.
+ *
+ * The umask belongs to the whole process, so it is changed only for the length of one synchronous
+ * call (N1). Nothing here decides whether a file may be removed: that is the rule of the transport,
+ * which knows who holds the guard (N3).
+ */
+
+import { lstatSync, statSync, unlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+import process from 'node:process';
+
+import type { SocketFiles } from '../ports/index.js';
+import { keepsPermissions } from './node-file-system.js';
+
+const SOCKET_UMASK = 0o177;
+
+export const nodeSocketFiles: SocketFiles = {
+  kindOf(path) {
+    const status = lstatSync(path, { throwIfNoEntry: false });
+    if (status === undefined) return undefined;
+    return status.isSocket() ? 'socket' : 'other';
+  },
+
+  identityOf(path) {
+    const status = lstatSync(path, { bigint: true, throwIfNoEntry: false });
+    return status === undefined ? undefined : `${status.dev}:${status.ino}`;
+  },
+
+  remove(path) {
+    unlinkSync(path);
+  },
+
+  directoryMode(path) {
+    const directory = dirname(path);
+    const mode = statSync(directory).mode & 0o777;
+    return (mode & 0o022) === 0 || keepsPermissions(directory) ? mode : 0o700;
+  },
+
+  privately(action) {
+    const before = process.umask(SOCKET_UMASK);
+    try {
+      return action();
+    } finally {
+      process.umask(before);
+    }
+  },
+};

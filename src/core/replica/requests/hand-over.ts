@@ -1,0 +1,159 @@
+/**
+ * A hand-over as the leader's owner sees it: whom to ask, for how long, and what came of it (E8).
+ *
+ * The protocol tells one follower to take over, and the only answer is that it does. So followers
+ * are asked one after the other, the longest log first, until another leader is known or time is
+ * up. Until then this node goes on leading and holds nothing back, so a failed hand-over costs
+ * nothing.
+ */
+
+import { HAND_OVER_ATTEMPT_MS } from '../../limits.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { Refusal } from './request.js';
+
+export interface HandOverRequest {
+  /** 0: the node that can lead soonest. */
+  readonly to: number;
+  readonly timeoutMs: number;
+}
+
+export type HandOverOutcome =
+  | { readonly kind: 'handedOver'; readonly leader: number }
+  | { readonly kind: 'refused'; readonly refusal: Refusal };
+
+export type OnHandOver = (outcome: HandOverOutcome) => void;
+
+export interface HandOverOptions {
+  readonly pid: number;
+  readonly consensus: Pick<
+    Consensus,
+    'getConfiguration' | 'getCurrentLeader' | 'handOver' | 'status'
+  >;
+  /** Peers with an open connection. */
+  readonly connected: ReadonlySet<number>;
+}
+
+interface Task {
+  readonly to: number;
+  readonly deadlineAtMs: number;
+  readonly done: OnHandOver;
+  /** The follower that is being asked; 0: none. */
+  asked: number;
+  attemptEndsAtMs: number;
+  readonly tried: Set<number>;
+}
+
+export class HandOver {
+  readonly #options: HandOverOptions;
+  #task: Task | undefined;
+
+  constructor(options: HandOverOptions) {
+    this.#options = options;
+  }
+
+  get isUnderWay(): boolean {
+    return this.#task !== undefined;
+  }
+
+  begin({ to, timeoutMs }: HandOverRequest, nowMs: number, done: OnHandOver): void {
+    const refusal = this.#refusal(to);
+    if (refusal !== undefined) {
+      done({ kind: 'refused', refusal });
+      return;
+    }
+    if (to === this.#options.pid) {
+      done({ kind: 'handedOver', leader: to });
+      return;
+    }
+    const deadlineAtMs = nowMs + timeoutMs;
+    this.#task = { to, deadlineAtMs, done, asked: 0, attemptEndsAtMs: 0, tried: new Set() };
+    this.look(nowMs);
+  }
+
+  /** Gives up. The node that was asked may still take over. */
+  end(refusal: Refusal): void {
+    this.#finish({ kind: 'refused', refusal });
+  }
+
+  /**
+   * Called once a turn: checks whether another node has taken over, or the next one should be
+   * asked.
+   */
+  look(nowMs: number): void {
+    const task = this.#task;
+    if (task === undefined) return;
+    const leader = this.#options.consensus.getCurrentLeader();
+    if (leader !== undefined && leader.pid !== this.#options.pid) {
+      this.#finish(outcomeUnder(leader.pid, task.to));
+    } else if (nowMs >= task.deadlineAtMs) {
+      const who = task.to === 0 ? 'no other node' : `node ${task.to} has not`;
+      this.#finish(notHandedOver(`${who} taken the lead over in time`, leader?.pid ?? 0));
+    } else if (leader !== undefined) this.#ask(task, nowMs);
+  }
+
+  #ask(task: Task, nowMs: number): void {
+    const { connected, consensus } = this.#options;
+    if (connected.has(task.asked) && nowMs < task.attemptEndsAtMs) return;
+    task.asked = 0;
+    const wanted = task.to === 0 ? this.#peers : [task.to];
+    const reachable = wanted.filter((pid) => connected.has(pid));
+    if (reachable.length === 0) {
+      const who = task.to === 0 ? 'any other node' : `node ${task.to}`;
+      this.#finish(notHandedOver(`the leader has no link to ${who}`, this.#options.pid));
+      return;
+    }
+    if (reachable.every((pid) => task.tried.has(pid))) task.tried.clear();
+    for (const pid of this.#longestFirst(reachable)) {
+      if (task.tried.has(pid) || !consensus.handOver(pid)) continue;
+      task.tried.add(pid);
+      task.asked = pid;
+      task.attemptEndsAtMs = nowMs + HAND_OVER_ATTEMPT_MS;
+      return;
+    }
+  }
+
+  get #peers(): readonly number[] {
+    const { pid, consensus } = this.#options;
+    return consensus.getConfiguration()?.members.filter((member) => member !== pid) ?? [];
+  }
+
+  #longestFirst(pids: readonly number[]): readonly number[] {
+    const lengths = new Map(
+      this.#options.consensus.status().peers.map((peer) => [peer.pid, peer.acceptedIdx ?? -1]),
+    );
+    return [...pids].sort((a, b) => (lengths.get(b) ?? -1) - (lengths.get(a) ?? -1));
+  }
+
+  #refusal(to: number): Refusal | undefined {
+    const { pid, consensus } = this.#options;
+    const leader = consensus.getCurrentLeader()?.pid ?? 0;
+    if (to !== 0 && to !== pid && !this.#peers.includes(to)) {
+      return { code: 'OMNIKV_UNKNOWN_NODE', message: `node ${to} is no member`, leader };
+    }
+    if (leader !== pid) {
+      const message = leader === 0 ? 'no leader is known' : `node ${leader} leads`;
+      return { code: 'OMNIKV_NOT_LEADER', message, leader };
+    }
+    if (this.#task === undefined) return undefined;
+    return { code: 'OMNIKV_OVERLOADED', message: 'a hand-over is under way', leader };
+  }
+
+  #finish(outcome: HandOverOutcome): void {
+    const task = this.#task;
+    this.#task = undefined;
+    task?.done(outcome);
+  }
+}
+
+/**
+ * It need not be the node that was asked last: an earlier one may have answered late, or an
+ * election come first.
+ */
+function outcomeUnder(leader: number, to: number): HandOverOutcome {
+  if (to === 0 || to === leader) return { kind: 'handedOver', leader };
+  return notHandedOver(`node ${leader} leads now`, leader);
+}
+
+function notHandedOver(message: string, leader: number): HandOverOutcome {
+  return { kind: 'refused', refusal: { code: 'OMNIKV_NOT_HANDED_OVER', message, leader } };
+}

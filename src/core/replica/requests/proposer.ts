@@ -1,0 +1,333 @@
+/**
+ * Writes: from a client's command to an entry of the log, and back to an answer.
+ *
+ * A request is refused before it is proposed, or never. Once the protocol has an entry, its outcome
+ * is what the state machine says, or unknown (C4, C6). When a new leader is known, entries are
+ * proposed again until they are applied (H12). Proposals leave in lots that fit a frame and do not
+ * fill a link (R10). The rest waits here.
+ */
+
+import type { ErrorId } from '../../errors.js';
+import {
+  DEFAULT_ONE_SHOT_LIMIT,
+  DEFAULT_SESSION_LIMIT,
+  FORWARD_PATIENCE_MS,
+  MAX_CHUNK_BYTES,
+  MAX_WAITING_REQUEST_BYTES,
+  MAX_WAITING_REQUESTS,
+} from '../../limits.js';
+import type { Command, CommandReply } from '../../kv/operations/command.js';
+import { encodeCommand } from '../../kv/operations/command-codec.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { Disposition } from './leadership.js';
+import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+import { PendingProposals, waitersOf } from './pending-proposals.js';
+import {
+  answerUnknown,
+  DEADLINE_PASSED,
+  refuse,
+  type ClientCommand,
+  type Proposal,
+  type Refusal,
+  type Waiter,
+} from './request.js';
+import type { StateMachine } from '../ports/state-machine.js';
+
+export interface ProposerOptions {
+  readonly consensus: Consensus;
+  readonly stateMachine: StateMachine;
+  readonly sizeOf: (entry: Uint8Array) => number;
+  readonly diskRoom: () => DiskRoom;
+  readonly tableLimits: TableLimits;
+}
+
+/** Set by the first entry of a log, and replicated state from then on (C3). */
+export interface TableLimits {
+  readonly sessionLimit: number;
+  readonly oneShotLimit: number;
+}
+
+export const DEFAULT_TABLE_LIMITS: TableLimits = {
+  sessionLimit: DEFAULT_SESSION_LIMIT,
+  oneShotLimit: DEFAULT_ONE_SHOT_LIMIT,
+};
+
+const TOO_MANY_WAITING: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'too many requests are waiting to be proposed',
+  leader: 0,
+};
+export const DISK_FULL: Refusal = {
+  code: 'OMNIKV_DISK_FULL',
+  message: 'the disk of the leader is nearly full',
+  leader: 0,
+};
+
+export class Proposer {
+  readonly #options: ProposerOptions;
+  readonly #pending = new PendingProposals();
+  /** Taken from clients, not yet proposed. */
+  #arrived: Proposal[] = [];
+  #arrivedBytes = 0;
+  /** Proposed under an earlier leader, to be proposed again. */
+  #again: Proposal[] = [];
+  /** The lot that was forwarded last, and when to forward it again. */
+  #forwarded: readonly Proposal[] = [];
+  #forwardAgainAtMs = 0;
+
+  constructor(options: ProposerOptions) {
+    this.#options = options;
+  }
+
+  get pendingCount(): number {
+    return this.#pending.count;
+  }
+
+  get waitingCount(): number {
+    return this.#arrived.length + this.#again.length + this.#forwarded.length;
+  }
+
+  submit(waiter: Waiter, command: ClientCommand, entry: Uint8Array): void {
+    const sizeBytes = this.#options.sizeOf(entry);
+    const proposal: Proposal = {
+      sink: waiter.sink,
+      requestId: waiter.requestId,
+      arrivedAtMs: waiter.arrivedAtMs,
+      deadlineAtMs: waiter.deadlineAtMs,
+      command,
+      entry,
+      sizeBytes,
+      duplicates: undefined,
+      nextOfSession: undefined,
+      isSettled: false,
+    };
+    const isFull =
+      this.#arrived.length >= MAX_WAITING_REQUESTS ||
+      this.#arrivedBytes + sizeBytes > MAX_WAITING_REQUEST_BYTES;
+    if (isFull) {
+      refuse(proposal, TOO_MANY_WAITING);
+      return;
+    }
+    this.#keep(proposal);
+  }
+
+  /** At the end of a turn: everything that arrived in it becomes one append, or waits. */
+  admit(disposition: Disposition, nowMs: number): void {
+    if (disposition.kind === 'wait') {
+      this.#keepPatient(disposition, nowMs);
+      return;
+    }
+    this.proposeLimits();
+    this.#proposeAgain();
+    if (this.#arrived.length > 0) this.#proposeNew(nowMs);
+  }
+
+  /** The first entry of every log sets the limits; whatever follows stands on it (C3). */
+  proposeLimits(): void {
+    const { consensus } = this.#options;
+    if (consensus.getAcceptedIdx() > 0) return;
+    const entry = encodeCommand({ kind: 'configure', ...this.#options.tableLimits });
+    if (consensus.refusal(this.#options.sizeOf(entry)) === undefined) consensus.appendAll([entry]);
+  }
+
+  /**
+   * After a change of leader, or a broken link to it: everything that it may have missed is
+   * proposed again.
+   */
+  repeatPending(): void {
+    this.#again = [...this.#pending.all()];
+    this.#forwarded = [];
+  }
+
+  /**
+   * Forwards to another node that leads: the next lot when the last one has been applied. If
+   * nothing happens, the same lot again, because a leader without room drops what it is sent.
+   */
+  forwardAgain(nowMs: number): void {
+    if (this.#again.length + this.#forwarded.length === 0) return;
+    if (this.#forwarded.at(-1)?.isSettled === false && nowMs < this.#forwardAgainAtMs) return;
+    this.#again = [...this.#forwarded.filter(({ isSettled }) => !isSettled), ...this.#again];
+    this.#forwarded = this.#takeLot();
+    this.#forwardAgainAtMs = nowMs + FORWARD_PATIENCE_MS;
+    if (this.#forwarded.length > 0) this.#propose(this.#forwarded);
+  }
+
+  /** The oldest proposal, if its entry has these bytes. */
+  takeOldestIf(entry: Uint8Array): Proposal | undefined {
+    return this.#pending.takeOldestIf(entry);
+  }
+
+  take(command: Command): Proposal | undefined {
+    return this.#pending.take(command);
+  }
+
+  /** Only once the entry is decided and applied (P8). */
+  answer(proposal: Proposal, reply: CommandReply): void {
+    proposal.sink.reply(proposal.requestId, { kind: 'executed', reply });
+    if (proposal.duplicates === undefined) return;
+    for (const { sink, requestId } of proposal.duplicates) {
+      sink.reply(requestId, { kind: 'executed', reply });
+    }
+  }
+
+  /** What was proposed may still be chosen, so its outcome is unknown (H11). */
+  endPending(message: string): void {
+    for (const proposal of this.#pending.all()) {
+      this.#pending.settle(proposal);
+      for (const waiter of waitersOf(proposal)) answerUnknown(waiter, message);
+    }
+    this.#again = [];
+    this.#forwarded = [];
+  }
+
+  /**
+   * A snapshot has replaced entries that nobody applied here. What its tables know is answered. The
+   * rest is unknown, and not proposed again: its session may have expired, and the client would
+   * take that for an answer (K10).
+   */
+  settleSkipped(): void {
+    for (const proposal of this.#pending.all()) {
+      const reply = this.#options.stateMachine.findReply(proposal.command);
+      if (reply === undefined) continue;
+      this.#pending.settle(proposal);
+      this.answer(proposal, reply);
+    }
+    this.endPending('a snapshot has replaced the entry, and does not tell what became of it');
+  }
+
+  refuseWaiting(refusal: Refusal): void {
+    for (const proposal of this.#takeArrived()) refuse(proposal, refusal);
+  }
+
+  expire(nowMs: number): void {
+    for (const waiter of this.#pending.takeExpired(nowMs)) {
+      answerUnknown(waiter, 'the deadline passed before the request was known to be decided');
+    }
+    for (const proposal of this.#takeArrived()) {
+      if (proposal.deadlineAtMs <= nowMs) refuse(proposal, DEADLINE_PASSED);
+      else this.#keep(proposal);
+    }
+  }
+
+  #keepPatient(
+    { patienceMs, refusal }: Extract<Disposition, { kind: 'wait' }>,
+    nowMs: number,
+  ): void {
+    if (this.#arrived.length === 0) return;
+    for (const proposal of this.#takeArrived()) {
+      if (proposal.deadlineAtMs <= nowMs) refuse(proposal, DEADLINE_PASSED);
+      else if (nowMs - proposal.arrivedAtMs >= patienceMs) refuse(proposal, refusal);
+      else this.#keep(proposal);
+    }
+  }
+
+  #keep(proposal: Proposal): void {
+    this.#arrived.push(proposal);
+    this.#arrivedBytes += proposal.sizeBytes;
+  }
+
+  #takeArrived(): readonly Proposal[] {
+    const arrived = this.#arrived;
+    this.#arrived = [];
+    this.#arrivedBytes = 0;
+    return arrived;
+  }
+
+  #proposeNew(nowMs: number): void {
+    const { consensus } = this.#options;
+    const room = this.#options.diskRoom();
+    let canPropose = consensus.canReplicateMore;
+    let lot: Proposal[] = [];
+    let lotBytes = 0;
+    for (const proposal of this.#takeArrived()) {
+      if (proposal.deadlineAtMs <= nowMs) refuse(proposal, DEADLINE_PASSED);
+      else if (!canPropose) this.#keep(proposal);
+      else if (!this.#answeredOrAttached(proposal)) {
+        const code = consensus.refusal(lotBytes + proposal.sizeBytes);
+        if (!hasRoomFor(proposal.command, room)) refuse(proposal, DISK_FULL);
+        else if (code === 'OMNIKV_OVERLOADED') this.#keep(proposal);
+        else if (code !== undefined) refuse(proposal, this.#refusalOf(code));
+        else {
+          this.#pending.add(proposal);
+          lot.push(proposal);
+          lotBytes += proposal.sizeBytes;
+          if (lotBytes < MAX_CHUNK_BYTES) continue;
+          this.#propose(lot);
+          [lot, lotBytes] = [[], 0];
+          canPropose = consensus.canReplicateMore;
+        }
+      }
+    }
+    if (lot.length > 0) this.#propose(lot);
+  }
+
+  #propose(lot: readonly Proposal[]): void {
+    this.#options.consensus.appendAll(lot.map(({ entry }) => entry));
+  }
+
+  /**
+   * Before apply, only a repeat of the last sequence can be answered: anything else may be out of
+   * date (C2).
+   */
+  #answeredOrAttached(proposal: Proposal): boolean {
+    const { command } = proposal;
+    const stored = this.#options.stateMachine.findReply(command);
+    if (stored !== undefined) {
+      this.answer(proposal, stored);
+      return true;
+    }
+    const same = this.#pending.find(command);
+    if (same === undefined) return false;
+    (same.duplicates ??= []).push(proposal);
+    return true;
+  }
+
+  #proposeAgain(): void {
+    while (this.#again.length > 0 && this.#options.consensus.canReplicateMore) {
+      const rest = this.#again;
+      const lot = this.#takeLot();
+      const lotBytes = lot.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+      if (this.#options.consensus.refusal(lotBytes) !== undefined) {
+        this.#again = rest;
+        return;
+      }
+      if (lot.length > 0) this.#propose(lot);
+    }
+  }
+
+  /** The oldest proposals that must be proposed again and have not been applied in the meantime. */
+  #takeLot(): readonly Proposal[] {
+    const lot: Proposal[] = [];
+    let lotBytes = 0;
+    let count = 0;
+    for (const proposal of this.#again) {
+      if (lotBytes > 0 && lotBytes + proposal.sizeBytes > MAX_CHUNK_BYTES) break;
+      count += 1;
+      if (proposal.isSettled) continue;
+      lot.push(proposal);
+      lotBytes += proposal.sizeBytes;
+    }
+    this.#again = this.#again.slice(count);
+    return lot;
+  }
+
+  #refusalOf(code: ErrorId): Refusal {
+    if (code === 'OMNIKV_NO_QUORUM') {
+      // If a neighbour hears another leader, the client can have its request passed on (X7).
+      const leader = this.#options.consensus.routesToLeader()?.leader ?? 0;
+      return { code, message: 'the leader has lost its quorum', leader };
+    }
+    return { code, message: 'the entry is larger than the log takes', leader: 0 };
+  }
+}
+
+/** A leader refuses all but deletes before a follower refuses any (D19). */
+export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
+  return room === 'none' || (isLeader && room === 'forDeletes');
+}
+
+/** A delete takes little, and may free much; a client without a session needs one first (D19). */
+function hasRoomFor(command: ClientCommand, room: DiskRoom): boolean {
+  if (room !== 'forDeletes') return room === 'enough';
+  return command.kind === 'register' || command.operation.kind === 'delete';
+}

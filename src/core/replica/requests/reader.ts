@@ -1,0 +1,231 @@
+/**
+ * Reads: linearizable ones by read rounds (Q1), local ones at once (Q6).
+ *
+ * All linearizable reads of one turn are one read of the protocol: they share its round and its
+ * index, and are answered together when that index is applied. A read changes nothing, so it may
+ * wait and be asked again when the leader changes, until its deadline.
+ *
+ * Scans take time, and a turn has only so much of it (R8). They need the keys in order: if many keys
+ * are new, each turn sorts a slice while the scans wait. Then each turn answers as many of them as
+ * a slice of items allows. A scan that has waited sees the state of a later index.
+ */
+
+import { KEY_SORT_SLICE, MAX_WAITING_REQUESTS, SCAN_SLICE } from '../../limits.js';
+import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
+import type { ServerReplyBody } from '../../wire/client-messages.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { Disposition } from './leadership.js';
+import { DEADLINE_PASSED, refuse, type Read, type ReadBody, type Refusal } from './request.js';
+import type { StateMachine } from '../ports/state-machine.js';
+
+export interface ReaderOptions {
+  readonly consensus: Consensus;
+  readonly stateMachine: StateMachine;
+  /** True while there is no whole state that could be read. */
+  readonly isLoading: () => boolean;
+  /** Answers the read once there is a snapshot of at least the state of now. */
+  readonly makeSnapshot: (read: Read) => void;
+}
+
+interface AskedGroup {
+  readonly id: number;
+  readonly reads: readonly Read[];
+}
+
+interface ConfirmedGroup {
+  readonly readIdx: number;
+  readonly reads: readonly Read[];
+}
+
+const TOO_MANY_WAITING: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'too many reads are waiting',
+  leader: 0,
+};
+
+const LOADING: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'this node is still loading its data',
+  leader: 0,
+};
+
+export class Reader {
+  readonly #options: ReaderOptions;
+  #arrived: Read[] = [];
+  /**
+   * In the order in which they were asked. They are confirmed in the same order, unless they fail.
+   */
+  #asked: AskedGroup[] = [];
+  #askedCount = 0;
+  /** Confirmed, and waiting for their index to be applied; in order of confirmation. */
+  #confirmed: ConfirmedGroup[] = [];
+  /** Scans that could be answered once the keys are in order, and it is their turn. */
+  #scans: Read[] = [];
+  /** Items of this turn. */
+  #scannedCount = 0;
+  #lastGroup = 0;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+  }
+
+  get waitingCount(): number {
+    return this.#arrived.length;
+  }
+
+  /** A read has no answer yet, and a deadline. */
+  get isWaiting(): boolean {
+    return this.#arrived.length + this.#askedCount + this.#confirmed.length > 0 || this.hasScans;
+  }
+
+  /** True while scans wait for their turn. */
+  get hasScans(): boolean {
+    return this.#scans.length > 0;
+  }
+
+  submit(read: Read): void {
+    const heldCount = this.#arrived.length + this.#askedCount + this.#scans.length;
+    if (heldCount >= MAX_WAITING_REQUESTS) refuse(read, TOO_MANY_WAITING);
+    else if (read.body.kind === 'snapshot' || read.body.consistency !== 'local') {
+      this.#arrived.push(read);
+    } else if (this.#options.isLoading()) refuse(read, LOADING);
+    else this.#answer(read);
+  }
+
+  /**
+   * Called at the end of a turn: everything that arrived in it asks the protocol once, or waits.
+   */
+  admit(disposition: Disposition, nowMs: number): void {
+    if (this.#arrived.length === 0) return;
+    const arrived = this.#arrived;
+    this.#arrived = [];
+    const asking: Read[] = [];
+    for (const read of arrived) {
+      if (read.deadlineAtMs <= nowMs) refuse(read, DEADLINE_PASSED);
+      else if (disposition.kind === 'serve') asking.push(read);
+      else if (nowMs - read.arrivedAtMs >= disposition.patienceMs) {
+        refuse(read, disposition.refusal);
+      } else this.#arrived.push(read);
+    }
+    if (asking.length === 0) return;
+    this.#lastGroup += 1;
+    this.#asked.push({ id: this.#lastGroup, reads: asking });
+    this.#askedCount += asking.length;
+    this.#options.consensus.requestRead(this.#lastGroup);
+  }
+
+  handleOutcome(outcome: ReadOutcome): void {
+    const at = this.#asked.findIndex((group) => group.id === outcome.id);
+    const [asked] = at < 0 ? [] : this.#asked.splice(at, 1);
+    const reads = asked?.reads ?? [];
+    this.#askedCount -= reads.length;
+    if (outcome.kind === 'ready') {
+      this.#confirmed.push({ readIdx: outcome.readIdx, reads });
+      return;
+    }
+    const { code } = outcome;
+    // The next leader is asked again, or leadership.ts refuses them.
+    if (code === 'OMNIKV_NOT_LEADER') this.#arrived.push(...reads);
+    else {
+      // A neighbour may hear another leader (X7).
+      const leader = this.#options.consensus.routesToLeader()?.leader ?? 0;
+      for (const read of reads) refuse(read, { code, message: messageOf(code), leader });
+    }
+  }
+
+  /** Answers every confirmed group whose index is applied. */
+  answerConfirmed(): void {
+    if (this.#confirmed.length === 0 || this.#options.isLoading()) return;
+    const { appliedIdx } = this.#options.stateMachine;
+    const waiting: ConfirmedGroup[] = [];
+    for (const group of this.#confirmed) {
+      if (group.readIdx > appliedIdx) waiting.push(group);
+      else for (const read of group.reads) this.#answer(read);
+    }
+    this.#confirmed = waiting;
+  }
+
+  /** Sorts a slice if scans wait for it, then answers a slice of them. Called once a turn. */
+  answerScans(): void {
+    this.#scannedCount = 0;
+    if (!this.hasScans || this.#options.isLoading()) return;
+    if (this.#options.stateMachine.sortKeys(KEY_SORT_SLICE)) return;
+    let count = 0;
+    for (; count < this.#scans.length && this.#scannedCount < SCAN_SLICE; count++) {
+      this.#reply(this.#scans[count]!);
+    }
+    this.#scans = this.#scans.slice(count);
+  }
+
+  /** Ends reads at their deadline. They certainly had no effect. */
+  expire(nowMs: number): void {
+    this.#asked = this.#asked.map(({ id, reads }) => {
+      const alive = this.#refuseExpired(reads, nowMs);
+      this.#askedCount += alive.length - reads.length;
+      return { id, reads: alive };
+    });
+    this.#confirmed = this.#confirmed.map(({ readIdx, reads }) => ({
+      readIdx,
+      reads: this.#refuseExpired(reads, nowMs),
+    }));
+    this.#scans = [...this.#refuseExpired(this.#scans, nowMs)];
+  }
+
+  refuseAll(refusal: Refusal): void {
+    const groups = [...this.#asked, ...this.#confirmed].flatMap((group) => group.reads);
+    const all = [...this.#arrived, ...groups, ...this.#scans];
+    for (const read of all) refuse(read, refusal);
+    this.#arrived = [];
+    this.#asked = [];
+    this.#askedCount = 0;
+    this.#confirmed = [];
+    this.#scans = [];
+  }
+
+  #refuseExpired(reads: readonly Read[], nowMs: number): readonly Read[] {
+    if (!reads.some((read) => read.deadlineAtMs <= nowMs)) return reads;
+    return reads.filter((read) => {
+      const isAlive = read.deadlineAtMs > nowMs;
+      if (!isAlive) refuse(read, DEADLINE_PASSED);
+      return isAlive;
+    });
+  }
+
+  #answer(read: Read): void {
+    if (read.body.kind === 'scan' && this.#mustWait()) this.#scans.push(read);
+    else this.#reply(read);
+  }
+
+  /** Scans that still wait have had their slice of this turn. */
+  #mustWait(): boolean {
+    if (this.hasScans || this.#scannedCount >= SCAN_SLICE) return true;
+    return this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
+  }
+
+  #reply(read: Read): void {
+    const { requestId, sink, body } = read;
+    if (body.kind === 'snapshot') {
+      this.#options.makeSnapshot(read);
+      return;
+    }
+    const answer = answerFrom(this.#options.stateMachine, body);
+    // Also one that finds nothing has looked for it.
+    if (answer.kind === 'items') this.#scannedCount += 1 + answer.items.length;
+    sink.reply(requestId, answer);
+  }
+}
+
+function answerFrom(
+  stateMachine: StateMachine,
+  body: Exclude<ReadBody, { kind: 'snapshot' }>,
+): Extract<ServerReplyBody, { readonly kind: 'value' | 'items' }> {
+  const { appliedIdx } = stateMachine;
+  if (body.kind === 'get') return { kind: 'value', found: stateMachine.get(body.key), appliedIdx };
+  const { items, hasMore } = stateMachine.scan(body.range);
+  return { kind: 'items', items, hasMore, appliedIdx };
+}
+
+function messageOf(code: Refusal['code']): string {
+  if (code === 'OMNIKV_NO_QUORUM') return 'the leader has lost its quorum';
+  return 'too many reads are waiting to be confirmed';
+}

@@ -1,0 +1,69 @@
+/**
+ * Requests that a node has passed on and that have no answer yet, by the id they were sent under.
+ * Bounded in number and in bytes (R1).
+ */
+
+import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
+import type { ReceivedRequest } from '../../wire/client-request-codec.js';
+import type { Waiter } from './request.js';
+
+/** A request on its way through this node. */
+export interface Relayed extends Waiter {
+  readonly id: number;
+  readonly request: ReceivedRequest;
+  /** True for this node's own clients. Another node looks for other ways itself. */
+  readonly isOwn: boolean;
+  via: number;
+  sentAtMs: number;
+  /** How long to wait for the next answer; doubled with each attempt. */
+  patienceMs: number;
+  /** The nodes that may still answer. */
+  readonly asked: Set<number>;
+}
+
+export class RelayedRequests {
+  readonly #byId = new Map<number, Relayed>();
+  #bytes = 0;
+  #nextId: number;
+
+  /**
+   * Ids count from `firstId`, so that an answer meant for an earlier life of the node finds no
+   * request in this one.
+   */
+  constructor(firstId: number) {
+    this.#nextId = firstId;
+  }
+
+  get count(): number {
+    return this.#byId.size;
+  }
+
+  /** Undefined if there are too many requests, or too many bytes. */
+  add(fields: Omit<Relayed, 'id' | 'asked'>): Relayed | undefined {
+    const sizeBytes = sizeOf(fields.request);
+    const isFull = this.#byId.size >= MAX_RELAYED_REQUESTS;
+    if (isFull || this.#bytes + sizeBytes > MAX_WAITING_REQUEST_BYTES) return undefined;
+    const relayed = { ...fields, id: this.#nextId++, asked: new Set<number>() };
+    this.#byId.set(relayed.id, relayed);
+    this.#bytes += sizeBytes;
+    return relayed;
+  }
+
+  find(id: number): Relayed | undefined {
+    return this.#byId.get(id);
+  }
+
+  remove(relayed: Relayed): void {
+    if (this.#byId.delete(relayed.id)) this.#bytes -= sizeOf(relayed.request);
+  }
+
+  /** As they stand now. */
+  all(): readonly Relayed[] {
+    return [...this.#byId.values()];
+  }
+}
+
+/** Reads do not count: they hold a key, or the bounds of a scan. */
+function sizeOf({ commandBytes }: ReceivedRequest): number {
+  return commandBytes?.length ?? 0;
+}

@@ -1,0 +1,89 @@
+/**
+ * The digests by which states of any size are compared (D38): those of the snapshots that this process made, and on
+ * request that of a snapshot which is written nowhere. A look at a doubtful state must not replace the last good one.
+ */
+
+import type { FrozenState } from '../../kv/frozen-state.js';
+import { KEPT_DIGESTS, SLICE_MS } from '../../limits.js';
+import type { SnapshotDigest, SnapshotDigestsStatus } from '../../wire/node-status.js';
+import { DIGEST_FORMAT, SnapshotEncoder, type SnapshotHead } from '../../wire/snapshot-codec.js';
+import type { ReplicaPorts } from '../ports/replica-ports.js';
+import type { StateMachine } from '../ports/state-machine.js';
+
+type Head = Pick<SnapshotHead, 'clusterId' | 'loggedBytes'>;
+
+export interface SnapshotDigestsOptions {
+  readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'freeze'>;
+  readonly ports: Pick<ReplicaPorts, 'clock' | 'scheduler'>;
+  /** Of a snapshot that began now; undefined while a state is loaded. */
+  readonly head: () => Head | undefined;
+}
+
+const NO_IDX = -1;
+
+export class SnapshotDigests {
+  readonly #options: SnapshotDigestsOptions;
+  #made: readonly SnapshotDigest[] = [];
+  #wantedIdx = NO_IDX;
+  #frozen: FrozenState | undefined;
+
+  constructor(options: SnapshotDigestsOptions) {
+    this.#options = options;
+  }
+
+  get status(): SnapshotDigestsStatus {
+    const isAhead = this.#wantedIdx > this.#options.stateMachine.appliedIdx;
+    const comingIdx = isAhead || this.#frozen !== undefined ? this.#wantedIdx : null;
+    return { format: DIGEST_FORMAT, made: this.#made, comingIdx };
+  }
+
+  add({ snapshotIdx, digest }: SnapshotDigest): void {
+    const others = this.#made.filter((made) => made.snapshotIdx !== snapshotIdx);
+    this.#made = [...others, { snapshotIdx, digest }].slice(-KEPT_DIGESTS);
+  }
+
+  /** Takes the place of an earlier request. Does nothing if the state has passed the index. */
+  request(atIdx: number): void {
+    // Before entry 0 there is no state.
+    if (atIdx < Math.max(1, this.#options.stateMachine.appliedIdx)) return;
+    if ([...this.#made, this.#frozen].some((known) => known?.snapshotIdx === atIdx)) return;
+    this.end();
+    this.#wantedIdx = atIdx;
+    this.look();
+  }
+
+  /** Called after each entry. */
+  look(): void {
+    if (this.#options.stateMachine.appliedIdx === this.#wantedIdx) this.#begin();
+  }
+
+  end(): void {
+    this.#frozen?.thaw();
+    this.#frozen = undefined;
+    this.#wantedIdx = NO_IDX;
+  }
+
+  #begin(): void {
+    const head = this.#options.head();
+    if (head === undefined) return;
+    this.#frozen = this.#options.stateMachine.freeze();
+    this.#goOn(this.#frozen, new SnapshotEncoder(this.#wantedIdx), head);
+  }
+
+  /** Half of the time is left to clients. */
+  #goOn(frozen: FrozenState, encoder: SnapshotEncoder, head: Head): void {
+    const { clock, scheduler } = this.#options.ports;
+    scheduler.after(SLICE_MS, () => {
+      if (this.#frozen !== frozen) return;
+      const endsAtMs = clock.nowMs() + SLICE_MS;
+      for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
+        encoder.encode(part.kind === 'head' ? { ...part, ...head } : part);
+        if (clock.nowMs() < endsAtMs) continue;
+        this.#goOn(frozen, encoder, head);
+        return;
+      }
+      this.add({ snapshotIdx: frozen.snapshotIdx, digest: encoder.digest });
+      this.end();
+    });
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Brings the state machine to where a snapshot ends, in slices of time, so that the node goes on
+ * voting and accepting meanwhile (R8). Nobody reads the state before the last chunk is in (D26).
+ */
+
+import { splitPart, type StatePart } from '../../kv/frozen-state.js';
+import { SLICE_MS } from '../../limits.js';
+import { corruptData } from '../../storage/format/storage-errors.js';
+import type { SnapshotReader, SnapshotStore } from '../../storage/snapshot/snapshot-store.js';
+import {
+  CHUNK_HEADER_BYTES,
+  readChunkHeader,
+  SNAPSHOT_LAYOUT,
+  SnapshotDecoder,
+  type SnapshotEnd,
+  type SnapshotPart,
+} from '../../wire/snapshot-codec.js';
+import type { ReplicaPorts } from '../ports/replica-ports.js';
+import type { FinishedSnapshot } from './snapshotter.js';
+import type { StateMachine } from '../ports/state-machine.js';
+
+/** Between two looks at the clock. A node loads when it starts, with code that is not compiled yet. */
+const STEP_ITEMS = 128;
+
+export interface LoadOptions {
+  readonly store: Pick<SnapshotStore, 'open'>;
+  readonly ports: Pick<ReplicaPorts, 'clock' | 'scheduler'>;
+  readonly stateMachine: StateMachine;
+  readonly clusterId: string;
+  readonly snapshotIdx: number;
+  readonly done: (loaded: FinishedSnapshot) => void;
+  /** The disk cannot be read, or does not give back what was written. */
+  readonly onFailure: (error: Error) => void;
+}
+
+export class SnapshotLoader {
+  readonly #options: LoadOptions;
+  readonly #reader: SnapshotReader;
+  #position = 0;
+  readonly #positions: number[] = [];
+  readonly #decoder: SnapshotDecoder;
+  #loggedBytes = 0;
+  #sliceEndsAtMs = 0;
+  #isEnded = false;
+
+  /** Begins at once. */
+  constructor(options: LoadOptions) {
+    this.#options = options;
+    this.#decoder = new SnapshotDecoder(options.snapshotIdx);
+    this.#reader = options.store.open(options.snapshotIdx);
+    this.#read(CHUNK_HEADER_BYTES, (bytes) => this.#expectChunk(bytes));
+  }
+
+  /** Nothing is called any more. */
+  end(): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#reader.close();
+  }
+
+  #read(length: number, take: (bytes: Uint8Array) => void): void {
+    this.#reader.read(this.#position, length, (error, bytes) => {
+      this.#slice(() => {
+        if (error !== undefined) throw error;
+        take(bytes);
+      });
+    });
+  }
+
+  #slice(run: () => void): void {
+    if (this.#isEnded) return;
+    this.#sliceEndsAtMs = this.#options.ports.clock.nowMs() + SLICE_MS;
+    try {
+      run();
+    } catch (failure) {
+      this.end();
+      this.#options.onFailure(failure as Error);
+    }
+  }
+
+  /** Each read ends with the header of the next chunk, which says how much to read then. */
+  #expectChunk(headerBytes: Uint8Array): void {
+    const isThere = headerBytes.length >= CHUNK_HEADER_BYTES;
+    const header = isThere ? readChunkHeader(headerBytes) : undefined;
+    if (header === undefined) throw this.#corrupt('a chunk is damaged or missing');
+    const { sizeBytes } = header;
+    this.#read(sizeBytes + CHUNK_HEADER_BYTES, (bytes) => {
+      const part = this.#partOf(bytes.subarray(0, sizeBytes));
+      this.#positions.push(this.#position);
+      this.#position += sizeBytes;
+      if (part.kind === 'end') {
+        this.#finish(part);
+        return;
+      }
+      if (part.kind === 'head') this.#loggedBytes = part.loggedBytes;
+      this.#load(splitPart(part, STEP_ITEMS), bytes.subarray(sizeBytes));
+    });
+  }
+
+  #load(steps: Iterator<StatePart, undefined>, nextHeader: Uint8Array): void {
+    const { stateMachine, ports } = this.#options;
+    do {
+      const { value: part } = steps.next();
+      if (part === undefined) {
+        this.#expectChunk(nextHeader);
+        return;
+      }
+      stateMachine.load(part);
+    } while (ports.clock.nowMs() < this.#sliceEndsAtMs);
+    ports.scheduler.defer(() => this.#slice(() => this.#load(steps, nextHeader)));
+  }
+
+  #partOf(chunk: Uint8Array): SnapshotPart {
+    const decoded = this.#decoder.decode(chunk);
+    if (!decoded.ok) throw this.#corrupt(decoded.error.reason);
+    const part = decoded.value;
+    if (part.kind === 'head' && part.clusterId !== this.#options.clusterId) {
+      throw this.#corrupt(`it is of another cluster, ${part.clusterId}`);
+    }
+    return part;
+  }
+
+  #finish({ chunkCount, digest }: SnapshotEnd): void {
+    const { stateMachine, snapshotIdx, done } = this.#options;
+    const { sizeBytes } = this.#reader;
+    this.end();
+    stateMachine.endLoading(snapshotIdx);
+    const info = { snapshotIdx, layout: SNAPSHOT_LAYOUT, digest, chunkCount, sizeBytes };
+    done({ info, loggedBytes: this.#loggedBytes, positions: this.#positions });
+  }
+
+  #corrupt(what: string): Error {
+    return corruptData(`snapshot ${this.#options.snapshotIdx}`, this.#position, what);
+  }
+}

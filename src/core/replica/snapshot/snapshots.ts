@@ -1,0 +1,321 @@
+/**
+ * The snapshots of a replica: made here, loaded at a start, given to others, or fetched from them.
+ *
+ * Only one of making, loading and fetching goes on at a time, as each replaces the newest snapshot
+ * of this node. While a state is loaded, `isLoading` keeps everybody from reading it.
+ */
+
+import { errorIdOf } from '../../errors.js';
+import { FETCH_RETRY_MS, LOG_PATIENCE_MS } from '../../limits.js';
+import type { SnapshotInfo, SnapshotOffer } from '../../omnipaxos/model/messages.js';
+import type { ProtocolEvent } from '../../omnipaxos/omnipaxos.js';
+import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+import type { SnapshotStore } from '../../storage/snapshot/snapshot-store.js';
+import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { ReplicaPorts } from '../ports/replica-ports.js';
+import { SNAPSHOT_LAYOUT } from '../../wire/snapshot-codec.js';
+import { SnapshotDigests } from './snapshot-digests.js';
+import { SnapshotFetcher } from './snapshot-fetcher.js';
+import { SnapshotLoader } from './snapshot-loader.js';
+import { SnapshotSource } from './snapshot-source.js';
+import {
+  DEFAULT_DISTANCES,
+  Snapshotter,
+  type FinishedSnapshot,
+  type Requested,
+  type SnapshotDistances,
+} from './snapshotter.js';
+import type { StateMachine } from '../ports/state-machine.js';
+
+/** Where snapshots are kept, and what they say of their cluster. */
+export interface SnapshotSettings {
+  readonly store: SnapshotStore;
+  readonly clusterId: string;
+  /** Default: DEFAULT_DISTANCES. Simulated logs are small. */
+  readonly distances?: SnapshotDistances;
+}
+
+export interface SnapshotsOptions {
+  readonly pid: number;
+  readonly settings: SnapshotSettings;
+  readonly consensus: Consensus;
+  readonly stateMachine: StateMachine;
+  readonly ports: ReplicaPorts;
+  readonly connected: ReadonlySet<number>;
+  readonly canSendTo: (to: number) => boolean;
+  readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
+  readonly onFailure: (error: unknown) => void;
+  /** Runs what the disk has brought, as everything that reaches the replica from outside. */
+  readonly input: (run: () => void) => void;
+  /** Entries were passed over that this node had not applied: who waits for them is answered (K10). */
+  readonly onSkipped: () => void;
+}
+
+/** Who gives the log behind the snapshot that was fetched last. */
+interface LogSource {
+  readonly pid: number;
+  readonly sinceMs: number;
+  /** How many entries were missing then; undefined until another node offers a snapshot. */
+  missingCount: number | undefined;
+}
+
+export class Snapshots {
+  readonly digests: SnapshotDigests;
+  readonly #options: SnapshotsOptions;
+  readonly #snapshotter: Snapshotter;
+  readonly #source: SnapshotSource;
+  #loader: SnapshotLoader | undefined;
+  #fetcher: SnapshotFetcher | undefined;
+  #loadingIdx = 0;
+  #fetchAgainAtMs = 0;
+  #logSource: LogSource | undefined;
+  /** What was offered last, if the disk had no room for it. */
+  #tooLarge: SnapshotInfo | undefined;
+
+  constructor(options: SnapshotsOptions) {
+    const { settings, onFailure } = options;
+    const { store, clusterId, distances = DEFAULT_DISTANCES } = settings;
+    this.#options = options;
+    this.#source = new SnapshotSource({
+      store,
+      send: options.send,
+      canSendTo: options.canSendTo,
+      onFailure,
+    });
+    this.#snapshotter = new Snapshotter({
+      ...{ pid: options.pid, clusterId, store, distances, ports: options.ports, onFailure },
+      ...{ consensus: options.consensus, stateMachine: options.stateMachine },
+      isOnHold: (loggedBytes, canWait) => {
+        if (this.#fetcher !== undefined) return true;
+        if (!canWait) return false;
+        this.#keepLogForFollowers();
+        return this.#source.isServing(options.ports.clock.nowMs(), loggedBytes, true);
+      },
+      isFetched: (bytes) => this.#source.isServing(options.ports.clock.nowMs(), bytes, false),
+      onFinished: (snapshot, keptFromIdx) => {
+        this.digests.add(snapshot.info);
+        options.input(() => this.#publish(snapshot, keptFromIdx));
+      },
+    });
+    this.digests = new SnapshotDigests({
+      ...{ stateMachine: options.stateMachine, ports: options.ports },
+      head: () => {
+        const { loggedBytes } = this.#snapshotter;
+        return this.isLoading ? undefined : { clusterId, loggedBytes };
+      },
+    });
+  }
+
+  /** Nobody may read the state, and no entry is applied. */
+  get isLoading(): boolean {
+    return this.#loader !== undefined;
+  }
+
+  /** Where the state stands, or will stand once it is loaded. */
+  get loadingIdx(): number {
+    return this.#loadingIdx;
+  }
+
+  /** While a snapshot is fetched: how much of the log it has brought, from 0 to 1. */
+  get fetched(): number | undefined {
+    return this.#fetcher?.learned;
+  }
+
+  /** Set while this node waits for room on its disk: the size of the snapshot that it needs (X13). */
+  get noRoomForBytes(): number | undefined {
+    const { snapshotIdx = 0, sizeBytes } = this.#tooLarge ?? {};
+    return snapshotIdx > this.#options.consensus.getDecidedIdx() ? sizeBytes : undefined;
+  }
+
+  /** Loads the snapshot that the log names: without it, the first entries are missing. */
+  start({ snapshotIdx, compactedIdx }: StoredState): void {
+    if (snapshotIdx > 0) this.#load(snapshotIdx, compactedIdx);
+  }
+
+  /** An entry of this size was applied, and the next one was not yet. */
+  applied(sizeBytes: number): void {
+    this.#snapshotter.applied(sizeBytes);
+    this.digests.look();
+  }
+
+  /** See `Snapshotter.request`. */
+  request(atLeastIdx: number, done: Requested['done']): void {
+    this.#snapshotter.request({ atLeastIdx, done });
+  }
+
+  /** Somebody lacks the entries from here on. One that follows the log from far behind must still find it (X9). */
+  logAsked(fromIdx: number): void {
+    const { consensus, ports } = this.#options;
+    const isThere = fromIdx >= consensus.getCompactedIdx();
+    const isFarBehind = fromIdx < this.#snapshotter.keptFromIdx;
+    if (isThere && isFarBehind) this.#source.followed(ports.clock.nowMs());
+  }
+
+  /** A leader sends them the log unasked. */
+  #keepLogForFollowers(): void {
+    for (const { isConnected, acceptedIdx } of this.#options.consensus.status().peers) {
+      if (isConnected && acceptedIdx !== undefined) this.logAsked(acceptedIdx);
+    }
+  }
+
+  handleEvent(event: ProtocolEvent): void {
+    if (event.kind !== 'snapshotOffered') return;
+    // Of a later version: the log must not name what this one cannot load.
+    if (event.offer.snapshot.layout !== SNAPSHOT_LAYOUT) return;
+    this.#fetcher?.offered(event.from, event.offer);
+    if (!event.isNeeded) return;
+    const isFree = this.#fetcher?.givesWayTo(event.offer) !== false && !this.isLoading;
+    const mayFetch = this.#options.ports.clock.nowMs() >= this.#fetchAgainAtMs;
+    if (isFree && mayFetch && !this.#isLogComing(event)) this.#fetchIfRoom(event.from, event.offer);
+  }
+
+  #fetchIfRoom(from: number, offer: SnapshotOffer): void {
+    const { pid, consensus, settings, ports } = this.#options;
+    const { sizeBytes } = offer.snapshot;
+    // A member gets the room of its old files back. Who joins has none, and a next snapshot must fit, too (X13).
+    const isMember = consensus.getConfiguration()?.members.includes(pid) === true;
+    const neededBytes = isMember ? sizeBytes : 2 * sizeBytes;
+    // A fetch that gives way frees its file.
+    if (settings.store.hasRoomFor(neededBytes - (this.#fetcher?.sizeBytes ?? 0))) {
+      this.#tooLarge = undefined;
+      this.#fetch(from, offer);
+    } else if (this.#fetcher === undefined) {
+      if (this.noRoomForBytes === undefined)
+        ports.logger.warn('no-room-for-snapshot', { sizeBytes });
+      this.#tooLarge = offer.snapshot;
+    }
+  }
+
+  /** Another snapshot would only take its room on the link, and never end if writes make one after the other (X9). */
+  #isLogComing({ from, offer }: { readonly from: number; readonly offer: SnapshotOffer }): boolean {
+    const { connected, consensus, ports } = this.#options;
+    const source = this.#logSource;
+    if (source === undefined || source.pid === from || !connected.has(source.pid)) return false;
+    const missingCount = offer.decidedIdx - consensus.getDecidedIdx();
+    const nowMs = ports.clock.nowMs();
+    const passedMs = nowMs - source.sinceMs;
+    source.missingCount ??= missingCount;
+    if (passedMs < LOG_PATIENCE_MS) return true;
+    const isLess = missingCount < source.missingCount;
+    this.#logSource = isLess ? { pid: source.pid, sinceMs: nowMs, missingCount } : undefined;
+    return isLess;
+  }
+
+  handle(from: number, message: ChunkMessage | ChunkRequest): void {
+    const nowMs = this.#options.ports.clock.nowMs();
+    if (message.kind === 'chunkRequest') this.#source.handle(from, message, nowMs);
+    else this.#fetcher?.handle(from, message, nowMs);
+  }
+
+  /** A tick may have something to do, other than to look at a full disk. */
+  get isWaiting(): boolean {
+    return this.#fetcher !== undefined || this.#source.isWaiting || this.#snapshotter.isWaiting;
+  }
+
+  /** See `Snapshotter.leavesRoomForLog`. */
+  get leavesRoomForLog(): boolean {
+    return this.#snapshotter.leavesRoomForLog;
+  }
+
+  /** Called each tick. `hasDiskReserve`: see D35. */
+  look(hasDiskReserve: boolean): void {
+    const nowMs = this.#options.ports.clock.nowMs();
+    this.#source.look();
+    this.#endUselessFetch();
+    this.#fetcher?.look(nowMs);
+    if (!this.isLoading) this.#snapshotter.look(nowMs, hasDiskReserve);
+  }
+
+  /** The log has brought the entries, and own snapshots wait for the fetch. Or others have taken its room (X13). */
+  #endUselessFetch(): void {
+    if (this.#fetcher === undefined) return;
+    const { consensus, settings } = this.#options;
+    if (this.#fetcher.snapshotIdx > consensus.getDecidedIdx() && settings.store.hasRoomFor(0))
+      return;
+    this.#fetcher.end();
+    this.#fetcher = undefined;
+  }
+
+  end(): void {
+    this.digests.end();
+    this.#snapshotter.end();
+    this.#fetcher?.end();
+    this.#loader?.end();
+    this.#source.close();
+  }
+
+  #publish(snapshot: FinishedSnapshot, keptFromIdx: number): void {
+    const { consensus, settings } = this.#options;
+    // Named only now that it is whole: what the log names is there (D25, D34).
+    consensus.compact(snapshot.info, keptFromIdx);
+    this.#source.offer(snapshot);
+    settings.store.removeCovered();
+  }
+
+  #load(snapshotIdx: number, keptFromIdx: number, done?: () => void): void {
+    const { settings, stateMachine, ports, onFailure } = this.#options;
+    this.#loadingIdx = snapshotIdx;
+    this.#loader = new SnapshotLoader({
+      ...{ store: settings.store, clusterId: settings.clusterId, stateMachine, snapshotIdx },
+      ports,
+      onFailure,
+      done: (loaded) => {
+        this.#options.input(() => {
+          this.#loader = undefined;
+          this.#snapshotter.continueFrom(loaded, keptFromIdx < snapshotIdx);
+          this.#publish(loaded, keptFromIdx);
+          done?.();
+          this.#snapshotter.answerRequests();
+        });
+      },
+    });
+  }
+
+  #fetch(from: number, offer: SnapshotOffer): void {
+    const { settings, consensus, connected, send, onFailure, ports, input } = this.#options;
+    this.#snapshotter.end();
+    const isFirst = this.#fetcher === undefined;
+    this.#fetcher?.end();
+    const ended = (): void => {
+      this.#fetcher = undefined;
+    };
+    this.#fetcher = new SnapshotFetcher({
+      ...{ store: settings.store, offer, offeredBy: from, isFirst, connected, send },
+      // A node that joins follows nobody, but the offer tells whose round it is.
+      leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
+      onDone: (givenBy, configuration) => {
+        input(() => {
+          ended();
+          const isInstalled = consensus.installSnapshot(givenBy, offer, configuration);
+          if (isInstalled) this.#replaceState(offer.snapshot.snapshotIdx, givenBy);
+        });
+      },
+      onGone: (error) => {
+        ended();
+        if (error === undefined) return;
+        const id = errorIdOf(error);
+        if (id !== 'OMNIKV_DISK_FULL' && id !== 'OMNIKV_UNSUPPORTED_FORMAT') {
+          onFailure(error);
+          return;
+        }
+        // Offers come all the time, and each would end in the same way (D35).
+        this.#fetchAgainAtMs = ports.clock.nowMs() + FETCH_RETRY_MS;
+        ports.logger.warn('snapshot-ended', { reason: error.message });
+      },
+    });
+    ports.logger.info('snapshot-fetched', { snapshotIdx: offer.snapshot.snapshotIdx });
+    this.#fetcher.look(ports.clock.nowMs());
+  }
+
+  #replaceState(snapshotIdx: number, givenBy: number): void {
+    const { ports, onSkipped } = this.#options;
+    this.#source.close();
+    this.#load(snapshotIdx, snapshotIdx, () => {
+      // Only now: a large state takes longer to load than anybody is waited for.
+      const sinceMs = ports.clock.nowMs();
+      this.#logSource = { pid: givenBy, sinceMs, missingCount: undefined };
+      onSkipped();
+    });
+  }
+}

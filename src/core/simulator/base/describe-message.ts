@@ -1,0 +1,90 @@
+/**
+ * A message of the protocol, or what a client and a node say to each other, in one line for the trace.
+ */
+
+import { formatBallot } from '../../omnipaxos/model/ballot.js';
+import type { LogSlice, Message } from '../../omnipaxos/model/messages.js';
+import type {
+  ClientRequest,
+  ClientRequestBody,
+  ServerReply,
+  ServerReplyBody,
+} from '../../wire/index.js';
+
+export function describeMessage<T>({ body }: Message<T>): string {
+  switch (body.kind) {
+    case 'prepare':
+      return (
+        `Prepare ${formatBallot(body.ballot)}, accepted ${body.acceptedIdx} in ` +
+        `${formatBallot(body.acceptedRound)}, decided ${body.decidedIdx}`
+      );
+    case 'promise':
+      return (
+        `Promise ${formatBallot(body.ballot)}, accepted ${body.acceptedIdx} in ` +
+        `${formatBallot(body.acceptedRound)}, decided ${body.decidedIdx}, suffix ${range(body.suffix)}`
+      );
+    case 'prepareRequest':
+      return `PrepareRequest from ${formatBallot(body.ballot)}`;
+    case 'acceptSync':
+      return `AcceptSync ${formatBallot(body.ballot)} ${range(body)}, decided ${body.decidedIdx}`;
+    case 'acceptDecide':
+      return `AcceptDecide ${formatBallot(body.ballot)} ${range(body)}, decided ${body.decidedIdx}`;
+    case 'decide':
+      return `Decide ${formatBallot(body.ballot)}, decided ${body.decidedIdx}`;
+    case 'accepted':
+      return `Accepted ${formatBallot(body.ballot)}, ${body.acceptedIdx}`;
+    case 'notAccepted':
+      return `NotAccepted, promised ${formatBallot(body.promise)}`;
+    case 'proposalForward':
+      return `ProposalForward, ${body.entries.length} entries`;
+    case 'decidedRequest':
+      return `DecidedRequest from ${body.fromIdx}`;
+    case 'decidedEntries':
+      return `DecidedEntries ${range(body)} of ${body.decidedIdx}, round ${formatBallot(body.decidedRound)}`;
+    case 'snapshotOffer':
+      return `SnapshotOffer of ${body.snapshot.snapshotIdx}, decided ${body.decidedIdx}`;
+    case 'readRequest':
+      return `ReadRequest ${formatBallot(body.ballot)}, round ${body.readRound}`;
+    case 'readConfirmation':
+      return `ReadConfirmation ${formatBallot(body.ballot)}, round ${body.readRound}`;
+    case 'handOver':
+      return `HandOver ${formatBallot(body.ballot)}, accepted ${body.acceptedIdx}`;
+    case 'heartbeatRequest':
+      return `HeartbeatRequest ${body.heartbeatRound}, decided ${body.decidedIdx}`;
+    case 'heartbeatReply':
+      return (
+        `HeartbeatReply ${body.heartbeatRound}, ballot ${formatBallot(body.ballot)}, follows ` +
+        `${formatBallot(body.followed)}, ${body.isHappy ? 'happy' : 'unhappy'}`
+      );
+  }
+}
+
+function range<T>({ firstIdx, entries }: LogSlice<T>): string {
+  return `[${firstIdx}, ${firstIdx + entries.length})`;
+}
+
+export function describeClientFrame({ id, body }: ClientRequest | ServerReply): string {
+  return `#${id} ${describeContent(body)}`;
+}
+
+function describeContent(body: ClientRequestBody | ServerReplyBody): string {
+  switch (body.kind) {
+    case 'execute': {
+      const { command } = body;
+      if (command.kind === 'register') return 'Register';
+      const { kind } = command.operation;
+      if (command.kind === 'oneShot') return `OneShot from ${command.floorIdx}, ${kind}`;
+      return `Request ${command.sequence} of session ${command.sessionId}, ${kind}`;
+    }
+    case 'get':
+      return `Get ${body.key}`;
+    case 'executed': {
+      const { reply } = body;
+      return reply.kind === 'executed' ? reply.reply.kind : reply.kind;
+    }
+    case 'refused':
+      return `refused ${body.code}, leader ${body.leader}`;
+    default:
+      return body.kind;
+  }
+}

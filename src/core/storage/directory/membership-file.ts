@@ -1,0 +1,191 @@
+/**
+ * `members.json` in the data directory: which server wrote the data, and under which membership (M12).
+ *
+ * Membership is never changed by editing a configuration: two servers with two ideas of it could form
+ * two quorums that do not meet. The file is on the disk before the first promise, so a directory
+ * without one holds nothing, or data of a version that did not write it here. It says what a server
+ * began with, and is never changed: the log tells what has become of that.
+ */
+
+import { OmnikvError } from '../../errors.js';
+import {
+  differenceOf,
+  membershipOf,
+  type Membership,
+  type MembershipDifference,
+} from '../../membership.js';
+import type { FileSystem } from '../../platform/ports/index.js';
+import {
+  createDataDirectory,
+  MEMBERSHIP_FILE,
+  replaceFile,
+  type CreateDataDirectoryOptions,
+} from './data-directory.js';
+import type { StorageIdentity } from '../format/persistent-storage-config.js';
+import { corruptData, withIo } from '../format/storage-errors.js';
+
+export interface StoredMembership {
+  readonly pid: number;
+  readonly configurationId: number;
+  readonly peers: readonly number[];
+  /** Absent in files of versions that did not remember them. */
+  readonly readQuorumSize?: number;
+  readonly writeQuorumSize?: number;
+  /** The server joined a running cluster: `peers` are those whom it asks first, and it began as no member (M7). */
+  readonly isJoining?: boolean;
+}
+
+/** The server that is about to use the data. */
+export interface Holder {
+  readonly pid: number;
+  readonly membership: Membership;
+  readonly isJoining: boolean;
+}
+
+/** Holds one data directory to its first membership. */
+export class MembershipFile {
+  readonly #fileSystem: FileSystem;
+  readonly #dataPath: string;
+  #unwritten: Holder | undefined;
+
+  constructor(fileSystem: FileSystem, dataPath: string) {
+    this.#fileSystem = fileSystem;
+    this.#dataPath = dataPath;
+  }
+
+  /**
+   * Throws `OMNIKV_CONFIG_CHANGED` if used data was written by another server or under another
+   * membership. Data in which nothing is promised yet binds nobody: a first mistake can be corrected.
+   */
+  hold(holder: Holder, { isUsed }: { readonly isUsed: boolean }): void {
+    const stored = readMembershipFile(this.#fileSystem, this.#dataPath);
+    this.#unwritten = holder;
+    if (!isUsed && stored?.isJoining !== true) return;
+    const refusal = stored === undefined ? undefined : membershipRefusal(stored, holder);
+    if (refusal !== undefined) throw refusal;
+    if (stored?.readQuorumSize === undefined) this.write();
+    else this.#unwritten = undefined;
+  }
+
+  /** Call this before anything is written to the log. Mostly there is nothing to do. */
+  write(): void {
+    const holder = this.#unwritten;
+    if (holder === undefined) return;
+    replaceFile(this.#fileSystem, `${this.#dataPath}/${MEMBERSHIP_FILE}`, encode(holder));
+    this.#unwritten = undefined;
+  }
+}
+
+/** Undefined if there is none. Throws `OMNIKV_CORRUPT_DATA`. */
+export function readMembershipFile(
+  fileSystem: FileSystem,
+  dataPath: string,
+): StoredMembership | undefined {
+  const path = `${dataPath}/${MEMBERSHIP_FILE}`;
+  if (withIo(path, 'looking at', () => fileSystem.status(path)) === undefined) return undefined;
+  const stored = parse(withIo(path, 'reading', () => fileSystem.readFile(path)));
+  if (stored === undefined) throw corruptData(path, 0, 'it does not say who the members are');
+  return stored;
+}
+
+/** Makes the data directory of a server that joins a running cluster: from its first moment it says so. */
+export function createJoiningDirectory(
+  options: CreateDataDirectoryOptions & { readonly identity: StorageIdentity },
+  membership: Membership,
+): void {
+  const { pid } = options.identity;
+  createDataDirectory({ ...options, membership: encode({ pid, membership, isJoining: true }) });
+}
+
+function encode({ pid, membership, isJoining }: Holder): Uint8Array {
+  const { configurationId, members, readQuorumSize, writeQuorumSize } = membership;
+  const peers = members.filter((member) => member !== pid);
+  const stored: StoredMembership = {
+    ...{ configurationId, pid, peers, readQuorumSize, writeQuorumSize },
+    ...(isJoining ? { isJoining } : {}),
+  };
+  return new TextEncoder().encode(`${JSON.stringify(stored)}\n`);
+}
+
+/**
+ * Copies the file that earlier versions kept beside the directory, and leaves it there for them.
+ */
+export function adoptMembershipFile(
+  fileSystem: FileSystem,
+  { from, dataPath }: { readonly from: string; readonly dataPath: string },
+): void {
+  if (readMembershipFile(fileSystem, dataPath) !== undefined) return;
+  withIo(from, 'reading', () => {
+    if (fileSystem.status(from) === undefined) return;
+    replaceFile(fileSystem, `${dataPath}/${MEMBERSHIP_FILE}`, fileSystem.readFile(from));
+  });
+}
+
+/** Why this holder must not use the data; undefined if it may. */
+export function membershipRefusal(
+  stored: StoredMembership,
+  { pid, membership, isJoining }: Holder,
+): OmnikvError | undefined {
+  if (stored.pid !== pid) {
+    const message = `the data was written by node ${stored.pid}, the configuration says ${pid}`;
+    return new OmnikvError('OMNIKV_CONFIG_CHANGED', message, {
+      suggestions: [`Restore pid = ${stored.pid}.`],
+    });
+  }
+  if (stored.isJoining === true && !isJoining) {
+    const message = `the data of node ${pid} is that of a server that joined a running cluster`;
+    return new OmnikvError('OMNIKV_CONFIG_CHANGED', message, {
+      suggestions: ['Build it with isJoining: true, as at the first time.'],
+    });
+  }
+  // Sizes that an earlier version did not remember are taken to be those of today.
+  const {
+    readQuorumSize = membership.readQuorumSize,
+    writeQuorumSize = membership.writeQuorumSize,
+  } = stored;
+  const written = membershipOf({ ...stored, flexibleQuorum: { readQuorumSize, writeQuorumSize } });
+  const difference = differenceOf(written, membership);
+  if (difference === undefined) return undefined;
+  const { key, ours, theirs } = difference;
+  return new OmnikvError(
+    'OMNIKV_CONFIG_CHANGED',
+    `the data of node ${pid} was written with ${key} ${ours}, the configuration says ${theirs}`,
+    { suggestions: [`Restore this line: ${lineOf(key, pid, written)}`] },
+  );
+}
+
+function lineOf(key: MembershipDifference['key'], pid: number, written: Membership): string {
+  switch (key) {
+    case 'configuration_id':
+      return `configuration_id = ${written.configurationId}`;
+    case 'members':
+      return `peers = [${written.members.filter((member) => member !== pid).join(', ')}]`;
+    case 'flexible_quorum': {
+      const { readQuorumSize, writeQuorumSize } = written;
+      return `flexible_quorum = { read_quorum_size = ${readQuorumSize}, write_quorum_size = ${writeQuorumSize} }`;
+    }
+  }
+}
+
+function parse(bytes: Uint8Array): StoredMembership | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+  if (typeof value !== 'object' || value === null) return undefined;
+  const { configurationId, pid, peers, readQuorumSize, writeQuorumSize, isJoining } =
+    value as Partial<Record<keyof StoredMembership, unknown>>;
+  if (!isCount(configurationId) || !isCount(pid)) return undefined;
+  if (!Array.isArray(peers) || !peers.every(isCount)) return undefined;
+  const joining = isJoining === true ? { isJoining } : {};
+  const members = { configurationId, pid, peers, ...joining };
+  if (readQuorumSize === undefined && writeQuorumSize === undefined) return members;
+  if (!isCount(readQuorumSize) || !isCount(writeQuorumSize)) return undefined;
+  return { ...members, readQuorumSize, writeQuorumSize };
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 1;
+}

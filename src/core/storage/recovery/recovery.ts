@@ -1,0 +1,184 @@
+/**
+ * Opens a log: reads every record in order, decides how it ends, rewrites the unsealed tail.
+ *
+ * Only under the guard (D31). It changes nothing before all segments have been judged, so a refusal
+ * leaves the directory as it was. Everything that it returns has been written again and synced
+ * first, as the page cache cannot be trusted after a failed fsync (D18).
+ */
+
+import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+import type { FileSystem, Logger } from '../../platform/ports/index.js';
+import { logPathOf } from '../directory/data-directory.js';
+import { EntryIndex } from '../log/entry-index.js';
+import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
+import type { LogFiles } from '../log/log-files.js';
+import type { ReplayedRecord } from './log-replay.js';
+import { writtenEnd, type ScannedRecord, type SegmentEnd } from './log-scan.js';
+import { LogWalk } from './log-walk.js';
+import { rewriteTail, saveTornBytes } from './tail-rewrite.js';
+import type { LogHead } from '../format/record.js';
+import { parseSegmentFileName, type SegmentName } from '../format/segment-header.js';
+import type { OpenSegment } from '../log/segment-writer.js';
+import { corruptData, dataMissing, withIo } from '../format/storage-errors.js';
+
+export interface RecoveryOptions {
+  readonly fileSystem: FileSystem;
+  readonly logFiles: LogFiles;
+  readonly path: string;
+  readonly identity: DirectoryIdentity;
+  readonly segmentBytes: number;
+  readonly logger: Logger | undefined;
+  /** Called when the log has been judged, before the first change. May refuse it as well. */
+  readonly judged: (state: StoredState) => void;
+  /** Called when the disk surely holds that log, and not only the page cache (D18). */
+  readonly secured: (state: StoredState) => void;
+}
+
+export interface RecoveredLog {
+  readonly state: StoredState;
+  readonly index: EntryIndex;
+  /** Paths of all segments by sequence number. */
+  readonly paths: Map<number, string>;
+  readonly segment: OpenSegment;
+  readonly offset: number;
+  readonly head: LogHead;
+  /** The size of a torn last write that was cut off; mostly 0. */
+  readonly tornBytes: number;
+}
+
+/**
+ * The segments in order. The first ones may be gone, none behind them (D6). Throws
+ * OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
+ */
+export function listSegments(fileSystem: FileSystem, path: string): readonly SegmentName[] {
+  const logPath = logPathOf(path);
+  if (fileSystem.status(logPath)?.kind !== 'directory') throw dataMissing(path, 'log/ is gone');
+  const segments = fileSystem
+    .list(logPath)
+    .map(parseSegmentFileName)
+    .filter((name) => name !== undefined)
+    .sort((a, b) => a.seq - b.seq);
+  if (segments.length === 0) throw dataMissing(path, 'log/ holds no segment');
+  segments.forEach((segment, i) => {
+    const seq = segments[0]!.seq + i;
+    if (segment.seq === seq) return;
+    throw corruptData(`${logPath}/${segment.file}`, 0, `segment ${seq} is missing or double`);
+  });
+  return segments;
+}
+
+/** What a person needs to know about a log that is refused. */
+export function describeEnd({ decision, lost, position }: SegmentEnd): string {
+  switch (decision) {
+    case 'corruptIdentityKnown': {
+      const entries = lost ? `, entries ${lost.firstIdx} to ${lost.firstIdx + lost.count}` : '';
+      return `the body of record ${position.nextLsn} is damaged${entries}`;
+    }
+    case 'hole':
+      return `zeroes where record ${position.nextLsn} was`;
+    case 'outOfOrder':
+      return `record ${lost?.lsn ?? '?'} does not follow record ${position.nextLsn - 1}`;
+    case 'corrupt':
+      return `record ${position.nextLsn} is damaged`;
+    case 'tornTail':
+      return `record ${position.nextLsn} is torn`;
+    case 'endOfLog':
+      return 'the log ends';
+  }
+}
+
+export function recoverLog(options: RecoveryOptions): RecoveredLog {
+  const { fileSystem, path, identity } = options;
+  const logPath = logPathOf(path);
+  const names = withIo(logPath, 'listing', () => listSegments(fileSystem, path));
+  const walk = new LogWalk(identity);
+  const index = new EntryIndex();
+  const paths = new Map<number, string>();
+  let tail: Tail | undefined;
+  for (const name of names) {
+    const file = `${logPath}/${name.file}`;
+    paths.set(name.seq, file);
+    const bytes = withIo(file, 'reading', () => fileSystem.readFile(file));
+    // By place and not by number: a trimmed log does not begin at 1.
+    const isLast = name === names.at(-1);
+    const segment = { bytes, file, name, segment: isLast ? 'last' : 'notLast' } as const;
+    walk.enter(segment);
+    const end = walk.read(segment, (record, replayed) => {
+      indexRecord(index, replayed, name.seq, record);
+    });
+    if (end.decision !== 'endOfLog' && end.decision !== 'tornTail') {
+      throw corruptData(file, end.offset, describeEnd(end));
+    }
+    walk.checkSegment(file, end.offset);
+    if (isLast) walk.checkLog(file, end.offset);
+    tail = { name, file, bytes, end };
+  }
+  if (tail === undefined) throw dataMissing(path, 'log/ holds no segment');
+  const { state } = walk;
+  options.judged(state);
+  return { state, index, paths, ...reopenTail(options, tail, state) };
+}
+
+interface Tail {
+  readonly name: SegmentName;
+  readonly file: string;
+  readonly bytes: Uint8Array;
+  readonly end: SegmentEnd;
+}
+
+function reopenTail(
+  options: RecoveryOptions,
+  { name, file, bytes, end }: Tail,
+  state: StoredState,
+): Pick<RecoveredLog, 'segment' | 'offset' | 'head' | 'tornBytes'> {
+  const { fileSystem, identity, segmentBytes, logger } = options;
+  const isTorn = end.decision === 'tornTail';
+  const torn = bytes.subarray(end.offset, isTorn ? writtenEnd(bytes, end.offset) : end.offset);
+  return withIo(file, 'rewriting', () => {
+    if (isTorn) {
+      const copy = saveTornBytes(fileSystem, { file, offset: end.offset, bytes: torn });
+      logger?.warn('storage.tornTailCut', {
+        file,
+        offset: end.offset,
+        sizeBytes: torn.length,
+        copy,
+        lastLsn: end.position.nextLsn - 1,
+      });
+    }
+    const { sizeBytes, offset, head } = rewriteTail(fileSystem, {
+      file,
+      kept: bytes.subarray(0, end.offset),
+      position: end.position,
+      state,
+      seed: recordSeed(identity),
+      segmentBytes,
+    });
+    options.secured(state);
+    const segment = {
+      seq: name.seq,
+      path: file,
+      sizeBytes,
+      file: options.logFiles.openTail(file, offset),
+    };
+    return { segment, offset, head, tornBytes: torn.length };
+  });
+}
+
+function indexRecord(
+  index: EntryIndex,
+  replayed: ReplayedRecord,
+  seq: number,
+  { offset, header }: ScannedRecord,
+): void {
+  if (replayed.kind !== 'batch') return;
+  for (const operation of replayed.operations) {
+    if (operation.kind === 'setSnapshot') {
+      index.compact(operation.compactedIdx, operation.snapshotIdx);
+    }
+    if (operation.kind !== 'appendOnPrefix') continue;
+    const extent = index.append(operation.fromIdx, operation.entryCount);
+    if (extent === undefined) continue;
+    const { entriesOffset } = operation;
+    index.setPlace(extent, { seq, offset, sizeBytes: header.sizeBytes, entriesOffset });
+  }
+}

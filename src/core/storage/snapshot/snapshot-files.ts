@@ -1,0 +1,168 @@
+/**
+ * The files in `snap/`: the snapshot that the log names, and the next one while it is made.
+ *
+ * `<S>.snap` holds all entries below S, whole; a `.tmp` is never read. What a snapshot says is the
+ * business of its owner. A full disk ends the making of one and nothing else (D35); any other error
+ * ends the storage (D17).
+ */
+
+import { assert } from '../../assert.js';
+import { SNAPSHOT_RUN_BYTES } from '../../limits.js';
+import type { LogIndex } from '../../omnipaxos/model/ballot.js';
+import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.js';
+import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
+import { BufferedLargeFile } from './buffered-large-file.js';
+import { snapshotFileName, snapshotIdxOf, snapshotPathOf } from '../directory/data-directory.js';
+import type { SnapshotReader, SnapshotWriter } from './snapshot-store.js';
+import { FileSnapshotWriter } from './snapshot-writer.js';
+import { ioError, missingSnapshot, withIo } from '../format/storage-errors.js';
+
+export interface SnapshotFilesOptions {
+  readonly fileSystem: FileSystem;
+  /** Undefined: through the page cache. */
+  readonly largeFiles: LargeFiles | undefined;
+  readonly calls: BackgroundCalls;
+  readonly logger: Logger | undefined;
+  /** The data directory. */
+  readonly path: string;
+  /** The snapshot that the log names; 0: none. */
+  readonly snapshotIdx: LogIndex;
+  /** Called with an error of the disk that must stop the storage (D17). */
+  readonly failed: (error: Error) => void;
+}
+
+export class SnapshotFiles {
+  readonly #options: SnapshotFilesOptions;
+  readonly #directory: string;
+  /** Those that are there, whole. */
+  readonly #finished: Set<LogIndex>;
+  #writer: FileSnapshotWriter | undefined;
+  #writerCount = 0;
+
+  constructor(options: SnapshotFilesOptions) {
+    this.#options = options;
+    this.#directory = snapshotPathOf(options.path);
+    this.#finished = new Set([options.snapshotIdx]);
+  }
+
+  create(snapshotIdx: LogIndex): SnapshotWriter {
+    assert(this.#writer?.isOver !== false, 'one snapshot is written at a time');
+    this.#writerCount += 1;
+    const count = this.#writerCount;
+    const name = snapshotFileName(snapshotIdx);
+    this.#writer = new FileSnapshotWriter({
+      ...this.#options,
+      directory: this.#directory,
+      file: `${this.#directory}/${name}`,
+      // One that was given up may still be there.
+      temporary: `${this.#directory}/${name}.${count}.tmp`,
+      // A transfer may have brought it, too late to be named.
+      isReplacing: this.#finished.delete(snapshotIdx),
+      isLatest: () => this.#writerCount === count,
+      open: (file) => this.#open(file),
+      finished: () => this.#finished.add(snapshotIdx),
+    });
+    return this.#writer;
+  }
+
+  open(snapshotIdx: LogIndex): SnapshotReader {
+    const path = `${this.#directory}/${snapshotFileName(snapshotIdx)}`;
+    const { calls, failed, fileSystem } = this.#options;
+    const status = withIo(path, 'looking at', () => fileSystem.status(path));
+    if (status === undefined) throw missingSnapshot(path);
+    const file = withIo(path, 'opening', () => this.#open(path));
+    const ahead = new ReadAhead(file, status.sizeBytes);
+    let readCount = 0;
+    let isClosed = false;
+    // Never under a read: its number may be another file's by then.
+    const closeUnread = (): void => {
+      if (!isClosed || readCount > 0) return;
+      try {
+        file.close();
+      } catch (error) {
+        if (!calls.hasEnded) failed(error as Error);
+      }
+    };
+    return {
+      sizeBytes: status.sizeBytes,
+      read: (position, length, done) => {
+        readCount += 1;
+        calls.run(ahead.covering(position, length), (error) => {
+          readCount -= 1;
+          if (error !== undefined && !calls.hasEnded) failed(error);
+          closeUnread();
+          done(error && ioError(path, 'reading', error), ahead.bytesAt(position, length));
+        });
+      },
+      close: () => {
+        isClosed = true;
+        closeUnread();
+      },
+    };
+  }
+
+  /** Whether it is there, whole. */
+  has(snapshotIdx: LogIndex): boolean {
+    return this.#finished.has(snapshotIdx);
+  }
+
+  /** Later ones stay: the log may be about to name one. */
+  *removeBefore(snapshotIdx: LogIndex): Generator<DiskCall, void> {
+    const { fileSystem } = this.#options;
+    for (const name of fileSystem.list(this.#directory)) {
+      const idx = snapshotIdxOf(name);
+      if (idx === undefined || idx >= snapshotIdx) continue;
+      this.#finished.delete(idx);
+      yield removing(fileSystem, `${this.#directory}/${name}`);
+    }
+  }
+
+  /** Only when nothing is under way. What was not finished is removed at the next start. */
+  close(): void {
+    const error = this.#writer?.close();
+    if (error !== undefined) this.#options.failed(error);
+  }
+
+  #open(path: string): LargeFile {
+    const { fileSystem, largeFiles, calls } = this.#options;
+    const direct = largeFiles?.open(path);
+    if (direct !== undefined) return direct;
+    return new BufferedLargeFile(fileSystem.open(path, 'readWrite'), () => calls.hasEnded);
+  }
+}
+
+/** Reads more than it is asked for: the next chunks are wanted next, and no page cache has them. */
+class ReadAhead {
+  readonly #file: LargeFile;
+  readonly #sizeBytes: number;
+  #position = 0;
+  #lastAsked = 0;
+  /** Never written over: views of it were given out. */
+  #bytes: Uint8Array = new Uint8Array(0);
+
+  constructor(file: LargeFile, sizeBytes: number) {
+    this.#file = file;
+    this.#sizeBytes = sizeBytes;
+  }
+
+  *covering(position: number, length: number): Generator<DiskCall, void> {
+    // Two nodes that fetch different parts would throw away what was read for each other.
+    const isOnward =
+      position >= this.#lastAsked && position - this.#lastAsked <= SNAPSHOT_RUN_BYTES;
+    this.#lastAsked = position;
+    if (this.bytesAt(position, length).length === length) return;
+    const aheadBytes = isOnward ? Math.min(SNAPSHOT_RUN_BYTES, this.#sizeBytes - position) : 0;
+    yield (done) =>
+      this.#file.read(position, new Uint8Array(Math.max(length, aheadBytes)), (error, bytes) => {
+        this.#position = position;
+        this.#bytes = bytes;
+        done(error);
+      });
+  }
+
+  /** As much of it as was read. */
+  bytesAt(position: number, length: number): Uint8Array {
+    const from = position - this.#position;
+    return from < 0 ? new Uint8Array(0) : this.#bytes.subarray(from, from + length);
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * Brings one snapshot to the disk: written aside, synced, renamed, and read back (D25, D28).
+ *
+ * Until the log names it, it counts for nothing, so it may be thrown away at any point.
+ */
+
+import { assert } from '../../assert.js';
+import { OmnikvError } from '../../errors.js';
+import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.js';
+import { isOutOfSpace } from '../../system-error.js';
+import { crc32 } from '../../codec/checksum.js';
+import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
+import { parentOf } from '../directory/data-directory.js';
+import type { SnapshotDone, SnapshotWriter } from './snapshot-store.js';
+import { corruptData, ioError } from '../format/storage-errors.js';
+
+export interface FileSnapshotWriterOptions {
+  readonly fileSystem: FileSystem;
+  readonly calls: BackgroundCalls;
+  readonly logger: Logger | undefined;
+  readonly directory: string;
+  readonly file: string;
+  readonly temporary: string;
+  /** Whether `file` is there: one that the log does not name. */
+  readonly isReplacing: boolean;
+  readonly open: (file: string) => LargeFile;
+  /** False once another one has begun, perhaps under the same name. */
+  readonly isLatest: () => boolean;
+  /** Called when it is on the disk, and was read back. */
+  readonly finished: () => void;
+  /** Called with an error of the disk that must stop the storage (D17). */
+  readonly failed: (error: Error) => void;
+}
+
+/** What was written, to compare it with what the disk returns. */
+interface WrittenChunk {
+  readonly position: number;
+  readonly sizeBytes: number;
+  readonly checksum: number;
+}
+
+export class FileSnapshotWriter implements SnapshotWriter {
+  readonly #options: FileSnapshotWriterOptions;
+  readonly #chunks: WrittenChunk[] = [];
+  #sizeBytes = 0;
+  #largestChunkBytes = 0;
+  #file: LargeFile | undefined;
+  /** What there is to throw away. */
+  #path: string | undefined;
+  #isBusy = false;
+  #isAbandoned = false;
+  #isOver = false;
+
+  constructor(options: FileSnapshotWriterOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the next one may begin. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  write(chunk: Uint8Array, done: SnapshotDone, checksum = crc32(chunk)): void {
+    const { length: sizeBytes } = chunk;
+    this.#chunks.push({ position: this.#sizeBytes, sizeBytes, checksum });
+    this.#sizeBytes += sizeBytes;
+    this.#largestChunkBytes = Math.max(this.#largestChunkBytes, sizeBytes);
+    this.#run(this.#writing(chunk), done);
+  }
+
+  finish(done: SnapshotDone): void {
+    this.#run(this.#finishing(), (error) => {
+      this.#isOver = true;
+      if (error === undefined) this.#options.finished();
+      done(error);
+    });
+  }
+
+  abandon(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#isAbandoned = true;
+    if (!this.#isBusy) this.#discard(() => undefined);
+  }
+
+  /** Leaves the file as it is. Gives the error, if there is one. */
+  close(): Error | undefined {
+    const file = this.#file;
+    this.#file = undefined;
+    try {
+      file?.close();
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
+  }
+
+  *#writing(chunk: Uint8Array): Generator<DiskCall, void> {
+    const file = this.#opened();
+    yield (done) => file.append(chunk, done);
+  }
+
+  *#finishing(): Generator<DiskCall, void> {
+    const { fileSystem, directory, file, temporary, isReplacing } = this.#options;
+    const written = this.#opened();
+    yield (done) => written.sync(done);
+    // Another one of the same name may have begun since each call, or a trim have removed this one.
+    if (this.#isGivenUp()) return;
+    this.#closeOrThrow();
+    // To rename over a large file takes as long as to remove it.
+    if (isReplacing) yield removing(fileSystem, file);
+    if (this.#isGivenUp()) return;
+    fileSystem.rename(temporary, file);
+    this.#path = file;
+    yield (done) => fileSystem.startDirectorySync(directory, done);
+    if (this.#isGivenUp()) return;
+    // A handle of its own: what the disk holds, and not what is left in memory.
+    const found = this.#options.open(file);
+    this.#file = found;
+    const memory = new Uint8Array(this.#largestChunkBytes);
+    for (const chunk of this.#chunks) {
+      yield (done) =>
+        found.read(chunk.position, memory.subarray(0, chunk.sizeBytes), (error, bytes) => {
+          done(error ?? this.#differenceOf(chunk, bytes));
+        });
+      if (this.#isGivenUp()) return;
+    }
+    this.#closeOrThrow();
+  }
+
+  /** A question of its own, as the answer changes while a disk call is under way. */
+  #isGivenUp(): boolean {
+    return this.#isAbandoned;
+  }
+
+  #closeOrThrow(): void {
+    const error = this.close();
+    if (error !== undefined) throw error;
+  }
+
+  #differenceOf(
+    { position, sizeBytes, checksum }: WrittenChunk,
+    bytes: Uint8Array,
+  ): Error | undefined {
+    if (bytes.length === sizeBytes && crc32(bytes) === checksum) return undefined;
+    return corruptData(this.#options.file, position, 'the disk does not return what was written');
+  }
+
+  #opened(): LargeFile {
+    if (this.#file !== undefined) return this.#file;
+    const { fileSystem, directory, temporary, open } = this.#options;
+    // Some programs copy no empty directories.
+    if (fileSystem.status(directory) === undefined) {
+      fileSystem.makeDirectory(directory);
+      fileSystem.syncDirectory(parentOf(directory));
+    }
+    fileSystem.open(temporary, 'create').close();
+    this.#path = temporary;
+    this.#file = open(temporary);
+    return this.#file;
+  }
+
+  #run(work: Generator<DiskCall, void>, done: SnapshotDone): void {
+    assert(!this.#isBusy && !this.#isOver, 'one call at a time, and none after the last');
+    this.#isBusy = true;
+    this.#options.calls.run(work, (error) => {
+      this.#isBusy = false;
+      this.#ended(error, this.#isAbandoned ? () => undefined : done);
+    });
+  }
+
+  #ended(error: Error | undefined, done: SnapshotDone): void {
+    const { calls, file, logger } = this.#options;
+    if (error === undefined && !this.#isAbandoned) {
+      done(undefined);
+      return;
+    }
+    const isFull = error !== undefined && isOutOfSpace(error);
+    if (error !== undefined && (calls.hasEnded || !isFull)) {
+      this.#fail(error, done);
+      return;
+    }
+    this.#isOver = true;
+    if (isFull) logger?.warn('storage.snapshotWithoutRoom', { file, sizeBytes: this.#sizeBytes });
+    this.#discard(() => done(isFull ? fullDisk(file, error) : undefined));
+  }
+
+  /** Nothing is written any more: what there is of the file goes at the next start (D34). */
+  #fail(error: Error, done: SnapshotDone): void {
+    this.#isOver = true;
+    this.close();
+    if (!this.#options.calls.hasEnded) this.#options.failed(error);
+    done(ioError(this.#options.file, 'writing', error));
+  }
+
+  #discard(done: () => void): void {
+    const closeError = this.close();
+    this.#options.calls.run(this.#discarding(), (removeError) => {
+      const error = closeError ?? removeError;
+      if (error !== undefined && !this.#options.calls.hasEnded) this.#options.failed(error);
+      done();
+    });
+  }
+
+  *#discarding(): Generator<DiskCall, void> {
+    if (this.#path === undefined) return;
+    const { fileSystem, temporary } = this.#options;
+    // Its name may be needed again before a large file is gone.
+    if (this.#path !== temporary) {
+      if (!this.#options.isLatest() || fileSystem.status(this.#path) === undefined) return;
+      fileSystem.rename(this.#path, temporary);
+    }
+    yield removing(fileSystem, temporary);
+  }
+}
+
+function fullDisk(file: string, cause: Error): OmnikvError {
+  return new OmnikvError('OMNIKV_DISK_FULL', `${file}: no room for the snapshot`, { cause });
+}

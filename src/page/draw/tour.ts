@@ -1,0 +1,89 @@
+/**
+ * The tour of `omnikv demo`: four things to do, and what to watch. Pure.
+ *
+ * A step is done when the picture shows what it is about, whoever has done it and wherever: a person who
+ * types the command is not asked to press the button as well.
+ */
+
+import { leaderShown } from './node-look.js';
+import type { ClusterPicture, Scene } from '../state/scene.js';
+
+export interface TourStep {
+  readonly title: string;
+  /** What to do and what to watch; once it is done, what has happened. */
+  readonly text: string;
+  readonly isDone: boolean;
+  readonly label: string;
+  /** One after the other, as typed after `omnikv`. */
+  readonly commands: readonly (readonly string[])[];
+}
+
+export const STEP_COUNT = 4;
+
+/** `before`: the picture when the step began. */
+export function tourStep(number: number, before: ClusterPicture, scene: Scene): TourStep {
+  return [crash, cut, loseQuorum, heal][number - 1]!(before, scene);
+}
+
+function crash(before: ClusterPicture, { picture, health }: Scene): TourStep {
+  const old = leaderShown(before) ?? 1;
+  const isDone = health === 'serving' && picture.leader !== old;
+  return {
+    title: 'Kill the leader',
+    text: isDone
+      ? `Node ${picture.leader} leads now. Nothing that was acknowledged is lost, and the writers go on.`
+      : `Five processes keep the same data, and all writes go through node ${old}, the one with the star. Kill it, and watch the others choose.`,
+    isDone,
+    label: `Crash node ${old}`,
+    commands: [['crash', String(old)]],
+  };
+}
+
+function cut(before: ClusterPicture, { picture, writers, health }: Scene): TourStep {
+  const leader = leaderShown(before) ?? 1;
+  const followers = before.nodes.filter(({ pid, state }) => pid !== leader && state === 'running');
+  const written = followers.find(({ pid }) => writers.some(({ node }) => node === pid));
+  const far = (written ?? followers[0])?.pid ?? leader;
+  const link = `${Math.min(leader, far)}-${Math.max(leader, far)}`;
+  const isCut = picture.links.some(({ fault }) => fault?.isCut === true);
+  const isDone = isCut && health === 'serving';
+  return {
+    title: 'Cut a cable',
+    text: isDone
+      ? `Node ${far} and the leader do not hear each other. A neighbour passes its writes on, and nobody else had to be chosen.`
+      : `Cut the link between the leader and node ${far}. You can also draw a line across it with the mouse.`,
+    isDone,
+    label: `Cut ${link}`,
+    commands: [['cut', link]],
+  };
+}
+
+function loseQuorum(before: ClusterPicture, { picture, health }: Scene): TourStep {
+  const old = leaderShown(before);
+  const isDone = health === 'serving' && picture.leader !== old;
+  return {
+    title: 'Take away the majority',
+    text: isDone
+      ? `Node ${picture.leader} is the only one that still reaches a majority, so it leads. One such node is enough.`
+      : 'The killed node comes back, and then nearly all links go: only one node still hears a majority, and it is not the leader. Watch it take over.',
+    isDone,
+    label: 'Lose the quorum',
+    commands: [['heal'], ['recover'], ['scenario', 'quorum-loss']],
+  };
+}
+
+function heal(_before: ClusterPicture, { picture, health }: Scene): TourStep {
+  const isWhole =
+    picture.nodes.every(({ state }) => state === 'running') &&
+    picture.links.every(({ fault }) => fault === undefined);
+  const isDone = isWhole && health === 'serving';
+  return {
+    title: 'Put it right',
+    text: isDone
+      ? 'All five run again, and have the same data. Go on and break what you like; Ctrl-C in the terminal removes it all. `omnikv start` in an empty directory makes a cluster that stays.'
+      : 'Heal the links, and start whatever is down. Nodes fetch what they have missed.',
+    isDone,
+    label: 'Heal and recover',
+    commands: [['heal'], ['recover']],
+  };
+}
