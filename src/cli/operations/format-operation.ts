@@ -3,7 +3,7 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Said } from '../../core/kv/operations/index.js';
+import type { Said } from './verbs.js';
 import { quoteWord } from './line-syntax.js';
 import { toJson } from '../terminal/output.js';
 import { isValue, valueToJson } from './render-value.js';

@@ -6,7 +6,7 @@
 
 import { checkKey, type Value } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import type { Arguments } from '../../core/kv/operations/index.js';
+import type { Arguments } from './verbs.js';
 import { LineError } from './line-error.js';
 import type { Word } from './line-syntax.js';
 import { quoteForMessage } from '../terminal/output.js';

@@ -7,7 +7,7 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Arguments } from '../../core/kv/operations/index.js';
+import type { Arguments } from './verbs.js';
 import { nearest } from '../terminal/edit-distance.js';
 import { decodeBase64, parseKey } from './given-words.js';
 import { LineError } from './line-error.js';

@@ -14,7 +14,7 @@ import type {
   VersionedValue,
 } from '../../core/client/index.js';
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../core/errors.js';
-import type { Said } from '../../core/kv/operations/index.js';
+import type { Said } from './verbs.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { formatOperation } from './format-operation.js';
 import type { JsonObject, Output } from '../terminal/output.js';

@@ -4,15 +4,96 @@
  * Commands, lines and JSON objects all end here, so a verb means the same wherever it is written.
  */
 
-import type { Consistency } from '../../core/client/index.js';
+import type { Consistency, Value } from '../../core/client/index.js';
 import {
-  DECLARATIONS,
-  declarationOf,
   keysOf as keysOfChange,
-  type Arguments,
+  type Condition,
   type Operation,
-  type Said,
 } from '../../core/kv/operations/index.js';
+
+/**
+ * What a person or a program said of an operation, by name: the words and flags of a command or a
+ * line, or the fields of a JSON object. Each method throws if what was said is not of its kind.
+ */
+export interface Arguments {
+  key(name: string): string;
+  keys(name: string): readonly string[];
+  value(name: string): Value;
+  /** A number from 0 to 2^64 - 1. */
+  amount(name: string): bigint | undefined;
+  count(name: string, min: number): number | undefined;
+  text(name: string): string | undefined;
+  /** The number of a node. */
+  pid(name: string): number | undefined;
+  isTrue(name: string): boolean;
+  /** The error for something that makes no sense beside the rest. */
+  wrong(name: string, problem: string, next?: readonly string[]): Error;
+}
+
+/** The same by name, as `Arguments` reads it. */
+export type Said = Readonly<
+  Record<string, Value | string | readonly string[] | bigint | number | boolean | undefined>
+>;
+
+interface WriteVerb<O> {
+  readonly usage: string;
+  readonly summary: string;
+  parse(given: Arguments): O;
+  print(operation: O): Said;
+}
+
+const WRITES: { readonly [K in Operation['kind']]: WriteVerb<Extract<Operation, { kind: K }>> } = {
+  put: {
+    usage: 'put KEY VALUE [--text|--base64] [--if-absent|--if-version N]',
+    summary: 'store a value',
+    parse: (given) => {
+      const [key, value] = [given.key('key'), given.value('value')];
+      return { kind: 'put', key, value, condition: parseCondition(given) };
+    },
+    print: ({ key, value, condition }) => ({
+      key,
+      value,
+      ifAbsent: condition?.kind === 'absent',
+      ifVersion: condition?.kind === 'version' ? condition.version : undefined,
+    }),
+  },
+  delete: {
+    usage: 'del KEYS…',
+    summary: 'remove keys; print how many had a value',
+    parse: (given) => ({ kind: 'delete', keys: given.keys('keys') }),
+    print: ({ keys }) => ({ keys }),
+  },
+  increment: {
+    usage: 'incr KEY [BY]',
+    summary: 'add to a number and print the sum',
+    parse: (given) => ({
+      kind: 'increment',
+      key: given.key('key'),
+      by: given.amount('by') ?? 1n,
+    }),
+    print: ({ key, by }) => ({ key, by }),
+  },
+  compareAndSet: {
+    usage: 'cas KEY OLD NEW [--text|--base64]',
+    summary: 'replace a value that is the expected one',
+    parse: (given) => ({
+      kind: 'compareAndSet',
+      key: given.key('key'),
+      expected: given.value('old'),
+      replacement: given.value('new'),
+    }),
+    print: ({ key, expected, replacement }) => ({ key, old: expected, new: replacement }),
+  },
+};
+
+function parseCondition(given: Arguments): Condition | undefined {
+  const version = given.count('ifVersion', 0);
+  const isIfAbsent = given.isTrue('ifAbsent');
+  if (version === undefined) return isIfAbsent ? { kind: 'absent' } : undefined;
+  if (isIfAbsent)
+    throw given.wrong('ifVersion', 'and ifAbsent exclude each other', ['choose one of them']);
+  return { kind: 'version', version };
+}
 
 export interface ScanRequest {
   readonly prefix: string;
@@ -82,7 +163,7 @@ const SCAN = declareVerb({
   }),
 });
 
-const CHANGES = Object.values(DECLARATIONS).map((declaration) => {
+const CHANGES = Object.values(WRITES).map((declaration) => {
   return declareVerb({
     usage: `${declaration.usage} [--request-id ID] [--node N]`,
     summary: declaration.summary,
@@ -141,7 +222,7 @@ function firstWord(text: string): string {
 
 export function verbOf(operation: KeyOperation): string {
   if (operation.kind !== 'change') return operation.kind;
-  return firstWord(DECLARATIONS[operation.operation.kind].usage);
+  return firstWord(WRITES[operation.operation.kind].usage);
 }
 
 /** Each key once. A scan names none: it stands between everything before and behind it. */
@@ -157,7 +238,8 @@ export function print(operation: KeyOperation): Said {
   switch (operation.kind) {
     case 'change': {
       const { operation: change, requestId, node } = operation;
-      return { ...declarationOf(change).print(change), requestId, node };
+      const verb: WriteVerb<Operation> = WRITES[change.kind];
+      return { ...verb.print(change), requestId, node };
     }
     case 'get': {
       const { key, fallback, node } = operation;

@@ -16,8 +16,6 @@ export interface CompareAndSet {
 
 export const compareAndSet: Declaration<CompareAndSet> = {
   code: 4,
-  usage: 'cas KEY OLD NEW [--text|--base64]',
-  summary: 'replace a value that is the expected one',
   keysOf: ({ key }) => [key],
   check: ({ key, expected, replacement }) => checkKey(key) ?? checkPair(expected, replacement),
   write: (writer, { key, expected, replacement }) => {
@@ -31,11 +29,4 @@ export const compareAndSet: Declaration<CompareAndSet> = {
     expected: readValue(reader),
     replacement: readValue(reader),
   }),
-  parse: (given) => ({
-    kind: 'compareAndSet',
-    key: given.key('key'),
-    expected: given.value('old'),
-    replacement: given.value('new'),
-  }),
-  print: ({ key, expected, replacement }) => ({ key, old: expected, new: replacement }),
 };

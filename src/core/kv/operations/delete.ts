@@ -13,12 +13,8 @@ export interface Delete {
 
 export const deletion: Declaration<Delete> = {
   code: 2,
-  usage: 'del KEYS…',
-  summary: 'remove keys; print how many had a value',
   keysOf: ({ keys }) => keys,
   check: ({ keys }) => checkKeys(keys),
   write: (writer, { keys }) => writeKeys(writer, keys),
   read: (reader) => ({ kind: 'delete', keys: readKeys(reader) }),
-  parse: (given) => ({ kind: 'delete', keys: given.keys('keys') }),
-  print: ({ keys }) => ({ keys }),
 };

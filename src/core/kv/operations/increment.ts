@@ -14,8 +14,6 @@ export interface Increment {
 
 export const increment: Declaration<Increment> = {
   code: 3,
-  usage: 'incr KEY [BY]',
-  summary: 'add to a number and print the sum',
   keysOf: ({ key }) => [key],
   check: ({ key, by }) => checkKey(key) ?? checkU64(by),
   write: (writer, { key, by }) => {
@@ -24,10 +22,4 @@ export const increment: Declaration<Increment> = {
     writer.u64(by);
   },
   read: (reader) => ({ kind: 'increment', key: readKey(reader), by: reader.u64() }),
-  parse: (given) => ({
-    kind: 'increment',
-    key: given.key('key'),
-    by: given.amount('by') ?? 1n,
-  }),
-  print: ({ key, by }) => ({ key, by }),
 };

@@ -15,7 +15,7 @@ import { deletion, type Delete } from './delete.js';
 import { increment, type Increment } from './increment.js';
 import { put, type Put } from './put.js';
 
-export type { Arguments, Declaration, Said } from './declaration.js';
+export type { Declaration } from './declaration.js';
 export type { Condition } from './put.js';
 
 export type Operation = Put | Delete | Increment | CompareAndSet;

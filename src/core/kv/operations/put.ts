@@ -8,7 +8,7 @@ import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
-import type { Arguments, Declaration } from './declaration.js';
+import type { Declaration } from './declaration.js';
 
 export type Condition =
   | { readonly kind: 'absent' }
@@ -26,8 +26,6 @@ const CONDITION_CODE = { none: 0, absent: 1, version: 2 } as const;
 
 export const put: Declaration<Put> = {
   code: 1,
-  usage: 'put KEY VALUE [--text|--base64] [--if-absent|--if-version N]',
-  summary: 'store a value',
   keysOf: ({ key }) => [key],
   check: ({ key, value }) => checkKey(key) ?? checkValue(value),
   write: (writer, { key, value, condition }) => {
@@ -40,16 +38,6 @@ export const put: Declaration<Put> = {
     const value = readValue(reader);
     return { kind: 'put', key, value, condition: readCondition(reader) };
   },
-  parse: (given) => {
-    const [key, value] = [given.key('key'), given.value('value')];
-    return { kind: 'put', key, value, condition: parseCondition(given) };
-  },
-  print: ({ key, value, condition }) => ({
-    key,
-    value,
-    ifAbsent: condition?.kind === 'absent',
-    ifVersion: condition?.kind === 'version' ? condition.version : undefined,
-  }),
 };
 
 function writeCondition(writer: ByteWriter, condition: Condition | undefined): void {
@@ -69,13 +57,4 @@ function readCondition(reader: ByteReader): Condition | undefined {
     default:
       throw new DecodeFailure(`condition kind ${code} is not known`);
   }
-}
-
-function parseCondition(given: Arguments): Condition | undefined {
-  const version = given.count('ifVersion', 0);
-  const isIfAbsent = given.isTrue('ifAbsent');
-  if (version === undefined) return isIfAbsent ? { kind: 'absent' } : undefined;
-  if (isIfAbsent)
-    throw given.wrong('ifVersion', 'and ifAbsent exclude each other', ['choose one of them']);
-  return { kind: 'version', version };
 }
