@@ -1,10 +1,6 @@
 /**
- * Three projects: `unit` runs side by side, `process` starts real nodes and runs alone, afterwards.
- * `npm test` is these two. `npm run test:long` is `long` and `rest`, which take many minutes: tests that
- * want the machine to themselves, and the rest of what `npm test` does only in part.
- *
- * Two files of process tests run at a time: a cluster mostly waits for its disk and its timers, and
- * no test of them may depend on how fast the machine is.
+ * The test projects, split by the resources that they use. Projects run one after another, so that
+ * CPU-bound tests never starve a real cluster. CONTRIBUTING.md says where a new test belongs.
  */
 
 import { defineConfig } from 'vitest/config';
@@ -12,32 +8,20 @@ import { defineConfig } from 'vitest/config';
 import { mutantPlugin } from './test/bugbank/mutant-plugin.js';
 import { MUTANTS } from './test/bugbank/mutants.js';
 
-/** What `npm test` takes a part of (test/support/sweep.ts). */
-const SWEEPS = [
-  'test/bugbank/simulator.test.ts',
-  'test/checker/check-history.test.ts',
-  'test/crash/damage.test.ts',
-  'test/crash/fail-nth.test.ts',
-  'test/crash/power-cut.test.ts',
-  'test/fuzz/decoders.test.ts',
-  'test/omnipaxos/partial-connectivity.test.ts',
-  'test/omnipaxos/partition-patterns.test.ts',
-  'test/omnipaxos/random-faults.test.ts',
-  'test/simulator/bad-links.test.ts',
-  'test/simulator/large-values.test.ts',
-];
+const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
+const E2E = ['test/e2e/**/*.test.ts'];
+const LONG = ['test/long/**/*.test.ts'];
 
-/** Minutes of one core, which needs no quiet machine. */
-const SEEDS = 'test/long/seeds.test.ts';
+const globalSetup = ['test/support/build-dist.ts'];
 
 export default defineConfig({
   plugins: [mutantPlugin(import.meta.dirname, MUTANTS)],
-  // Of the dashboard's page; tsconfig.page.json says the same to the compiler.
+  // For the dashboard's page; tsconfig.page.json tells the compiler the same.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   test: {
-    // @oclif/test needs the console as it is; so do our own checks of standard output.
+    // Some tests check what is written to standard output.
     disableConsoleIntercept: true,
-    // For what hangs: a machine that is ten times slower must pass as well.
+    // These only catch hangs: a machine that is ten times slower must pass as well.
     testTimeout: 120_000,
     hookTimeout: 120_000,
     coverage: {
@@ -49,12 +33,12 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'unit',
+          name: 'pure',
           include: ['test/**/*.test.{ts,js}'],
-          exclude: ['test/process/**', 'test/long/**'],
-          // One a core: vitest leaves one of them idle, which of two is half.
+          exclude: [...SYSTEM, ...E2E, ...LONG],
+          // By default vitest leaves one core idle, which is half of a two-core machine.
           maxWorkers: '100%',
-          // A process a file would cost more than most files do. No test may leave anything behind.
+          // A process per file would cost more than most files do, so tests must clean up.
           isolate: false,
           sequence: { groupOrder: 0 },
         },
@@ -62,9 +46,9 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'process',
-          include: ['test/process/**/*.test.ts'],
-          globalSetup: ['test/support/build-dist.ts'],
+          name: 'system',
+          include: SYSTEM,
+          globalSetup,
           maxWorkers: 2,
           sequence: { groupOrder: 1 },
         },
@@ -72,23 +56,20 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'long',
-          include: ['test/long/*.test.ts'],
-          exclude: [SEEDS],
-          globalSetup: ['test/support/build-dist.ts'],
-          // A cluster under load has the machine to itself.
-          maxWorkers: 1,
+          name: 'e2e',
+          include: E2E,
+          globalSetup,
+          maxWorkers: 2,
           sequence: { groupOrder: 2 },
         },
       },
       {
         extends: true,
         test: {
-          name: 'rest',
-          include: [SEEDS, ...SWEEPS, 'test/long/process/*.test.ts'],
-          env: { OMNIKV_SWEEPS: 'whole' },
-          globalSetup: ['test/support/build-dist.ts'],
-          maxWorkers: 2,
+          name: 'long',
+          include: LONG,
+          globalSetup,
+          maxWorkers: 1,
           sequence: { groupOrder: 3 },
         },
       },

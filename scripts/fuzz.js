@@ -21,7 +21,7 @@ async function share(index) {
     OMNIKV_FUZZ_FRAMES: String(Math.ceil(options.frames / PROCESSES)),
     OMNIKV_FUZZ_SEED: `${options.seed}-${index}`,
   };
-  const args = [vitest, 'run', '--project', 'unit', 'test/fuzz/decoders.test.ts'];
+  const args = [vitest, 'run', '--project', 'pure', 'test/fuzz/decoders.test.ts'];
   const child = spawn(process.execPath, args, { stdio: 'inherit', env: environment });
   return await new Promise((resolve) => child.once('close', (status) => resolve(status ?? 1)));
 }

@@ -1,7 +1,7 @@
 /**
  * What people see, drawn for two sizes of terminals and compared with files that were looked at.
  *
- * `npx vitest run --project unit test/cli/screens.test.ts -u` writes them anew: look at what has changed.
+ * `npx vitest run --project pure test/cli/screens.test.ts -u` writes them anew: look at what has changed.
  */
 
 import { describe, expect, it } from 'vitest';

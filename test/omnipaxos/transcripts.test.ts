@@ -1,7 +1,7 @@
 /**
  * Stories of the protocol, message by message, to be read: test/omnipaxos/transcripts/*.txt.
  *
- * `npx vitest run --project unit test/omnipaxos/transcripts.test.ts -u` writes them anew. Look at what
+ * `npx vitest run --project pure test/omnipaxos/transcripts.test.ts -u` writes them anew. Look at what
  * has changed, and whether the words between the lines are still true.
  */
 

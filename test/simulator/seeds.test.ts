@@ -1,7 +1,4 @@
-/**
- * The first seeds; test/long/ goes on to four hundred.
- */
-
+import { sweep } from '../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
-describeSeeds(1, 10);
+describeSeeds(1, sweep({ part: 10, whole: 200 }));

@@ -1,0 +1,186 @@
+/**
+ * `omnikv dashboard` without a browser: its address, its commands on real nodes, and how it ends.
+ */
+
+import { spawn, type ChildProcess } from 'node:child_process';
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { Deed, Scene, ScenesAnswer } from '../../src/core/dashboard/scene.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const cluster = new TempCluster();
+const running = new Set<Run>();
+
+beforeAll(async () => {
+  await cluster.ok('init', '--nodes', '3');
+  await cluster.ok('start');
+});
+afterEach(async () => {
+  for (const run of running) await run.end('SIGKILL');
+});
+afterAll(async () => await cluster.dispose());
+
+/** One run of the command, and a page that has its token. */
+class Run {
+  readonly #child: ChildProcess;
+  readonly #status: Promise<number | null>;
+  stdout = '';
+  stderr = '';
+
+  constructor(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
+    this.#child = spawn(process.execPath, [RUN_JS, 'dashboard', ...args], {
+      cwd: cluster.directory,
+      env: cliEnvironment({ DISPLAY: '', WAYLAND_DISPLAY: '', ...environment }),
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    this.#child.stdout?.on('data', (chunk: Buffer) => (this.stdout += chunk.toString()));
+    this.#child.stderr?.on('data', (chunk: Buffer) => (this.stderr += chunk.toString()));
+    this.#status = new Promise((resolve) => this.#child.on('close', resolve));
+    running.add(this);
+  }
+
+  async url(): Promise<string> {
+    return await until(
+      () => /http:[^\s"]+/.exec(this.stdout)?.[0],
+      () => this.stderr,
+    );
+  }
+
+  async end(signal: NodeJS.Signals): Promise<number | null> {
+    this.#child.kill(signal);
+    running.delete(this);
+    return await this.#status;
+  }
+
+  async ask<Answer>(method: string, path: string, body?: object): Promise<Answer> {
+    const [address = '', token = ''] = (await this.url()).split('/#');
+    const headers = {
+      Authorization: `Bearer ${token}`,
+      Origin: address,
+      'Content-Type': 'application/json',
+    };
+    const sent = body === undefined ? {} : { body: JSON.stringify(body) };
+    const response = await fetch(`${address}${path}`, { method, headers, ...sent });
+    return (await response.json()) as Answer;
+  }
+
+  async do(...words: string[]): Promise<Deed> {
+    return await this.ask('POST', '/api/deeds', { words });
+  }
+
+  async scenes(): Promise<ScenesAnswer> {
+    return await this.ask('GET', '/api/scenes');
+  }
+
+  /** The first scene of which this is true. */
+  async scene(isWanted: (scene: Scene) => boolean): Promise<Scene> {
+    return await until(async () => (await this.scenes()).scenes.find(isWanted), 'a scene');
+  }
+}
+
+describe('the dashboard', () => {
+  it('shows the cluster, and does what its pages ask for', async () => {
+    const run = new Run(['--no-open']);
+    const first = await run.scene(({ health }) => health === 'serving');
+    expect(first.picture.leader).toBeDefined();
+    const crashed = await run.do('crash', 'leader');
+    const leader = Number(/^node (\d) killed$/.exec(crashed.answer ?? '')?.[1]);
+    expect(crashed).toMatchObject({ state: 'done', answer: `node ${leader} killed` });
+    const next = await run.scene(({ picture }) => ![undefined, leader].includes(picture.leader));
+    expect(next.sentence).toContain(`node ${next.picture.leader} leads`);
+    const { scenes, deeds } = await run.scenes();
+    const told = scenes.flatMap(({ events }) => events.map(({ text }) => text));
+    expect(told).toContain(`node ${leader} is down`);
+    expect(deeds).toEqual([crashed]);
+    expect((await run.do('recover')).state).toBe('done');
+    expect((await run.do('put', 'key', '7', '--node', '2')).state).toBe('done');
+    expect(await run.do('get', 'key', '--node', '3')).toMatchObject({ answer: '7' });
+    expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
+  });
+
+  it('has writers that are bound to their nodes, and takes their keys along', async () => {
+    const run = new Run(['--no-open']);
+    await run.ask('POST', '/api/writers', { nodes: [1, 2] });
+    const keys = ['omnikv.dashboard/1', 'omnikv.dashboard/2'];
+    await run.scene(({ writers }) => writers.every(({ outcomes }) => outcomes.includes('done')));
+    expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe(keys.join('\n'));
+    await run.do('pause', '2');
+    await run.scene(({ writers }) => {
+      const [one, two] = writers.map(({ outcomes }) => outcomes.at(-1));
+      return one === 'done' && two !== 'done';
+    });
+    await run.do('resume');
+    expect(await run.end('SIGINT')).toBe(0);
+    expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe('');
+  });
+
+  it('killed, it leaves the cluster as it is, and comes back where its page looks for it', async () => {
+    const run = new Run(['--no-open']);
+    await run.ask('POST', '/api/writers', { nodes: [3] });
+    await run.scene(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
+    const url = await run.url();
+    await run.end('SIGKILL');
+    expect(await cluster.ok('status')).toContain('3 of 3');
+    expect(statSync(cluster.path('run/dashboard.json')).mode & 0o777).toBe(0o600);
+    const next = new Run(['--no-open']);
+    expect(await next.url()).toBe(url);
+    // What the writer left behind goes now.
+    await until(async () => (await cluster.ok('scan', 'omnikv.dashboard/')) === '', 'no key');
+  });
+
+  it('is one a cluster: a second one says where the first one is', async () => {
+    const url = await new Run(['--no-open']).url();
+    const second = await cluster.json('dashboard', '--no-open');
+    expect(second.error).toMatchObject({ code: 'OMNIKV_DASHBOARD_RUNS', exit: 73 });
+    expect(second.error?.message).toContain(url);
+  });
+
+  it('takes another port if its own is taken, and none but the one that was asked for', async () => {
+    const { port } = JSON.parse(readFileSync(cluster.path('run/dashboard.json'), 'utf8')) as {
+      readonly port: number;
+    };
+    const other = createServer().listen(port, '127.0.0.1');
+    try {
+      const refused = await cluster.json('dashboard', '--no-open', '--port', String(port));
+      expect(refused.error).toMatchObject({ code: 'OMNIKV_PORT_IN_USE', exit: 73 });
+      const run = new Run(['--no-open']);
+      expect(await run.url()).not.toContain(`:${port}/`);
+    } finally {
+      other.close();
+    }
+  });
+
+  it('opens a browser with an address that works once, or says that there is none', async () => {
+    mkdirSync(cluster.path('bin'));
+    const opener = cluster.path('bin/xdg-open');
+    writeFileSync(opener, `#!/bin/sh\necho "$1" > '${cluster.path('opened')}'\n`);
+    chmodSync(opener, 0o700);
+    const path = `${cluster.path('bin')}:${process.env.PATH ?? ''}`;
+    const run = new Run([], { DISPLAY: ':9', PATH: path });
+    const opened = cluster.path('opened');
+    const isOpened = () => existsSync(opened) && readFileSync(opened, 'utf8').includes('#code=');
+    await until(isOpened, 'a browser that is opened');
+    const [address = '', code = ''] = readFileSync(opened, 'utf8').split('/#code=');
+    expect(await run.url()).toContain(address);
+    expect(await run.url()).not.toContain(code.trim());
+    const { token } = await run.ask<{ token: string }>('POST', '/api/token', { code: code.trim() });
+    expect(await run.url()).toContain(token);
+    const again = await run.ask<object>('POST', '/api/token', { code: code.trim() });
+    expect(again).toMatchObject({ error: { id: 'OMNIKV_FORBIDDEN' } });
+    await run.end('SIGINT');
+    const bare = new Run([]);
+    await until(() => bare.stderr.includes('no browser was opened: there is no display'), 'a note');
+  });
+
+  it('tells under --json where it is as soon as it is there, and ends with an answer', async () => {
+    const run = new Run(['--no-open', '--json']);
+    const url = await run.url();
+    expect(await run.end('SIGTERM')).toBe(0);
+    const [first = '', last = ''] = run.stdout.split('\n');
+    expect(JSON.parse(first)).toMatchObject({ url });
+    expect(JSON.parse(last)).toMatchObject({ ok: true, url });
+  });
+});

@@ -1,0 +1,79 @@
+/**
+ * `omnikv demo`: whoever presses what the page says sees what it promises, and nothing is left of it.
+ */
+
+import { spawn, type ChildProcess } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { afterEach, describe, expect, it } from 'vitest';
+
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
+import type { ScenesAnswer } from '../../src/core/dashboard/scene.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
+import { until } from '../support/until.js';
+
+let child: ChildProcess | undefined;
+
+afterEach(() => child?.kill('SIGKILL'));
+
+async function startDemo(): Promise<{ readonly url: string; readonly directory: string }> {
+  let output = '';
+  child = spawn(process.execPath, [RUN_JS, 'demo', '--no-open'], {
+    env: cliEnvironment(),
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  for (const stream of [child.stdout, child.stderr]) {
+    stream?.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  }
+  const url = await until(
+    () => /http:\S+/.exec(output)?.[0],
+    () => output,
+  );
+  const [address = '', token = ''] = url.split('#');
+  const headers = { Authorization: `Bearer ${token}` };
+  const answer = await fetch(`${address}api/scenes`, { headers });
+  const { directory, isDemo } = (await answer.json()) as ScenesAnswer;
+  expect(isDemo).toBe(true);
+  expect(existsSync(directory)).toBe(true);
+  return { url, directory };
+}
+
+it.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
+  'leaves nothing behind, ended by %s',
+  async (signal) => {
+    const { directory } = await startDemo();
+    child?.kill(signal);
+    await until(
+      () => !existsSync(directory),
+      () => `${directory} is still there`,
+    );
+  },
+);
+
+describe.skipIf(findChromium() === undefined)(`its tour${withoutBrowser()}`, () => {
+  it('has four steps, each of which does and shows what it says', async () => {
+    const { url } = await startDemo();
+    const browser = await openBrowser();
+    try {
+      const page = await browser.newPage();
+      await page.goto(url);
+      const tour = page.locator('.tour');
+      const told: string[] = [];
+      for (const button of [/^Crash node/, /^Cut /, 'Lose the quorum', 'Heal and recover']) {
+        await tour.getByRole('button', { name: button }).click({ timeout: 60_000 });
+        const next = tour.getByRole('button', { name: /^(Next|Done)$/ });
+        await next.waitFor({ timeout: 60_000 });
+        told.push((await tour.locator('p').textContent()) ?? '');
+        await next.click();
+      }
+      expect(told).toEqual([
+        expect.stringMatching(/^Node \d leads now/),
+        expect.stringMatching(/A neighbour passes its writes on/),
+        expect.stringMatching(/^Node \d is the only one that still reaches a majority/),
+        expect.stringMatching(/^All five run again/),
+      ]);
+      expect(await tour.count()).toBe(0);
+    } finally {
+      await browser.close();
+    }
+  });
+});

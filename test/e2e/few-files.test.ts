@@ -1,0 +1,92 @@
+/**
+ * Nodes that may open few files (`ulimit -n`): clients get what the log does not need (R9).
+ */
+
+import { fork, type ChildProcess } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+
+import { ERROR_IDS } from '../../src/core/errors.js';
+import { ServerCluster, type ServerProcess } from '../support/server-process.js';
+
+const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));
+/** Two processes for each node: they may be allowed no more files than it is. */
+const CLIENTS_PER_PROCESS = 600;
+const SEGMENT_BYTES = 65_536;
+
+let directory: string;
+let cluster: ServerCluster;
+const greedy: ChildProcess[] = [];
+
+beforeEach(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'omnikv-files-'));
+  cluster = await ServerCluster.init(directory, 3);
+});
+
+afterEach(async () => {
+  for (const child of greedy.splice(0)) child.kill('SIGKILL');
+  await cluster.dispose();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+function spawnWith(openFiles: number, pid: number): ServerProcess {
+  return cluster.spawnUnder(['bash', '-c', `ulimit -n ${openFiles}; exec "$@"`, 'bash'], pid);
+}
+
+/** Idle connections to a node, as many as it takes; how each attempt ended. */
+async function occupy(pid: number): Promise<readonly string[]> {
+  const count = String(CLIENTS_PER_PROCESS);
+  const child = fork(GREEDY, [
+    cluster.clusterId,
+    String(pid),
+    cluster.layout.socketPath(pid),
+    count,
+  ]);
+  greedy.push(child);
+  return await new Promise((resolve, reject) => {
+    child.once('message', (message: { readonly ends: readonly string[] }) => resolve(message.ends));
+    child.once('exit', (status) => reject(new Error(`ended with ${status}`)));
+  });
+}
+
+function segmentCount(pid: number): number {
+  const names = readdirSync(join(cluster.layout.nodeDataDirectory(pid), 'log'));
+  return names.filter((name) => name.endsWith('.seg')).length;
+}
+
+it('idle clients take no file from the log: segments change, and all nodes stay (R9)', async () => {
+  for (const pid of cluster.pids) {
+    const path = cluster.layout.nodeConfigFile(pid);
+    const text = readFileSync(path, 'utf8');
+    writeFileSync(
+      path,
+      text.replace(/^# segment_bytes = .*$/m, `segment_bytes = ${SEGMENT_BYTES}`),
+    );
+  }
+  const nodes = cluster.pids.map((pid) => spawnWith(1_024, pid));
+  await Promise.all(nodes.map((node, at) => cluster.isUp(at + 1, node)));
+  const client = cluster.client();
+  await client.put('key', 1n);
+  const before = cluster.pids.map(segmentCount);
+  const ends = (await Promise.all([...cluster.pids, ...cluster.pids].map(occupy))).flat();
+  const refusals = ends.filter((end) => end !== 'served');
+  expect(ends.length - refusals.length).toBeGreaterThan(3 * 700);
+  for (const code of refusals) expect(ERROR_IDS).toContain(code);
+  const value = { kind: 'text', value: 'x'.repeat(SEGMENT_BYTES / 8) } as const;
+  for (let turn = 0; turn < 100; turn++) await client.put('key', value);
+  for (const [at, pid] of cluster.pids.entries()) {
+    expect(segmentCount(pid)).toBeGreaterThan((before[at] ?? 0) + 10);
+  }
+  expect(nodes.map(({ child }) => child.exitCode ?? child.signalCode)).toEqual([null, null, null]);
+}, 300_000);
+
+it('a node that may open too few files does not start, and says how many it needs (R9)', async () => {
+  expect(await spawnWith(200, 1).ended).toBe(74);
+  expect(cluster.failure(1)).toMatchObject({
+    code: 'OMNIKV_PROCESS_LIMIT',
+    message: 'ulimit -n is 200: a node needs at least 256 open files',
+  });
+});

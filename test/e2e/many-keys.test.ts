@@ -1,0 +1,86 @@
+/**
+ * Finding and deleting more keys than one request or one command line takes.
+ */
+
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { spawnSync } from 'node:child_process';
+import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.js';
+import { TempCluster } from '../support/temp-cluster.js';
+
+const cluster = new TempCluster();
+afterAll(async () => await cluster.dispose());
+
+const COUNT = 1_500;
+/** Blanks, quotes, line breaks: what a shell and xargs take apart. */
+const ODD = ['k a', "k'", 'k"', 'k\n1', 'k\t2', 'k\\t2', '-k'];
+
+/** A test that deletes none says so. */
+let areKeysLeft = false;
+beforeAll(async () => {
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+});
+beforeEach(async () => {
+  const isReady = areKeysLeft;
+  areKeysLeft = false;
+  if (isReady) return;
+  const keys = [...Array.from({ length: COUNT }, (_, at) => `k${at}`), ...ODD];
+  const puts = [...keys, 'other'].map((key) => `${JSON.stringify({ op: 'put', key, value: 1 })}\n`);
+  expect((await cluster.run(['batch'], { input: puts.join('') })).status).toBe(0);
+});
+
+function shell(script: string): string {
+  const omnikv = `omnikv() { "${process.execPath}" "${RUN_JS}" "$@"; }; export -f omnikv`;
+  const { stdout, stderr } = spawnSync('bash', ['-o', 'pipefail', '-c', `${omnikv}\n${script}`], {
+    cwd: cluster.directory,
+    env: cliEnvironment(),
+    encoding: 'utf8',
+  });
+  expect(withoutProgress(stderr)).toBe('');
+  return stdout;
+}
+
+describe('del', () => {
+  it('takes what scan lists, exactly, whatever the keys hold', async () => {
+    const left = ODD.length - 1;
+    expect(shell('omnikv scan k --keys --null | omnikv del --stdin --null')).toBe(
+      `${COUNT + left}\n`,
+    );
+    expect(await cluster.ok('scan', '--keys')).toBe('-k\nother');
+  });
+
+  it('takes more keys on its command line than one request', async () => {
+    const keys = Array.from({ length: COUNT }, (_, at) => `k${at}`);
+    expect(await cluster.ok('del', ...keys)).toBe(String(COUNT));
+    expect(await cluster.json('del', ...keys)).toMatchObject({ ok: true, count: 0 });
+    expect(await cluster.ok('get', 'other')).toBe('1');
+  });
+
+  it('takes a prefix, and never an empty one', async () => {
+    expect((await cluster.run(['del', '--prefix', ''])).status).toBe(64);
+    expect(await cluster.json('del', '--prefix', 'k')).toMatchObject({
+      ok: true,
+      count: COUNT + ODD.length - 1,
+    });
+    expect(await cluster.ok('scan', '--keys')).toBe('-k\nother');
+  });
+
+  it('reads standard input only where it is told to (U6), and lines as they are', async () => {
+    expect((await cluster.run(['del'], { input: 'k1\n' })).status).toBe(64);
+    expect((await cluster.run(['del', '-'], { input: 'k1\n' })).stdout).toBe('0\n');
+    const { stdout } = await cluster.run(['del', '--stdin'], { input: 'k1\r\nk a\nnone\n' });
+    expect(stdout).toBe('2\n');
+  });
+
+  it.each([
+    ['del', 'k1', '--prefix', 'k'],
+    ['del', '--prefix', 'k', '--stdin'],
+    ['del', 'k1', '--null'],
+    ['del', '--prefix', 'k', '--request-id', `${'0'.repeat(32)}@1`],
+    ['scan', 'k', '--null'],
+  ])('refuses flags that make no sense together: %s %s %s', async (...args) => {
+    expect((await cluster.run(args)).status).toBe(64);
+    expect(await cluster.ok('get', 'k1')).toBe('1');
+    areKeysLeft = true;
+  });
+});

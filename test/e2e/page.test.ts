@@ -1,0 +1,260 @@
+/**
+ * The dashboard's page in a real Chromium, before clusters that do not exist: how it looks in every
+ * state, theme and size, and what it sends for what a hand does. dashboard.test.ts does it to real nodes.
+ *
+ * OMNIKV_SCREENSHOTS names a directory that keeps the pictures: look at them after a change of the page.
+ */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
+import type { Lab } from '../support/lab-status.js';
+import { deedOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
+import { PageServer } from '../support/page-server.js';
+
+const KEPT = process.env.OMNIKV_SCREENSHOTS;
+const WELL: Lab = { nodes: 5, leader: 1, configurationId: 1 };
+const STAR = ['1-3', '1-4', '1-5', '3-4', '3-5', '4-5'];
+
+const STATES: Readonly<Record<string, readonly Chapter[]>> = {
+  well: [
+    {
+      ...{ lab: WELL, seconds: 100, writesPerSecond: 12_400 },
+      writers: { 1: 'done*30', 4: 'done*30' },
+    },
+  ],
+  trouble: [
+    { lab: WELL, seconds: 70, writesPerSecond: 12_400 },
+    {
+      lab: {
+        ...{ ...WELL, isServing: false, down: [5], paused: [3], cut: ['1-3', '1>2', '2-3'] },
+        ...{ unhappy: [4], faults: { '3-4': { delayMs: 50 } }, decided: { 4: 1_190 } },
+      },
+      seconds: 2,
+      writers: { 1: 'done*20 refused unknown refused unknown*4', 4: 'done*24 unknown*2' },
+    },
+  ],
+  constrained: [
+    { lab: WELL, seconds: 40, writesPerSecond: 410 },
+    { lab: { ...WELL, isServing: false, cut: [...STAR, '1-2'] }, seconds: 4 },
+    {
+      lab: { ...WELL, leader: 2, n: 5, oldLeaders: { 1: 4 }, cut: [...STAR, '1-2'] },
+      ...{ seconds: 20, writesPerSecond: 380 },
+      writers: { 1: 'done*9 unknown*9 refused*12', 4: 'done*30' },
+    },
+  ],
+  stopped: [{ lab: { nodes: 3, down: [1, 2, 3] }, seconds: 5 }],
+};
+
+const SIZES = { desk: { width: 1440, height: 900 }, phone: { width: 390, height: 844 } };
+
+const DEEDS = [
+  deedOf(1, ['scenario', 'quorum-loss']),
+  deedOf(2, ['pause', '3']),
+  deedOf(3, ['cut', '2>1']),
+  deedOf(4, ['crash', '5']),
+  deedOf(5, ['leader', 'move', '3'], { state: 'failed', answer: 'node 3 is paused' }),
+];
+
+/** Of text that stands on other text or on another node, and what sticks out. */
+function misplaced(): readonly string[] {
+  const drawn = Array.from(document.querySelectorAll('.graph text, .graph .body'));
+  const seen = drawn.filter((element) => element.getBoundingClientRect().width > 0);
+  const boxes = seen.map((element) => {
+    const { left, right, top, bottom } = element.getBoundingClientRect();
+    // The square inside of a circle; and letters leave room in their line.
+    const inset = element.matches('.body') ? (right - left) * 0.15 : 2;
+    const group = element.closest('[data-node], [data-link]');
+    const what = element.textContent || 'a node';
+    return { what, group, left, right, top: top + inset, bottom: bottom - inset };
+  });
+  const field = document.querySelector('.field')!.getBoundingClientRect();
+  const found = boxes.flatMap((one, index) => {
+    const isOut = one.left < field.left || one.right > field.right || one.bottom > field.bottom;
+    const others = boxes.slice(index + 1).filter((other) => {
+      const isApart = one.right <= other.left || other.right <= one.left;
+      return (
+        one.group !== other.group && !isApart && one.top < other.bottom && other.top < one.bottom
+      );
+    });
+    const texts = others.map((other) => `"${one.what}" on "${other.what}"`);
+    return isOut || one.top < field.top ? [...texts, `"${one.what}" sticks out`] : texts;
+  });
+  const isWide = document.documentElement.scrollWidth > document.documentElement.clientWidth;
+  return isWide ? [...found, 'the page is wider than the screen'] : found;
+}
+
+it('the page is at most 40 KiB, and loads nothing from anywhere', () => {
+  const files = ['index.html', 'page.css', 'page.js', 'icon.svg'];
+  const texts = files.map((name) =>
+    readFileSync(new URL(`../../dist/page/${name}`, import.meta.url)),
+  );
+  const bytes = texts.reduce((sum, text) => sum + gzipSync(text).length, 0);
+  expect(bytes).toBeLessThan(40 * 1024);
+  const addresses = texts.flatMap((text) => String(text).match(/https?:\/\/[^\s"'`)]+/g) ?? []);
+  expect(addresses.filter((address) => !address.startsWith('http://www.w3.org/'))).toEqual([]);
+});
+
+describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBrowser()}`, () => {
+  const server = new PageServer();
+  let browser: Browser;
+  let address: string;
+  const complaints: string[] = [];
+
+  beforeAll(async () => {
+    address = `${await server.listen()}/#secret`;
+    browser = await openBrowser();
+  });
+  afterAll(async () => {
+    await browser.close();
+    await server.close();
+  });
+  beforeEach(() => {
+    complaints.length = 0;
+    server.done.length = 0;
+    server.deeds = [];
+  });
+
+  async function open(options: Parameters<Browser['newPage']>[0] = {}): Promise<Page> {
+    const page = await browser.newPage({ viewport: SIZES.desk, ...options });
+    page.on('pageerror', ({ message }) => complaints.push(message));
+    page.on('console', (message) => {
+      if (message.type() === 'error') complaints.push(message.text());
+    });
+    await page.goto(address);
+    await page.locator('.graph').waitFor();
+    return page;
+  }
+
+  it.each(Object.entries(STATES))('looks right: %s', async (name, chapters) => {
+    server.scenes = tell(chapters);
+    server.deeds = name === 'stopped' ? [] : DEEDS;
+    const page = await open();
+    for (const size of ['desk', 'phone'] as const) {
+      await page.setViewportSize(SIZES[size]);
+      await soon(() => page.evaluate(misplaced)).toEqual([]);
+      for (const colorScheme of ['light', 'dark'] as const) {
+        await keep(page, `${name}-${size}-${colorScheme}`, colorScheme);
+      }
+    }
+    expect(complaints).toEqual([]);
+    await page.close();
+  });
+
+  it('no text stands on another, whatever the number of nodes and the width', async () => {
+    // Numbers stand where dots would move.
+    const page = await open({ reducedMotion: 'reduce' });
+    for (const nodes of [1, 3, 5, 7, 9]) {
+      const lab = { nodes, leader: nodes, decided: { 2: 1_180 }, cut: nodes > 3 ? ['1-2'] : [] };
+      server.scenes = [sceneOf(lab, { writesPerSecond: 12_400 })];
+      await page.reload();
+      await page.locator(`[data-node="${nodes}"]`).waitFor();
+      for (const width of [1440, 390, 320]) {
+        await page.setViewportSize({ width, height: width === 1440 ? 900 : 760 });
+        await soon(() => page.evaluate(misplaced), `${nodes} nodes, ${width} px`).toEqual([]);
+        await keep(page, `nodes-${nodes}-${width}`);
+      }
+    }
+    await page.close();
+  });
+
+  it('a click chooses, a line that is drawn cuts, and each sends one command', async () => {
+    server.scenes = tell([{ lab: { ...WELL, cut: ['1-2'] }, seconds: 70 }]);
+    const page = await open();
+    const middle = async (selector: string) => {
+      const box = (await page.locator(selector).boundingBox())!;
+      return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
+    };
+    await page.mouse.click(...at(await middle('[data-node="4"] .body')));
+    await page.getByRole('button', { name: 'Crash' }).click();
+    await page.mouse.click(...at(await middle('[data-link="3-4"] line')));
+    await page.getByRole('button', { name: 'Cut 4 → 3' }).click();
+    // Around node 1, whose link with node 2 is cut already.
+    const one = await middle('[data-node="1"] .body');
+    await page.mouse.move(one.x - 200, one.y + 70);
+    await page.mouse.down();
+    await page.mouse.move(one.x, one.y + 70, { steps: 3 });
+    await page.mouse.move(one.x + 200, one.y + 70, { steps: 3 });
+    await soon(() => page.locator('.message').textContent()).toBe('omnikv cut 1-3 1-4 1-5');
+    await page.mouse.up();
+    await page.getByRole('button', { name: 'Heal', exact: true }).click();
+    await soon(() => server.done).toEqual(['crash 4', 'cut 4>3', 'cut 1-3 1-4 1-5', 'heal']);
+    expect(await page.locator('.deeds code').allTextContents()).toContain("omnikv cut '4>3'");
+    expect(complaints).toEqual([]);
+    await page.close();
+  });
+
+  it('all of it goes by keyboard alone, and nothing can be done to the past', async () => {
+    server.scenes = tell([{ lab: WELL, seconds: 70 }]);
+    const page = await open();
+    const press = async (...keys: readonly string[]) => {
+      for (const key of keys) await page.keyboard.press(key);
+    };
+    // Past the button for colours.
+    await press('Tab', 'Tab', 'ArrowRight', 'ArrowRight', 'p', 'i', 'l', 'x', 'h');
+    await press('End', 'c', 'Enter', 'Enter');
+    const done = [
+      'pause 3',
+      'cut 3-others',
+      'leader move 3',
+      'crash 3',
+      'heal',
+      'cut 4-5',
+      'cut 4-5',
+    ];
+    await soon(() => server.done).toEqual(done);
+    await press(',', 'x');
+    await soon(() => page.locator('.sentence').textContent()).toMatch(/^\d\d:04:29: All well/);
+    expect(await page.getByRole('button', { name: 'Heal', exact: true }).isDisabled()).toBe(true);
+    await press('.');
+    await soon(() => page.locator('.sentence').textContent()).toMatch(/^All well/);
+    expect(server.done).toEqual(done);
+    await page.close();
+  });
+
+  it('writers start at two nodes, and move to the one that is chosen', async () => {
+    server.scenes = [sceneOf(WELL)];
+    const page = await open();
+    const card = page.locator('.writers');
+    await card.getByRole('combobox').nth(1).selectOption('3');
+    await card.getByRole('button', { name: 'Start' }).click();
+    await soon(() => server.done).toEqual(['/api/writers {"nodes":[1,3]}']);
+    await page.close();
+  });
+
+  it('the token leaves the address; without one the page says what to open', async () => {
+    server.scenes = [sceneOf(WELL)];
+    const page = await open();
+    expect(page.url()).not.toContain('secret');
+    const other = await browser.newPage();
+    await other.goto(address.replace('secret', ''));
+    await soon(() => other.locator('.sentence').textContent()).toContain('may not look');
+    await other.close();
+    await page.close();
+  });
+});
+
+function at({ x, y }: { readonly x: number; readonly y: number }): [x: number, y: number] {
+  return [x, y];
+}
+
+/** Waits for it, as long as the machine needs. */
+function soon<A>(ask: () => A, message = '') {
+  return expect.poll(ask, { timeout: 30_000, message });
+}
+
+async function keep(
+  page: Page,
+  name: string,
+  colorScheme: 'light' | 'dark' = 'light',
+): Promise<void> {
+  if (KEPT === undefined) return;
+  await page.emulateMedia({ colorScheme });
+  const path = join(KEPT, `${name}.png`);
+  // Colours that are on their way are nobody's look.
+  await page.screenshot({ path, fullPage: name.includes('phone'), animations: 'disabled' });
+}

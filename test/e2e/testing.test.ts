@@ -1,0 +1,243 @@
+/**
+ * `omnikv/testing` as a test uses it: faults under load, a verdict, and nothing left behind, however
+ * the test ends.
+ */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { afterAll, describe, expect, it, vi } from 'vitest';
+
+import { parseHistory } from '../../src/core/checker/index.js';
+import { connectToCluster, discardCluster, findCluster } from '../../src/core/cluster/index.js';
+import { OmnikvError } from '../../src/core/errors.js';
+import {
+  startCluster,
+  type StartClusterOptions,
+  type TestCluster,
+} from '../../src/core/testing/index.js';
+import { cliEnvironment } from '../support/cli.js';
+import { until } from '../support/until.js';
+
+const UNCLOSED = fileURLToPath(new URL('../support/unclosed-cluster.js', import.meta.url));
+
+const made: string[] = [];
+
+/** Removed at the end even if the test that made it has failed. */
+async function start(options?: StartClusterOptions): Promise<TestCluster> {
+  const cluster = await startCluster(options);
+  made.push(cluster.dir);
+  return cluster;
+}
+
+/** Nodes, the reaper, and the shell that waits to become it. */
+function processesNaming(dir: string): readonly string[] {
+  const names = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  return names.filter((name) => {
+    try {
+      return readFileSync(`/proc/${name}/cmdline`, 'utf8').includes(dir);
+    } catch {
+      return false;
+    }
+  });
+}
+
+async function nothingIsLeft(dir: string): Promise<void> {
+  await until(
+    () => !existsSync(dir) && processesNaming(dir).length === 0,
+    () => `${dir} is there: ${existsSync(dir)}; processes ${processesNaming(dir).join(', ')}`,
+  );
+}
+
+async function codeOf(call: Promise<unknown>): Promise<unknown> {
+  return await call.then(
+    () => 'no error',
+    (error: unknown) => (error instanceof OmnikvError ? error.code : error),
+  );
+}
+
+function faultsIn(cluster: TestCluster): unknown {
+  const text = readFileSync(join(cluster.dir, 'run/links.json'), 'utf8');
+  return (JSON.parse(text) as { readonly faults: readonly unknown[] }).faults;
+}
+
+afterAll(async () => {
+  for (const dir of made) await discardCluster(dir);
+});
+
+describe('a cluster in a test', () => {
+  it('S2: loses nothing when its leader dies under load', async () => {
+    await using cluster = await start({ record: true });
+    const kv = await cluster.connect();
+    const keys = Array.from({ length: 100 }, (_, i) => `order:${i}`);
+    const writes = Promise.all(keys.map(async (key, i) => await kv.put(key, BigInt(i))));
+    await cluster.crash('leader');
+    await cluster.recover();
+    await writes;
+    await cluster.verify();
+  });
+
+  it('replaces nodes, the leader among them, while a program writes', async () => {
+    await using cluster = await start({ record: true });
+    const kv = await cluster.connect();
+    const writes = Array.from({ length: 200 }, (_, i) => kv.put(`order:${i}`, BigInt(i)));
+    await cluster.crash('2');
+    await cluster.replace('2');
+    await cluster.replace('leader');
+    await Promise.all(writes);
+    expect(findCluster({ directory: cluster.dir }).pids).toHaveLength(3);
+    await cluster.verify();
+  });
+
+  it('has the faults of the command line, in its words', async () => {
+    await using cluster = await start({ record: true });
+    const kv = await cluster.connect();
+    await kv.put('a', 1n);
+    await cluster.pause('leader');
+    await kv.put('a', 2n);
+    expect(await codeOf(cluster.verify())).toBe('OMNIKV_NODE_DOWN');
+    await cluster.resume();
+    await cluster.pause('followers', { forMs: 50 });
+    await cluster.cut('1>3 2-3');
+    expect(faultsIn(cluster)).toHaveLength(3);
+    await kv.increment('a');
+    await cluster.heal();
+    expect(faultsIn(cluster)).toEqual([]);
+    await cluster.waitFor('synced');
+    const leader = await cluster.moveLeader();
+    expect(await cluster.moveLeader()).not.toBe(leader);
+    const load = Promise.all(Array.from({ length: 50 }, async () => await kv.increment('n')));
+    await cluster.chaos({ forMs: 500, seed: 7 });
+    await load;
+    await cluster.verify();
+  });
+
+  it('says what is wrong with a call, and what a test can do', async () => {
+    const two = 2 as unknown as string;
+    expect(await codeOf(start({ nodes: 0 }))).toBe('OMNIKV_USAGE');
+    await using cluster = await start({ nodes: 1 });
+    const problem = await cluster.crash('leadr').catch((error: unknown) => error);
+    expect(problem).toMatchObject({ code: 'OMNIKV_UNKNOWN_NODE' });
+    expect((problem as OmnikvError).message).toContain('did you mean leader?');
+    expect((problem as OmnikvError).suggestions.join()).not.toContain('omnikv status');
+    for (const call of [
+      cluster.crash(two),
+      cluster.cut('1'),
+      cluster.pause('1', { forMs: Number.NaN }),
+      cluster.chaos({ forMs: 100, mix: 'fire' }),
+      cluster.chaos({ forMs: 100, seed: -1 }),
+      cluster.waitFor('lunch' as 'leader'),
+    ]) {
+      expect(await codeOf(call)).toBe('OMNIKV_USAGE');
+    }
+    await cluster.crash('1');
+    expect(await codeOf(cluster.pause('1'))).toBe('OMNIKV_NODE_DOWN');
+  });
+
+  it('never meets another one: eight at once', async () => {
+    const numbers = Array.from({ length: 8 }, (_, i) => BigInt(i));
+    const found = numbers.map(async (number) => {
+      await using cluster = await start({ nodes: 1 });
+      const kv = await cluster.connect();
+      await kv.put('number', number);
+      await cluster.crash('all');
+      await cluster.recover();
+      return await kv.get('number');
+    });
+    expect(await Promise.all(found)).toEqual(numbers);
+  });
+});
+
+describe('what a test leaves behind', () => {
+  it('is nothing when it closes the cluster, whatever is under way', async () => {
+    const cluster = await start();
+    await cluster.crash('3');
+    const beside = cluster.pause('2', { forMs: 60_000 });
+    const forgotten = codeOf(cluster.waitFor('synced'));
+    // May come to its end or not: a node that it starts must end in any case.
+    const recovering = codeOf(cluster.recover('3'));
+    await cluster.close();
+    await cluster.close();
+    expect(existsSync(cluster.dir)).toBe(false);
+    expect(processesNaming(cluster.dir)).toEqual([]);
+    await beside;
+    expect(await forgotten).toBe('OMNIKV_USAGE');
+    expect(['OMNIKV_USAGE', 'no error']).toContain(await recovering);
+    expect(await codeOf(cluster.crash('1'))).toBe('OMNIKV_USAGE');
+  });
+
+  it('is nothing when the cluster cannot start, and the error says what the node said', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'omnikv-unstarted-'));
+    made.push(directory);
+    vi.stubEnv('TMPDIR', directory);
+    vi.stubEnv('OMNIKV_NODE_OPTIONS', '--no-such-option');
+    try {
+      await expect(startCluster()).rejects.toThrow(/node \d ended .*--no-such-option/);
+    } finally {
+      vi.unstubAllEnvs();
+    }
+    expect(readdirSync(directory)).toEqual([]);
+    expect(processesNaming(directory)).toEqual([]);
+  });
+
+  it.each([
+    ['when it is killed with a node paused', 'stay'],
+    ['when it ends and has forgotten to close the cluster', 'leave'],
+  ])('is nothing %s', async (_name, mode) => {
+    const child = spawn(process.execPath, [UNCLOSED, mode], {
+      env: cliEnvironment(),
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    const exit = once(child, 'exit');
+    const lines = createInterface(child.stderr);
+    const [dir] = (await once(lines, 'line')) as [string];
+    made.push(dir);
+    if (mode === 'stay') {
+      // Three nodes, one of them stopped, and the shell.
+      expect(processesNaming(dir)).toHaveLength(4);
+      child.kill('SIGKILL');
+    }
+    expect(await exit).toEqual(mode === 'stay' ? [null, 'SIGKILL'] : [0, null]);
+    await nothingIsLeft(dir);
+  });
+
+  it('is nothing when it is killed while the cluster starts', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'omnikv-starting-'));
+    made.push(directory);
+    const child = spawn(process.execPath, [UNCLOSED, 'stay'], {
+      env: cliEnvironment({ TMPDIR: directory }),
+      stdio: 'ignore',
+    });
+    const exit = once(child, 'exit');
+    // The shell and a first node.
+    await until(() => processesNaming(directory).length >= 2, 'a node is started');
+    child.kill('SIGKILL');
+    await exit;
+    const isGone = () => processesNaming(directory).length + readdirSync(directory).length === 0;
+    await until(isGone, () => `left: ${readdirSync(directory).join(', ')}`);
+  });
+
+  it('is the evidence when an answer was wrong, and no process', async () => {
+    const cluster = await start({ record: true });
+    const kv = await cluster.connect();
+    await kv.put('a', 1n);
+    // Not in the history: as if the store had made it up.
+    const found = findCluster({
+      workingDirectory: cluster.dir,
+      environment: { temporaryDirectory: tmpdir() },
+    });
+    const other = await connectToCluster(found);
+    await other.put('a', 2n);
+    other.close();
+    await kv.get('a');
+    expect(await codeOf(cluster.verify())).toBe('OMNIKV_NOT_LINEARIZABLE');
+    await cluster.close();
+    expect(processesNaming(cluster.dir)).toEqual([]);
+    const history = parseHistory(readFileSync(join(cluster.dir, 'history.ndjson'), 'utf8'));
+    expect(history).toMatchObject({ ok: true, entries: { length: 2 } });
+  });
+});

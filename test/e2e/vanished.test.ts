@@ -1,0 +1,167 @@
+/**
+ * What can vanish from under a cluster that runs: its files in `run/`, its sockets, its directory.
+ * What vanishes is made again, or named; no process is left behind, and none of another cluster is hit.
+ */
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterEach, describe, expect, it } from 'vitest';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const SOCKETLESS = fileURLToPath(new URL('../support/socketless-disk.c', import.meta.url));
+const hasCompiler = spawnSync('cc', ['--version']).status === 0;
+if (!hasCompiler) process.stdout.write('left out: a socketless disk needs a C compiler (cc)\n');
+
+const made: TempCluster[] = [];
+
+afterEach(async () => {
+  for (const cluster of made.splice(0).reverse()) await cluster.dispose();
+});
+
+async function started(name = ''): Promise<TempCluster> {
+  const cluster = new TempCluster(name);
+  made.push(cluster);
+  await cluster.ok('init', '--nodes', '3');
+  await cluster.ok('start');
+  await cluster.ok('put', 'key', '5');
+  return cluster;
+}
+
+describe('files in run/', () => {
+  const commands = ['stop', 'crash 3', 'restart 3', 'destroy --yes'];
+  it.each(commands)('removed under a node: %s finds its process (D29, S5)', async (command) => {
+    const cluster = await started();
+    const before = cluster.livingProcesses();
+    const { nodes } = await cluster.json('status');
+    const { osPid } = (nodes as { osPid: number }[])[2]!;
+    for (const name of ['node3.json', 'node3.spawn.json']) rmSync(cluster.path('run', name));
+    await cluster.ok(...command.split(' '));
+    expect(before).toContain(osPid);
+    expect(cluster.livingProcesses()).not.toContain(osPid);
+  });
+});
+
+describe('what can be made again is (S12)', () => {
+  it('the whole of run/: commands reach the nodes, and nodes each other', async () => {
+    const cluster = await started();
+    const before = cluster.livingProcesses();
+    // The nodes make files in it meanwhile.
+    rmSync(cluster.path('run'), { recursive: true, maxRetries: 10 });
+    const socketOf = (pid: number): string => cluster.path('run', `node${pid}.sock`);
+    await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
+    expect(await cluster.ok('get', 'key')).toBe('5');
+    expect((await cluster.json('status')).health).toBe('healthy');
+    // Links that break are dialled anew, at the sockets that are there now.
+    await cluster.ok('restart', '1');
+    await cluster.ok('wait', '--for', 'synced');
+    expect(cluster.livingProcesses()).toEqual(expect.arrayContaining(before.slice(1)));
+    expect((await cluster.json('status')).health).toBe('healthy');
+  });
+
+  it('a short directory, in its place or in another that start chooses (N2)', async () => {
+    const cluster = await started('deep/'.repeat(24));
+    const pointer = cluster.path('run', 'sockets');
+    const pointed = () => readFileSync(pointer, 'utf8').split('\n')[0] ?? '';
+    const first = pointed();
+    rmSync(first, { recursive: true, maxRetries: 10 });
+    const socketOf = (pid: number): string => join(first, `node${pid}.sock`);
+    await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
+    expect(await cluster.ok('get', 'key')).toBe('5');
+    // As an earlier version left them: in the runtime directory, which ends with the login.
+    const login = join(cluster.root, 'login');
+    mkdirSync(login);
+    const [, owner = ''] = readFileSync(pointer, 'utf8').split('\n');
+    writeFileSync(pointer, `${login}/omnikv-x\n${owner}\n`);
+    await until(() => existsSync(`${login}/omnikv-x/node3.sock`), 'a socket where it was');
+    rmSync(login, { recursive: true, maxRetries: 10 });
+    expect((await cluster.run(['get', 'key', '--timeout', '100ms'])).status).toBe(69);
+    const processes = cluster.livingProcesses();
+    await cluster.ok('start');
+    expect(pointed()).toBe(first);
+    expect(await cluster.ok('get', 'key')).toBe('5');
+    expect(cluster.livingProcesses()).toEqual(processes);
+  });
+});
+
+describe('what cannot be made again is named (S12)', () => {
+  it('a node whose data has gone ends rather than write where nobody looks', async () => {
+    const cluster = await started();
+    rmSync(cluster.path('data', 'node2'), { recursive: true, maxRetries: 10 });
+    await cluster.ok('wait', '--for', 'node=2:down');
+    expect(await cluster.ok('logs', '2')).toContain('OMNIKV_DATA_MISSING');
+    expect(await cluster.ok('get', 'key')).toBe('5');
+    expect((await cluster.json('recover', '2')).error?.code).toBe('OMNIKV_DATA_MISSING');
+  });
+
+  it('nodes of a cluster directory that was removed end, and make nothing of it again', async () => {
+    const cluster = await started('lab');
+    // Its nodes still write there.
+    rmSync(cluster.path(), { recursive: true, maxRetries: 10 });
+    await until(() => cluster.livingProcesses().length === 0, 'all nodes end');
+    expect(existsSync(cluster.path())).toBe(false);
+    mkdirSync(cluster.path());
+  });
+});
+
+describe('a cluster directory that is copied while it runs', () => {
+  it('is a cluster of its own, down, and neither has power over the other', async () => {
+    const cluster = await started('lab');
+    const before = cluster.livingProcesses();
+    execFileSync('cp', ['-r', cluster.path(), cluster.path('../copy')]);
+    const inCopy = ['--dir', '../copy'];
+    expect((await cluster.run(['get', 'key', ...inCopy])).status).toBe(69);
+    expect((await cluster.run(['stop', ...inCopy])).status).toBe(0);
+    await cluster.ok('start', ...inCopy);
+    await cluster.ok('put', 'key', '6', ...inCopy);
+    expect(await cluster.ok('get', 'key')).toBe('5');
+    expect(await cluster.ok('get', 'key', ...inCopy)).toBe('6');
+    await cluster.ok('destroy', '--yes', ...inCopy);
+    expect(cluster.livingProcesses()).toEqual(before);
+    expect(await cluster.ok('get', 'key')).toBe('5');
+  });
+
+  it('refuses to start where its nodes are of different moments, and names the way', async () => {
+    const cluster = await started('lab');
+    const copy = cluster.path('../copy');
+    execFileSync('cp', ['-r', cluster.path(), copy]);
+    for (let index = 0; index < 20; index++) await cluster.ok('incr', 'n');
+    rmSync(join(copy, 'data', 'node2'), { recursive: true });
+    execFileSync('cp', ['-r', cluster.path('data', 'node2'), join(copy, 'data')]);
+    for (const command of ['start', 'recover']) {
+      const refused = await cluster.json(command, '--dir', copy);
+      expect([refused.status, refused.error?.code]).toEqual([65, 'OMNIKV_INCONSISTENT_COPY']);
+    }
+    // As the error says.
+    await cluster.ok('stop');
+    rmSync(copy, { recursive: true });
+    execFileSync('cp', ['-r', cluster.path(), copy]);
+    for (const directory of [copy, cluster.path()]) {
+      await cluster.ok('start', '--dir', directory);
+      expect(await cluster.ok('incr', 'n', '--dir', directory)).toBe('21');
+    }
+    await cluster.ok('destroy', '--yes', '--dir', copy);
+  });
+});
+
+describe('a shared folder that takes no sockets', () => {
+  it.runIf(hasCompiler)('holds a cluster whose sockets lie in a short directory (N2)', async () => {
+    const cluster = new TempCluster();
+    made.push(cluster);
+    const library = join(mkdtempSync(join(cluster.root, 'library-')), 'socketless-disk.so');
+    execFileSync('cc', ['-shared', '-fPIC', '-o', library, SOCKETLESS, '-ldl']);
+    const environment = { LD_PRELOAD: library, SOCKETLESS: cluster.root };
+    for (const command of ['init --nodes 3', 'start', 'put key 5', 'restart 2', 'status']) {
+      const { status, stderr } = await cluster.run(command.split(' '), { environment });
+      expect(status, `${command}: ${stderr}`).toBe(0);
+    }
+    const [directory = ''] = readFileSync(cluster.path('run', 'sockets'), 'utf8').split('\n');
+    expect(existsSync(join(directory, 'node1.sock'))).toBe(true);
+    // Commands need no variable to find the nodes.
+    expect(await cluster.ok('get', 'key')).toBe('5');
+    await cluster.ok('destroy', '--yes');
+    expect(existsSync(directory)).toBe(false);
+  });
+});
