@@ -23,7 +23,7 @@ import { Outbox } from './roles/outbox.js';
 import type { Part } from './roles/learner.js';
 import type { ProtocolEvent } from './roles/protocol-context.js';
 import type { ReadFailure, ReadOutcome } from './roles/reads.js';
-import { ReplicatedLog } from './log/replicated-log.js';
+import { ReplicatedLog, type MeasuredEntries } from './log/replicated-log.js';
 import type { ElectionStatus, ParticipantStatus } from './roles/participant-status.js';
 import type { NextMembers } from './reconfiguration.js';
 import { plainStopSigns } from './model/stop-sign.js';
@@ -102,17 +102,28 @@ export class OmniPaxos<T> {
 
   /** The same for several entries at once: one storage batch, all or none taken. */
   appendAll(entries: readonly T[]): void {
-    this.#assertAlive();
-    const isList: boolean = Array.isArray(entries);
-    if (!isList) throw invalidInput('appendAll takes an array of entries');
-    const measured = this.#log.measure(entries);
-    for (const entry of entries) {
-      if (this.#log.isStopSign(entry)) throw invalidInput('only reconfigure makes a stop sign');
-    }
+    const measured = this.#checkEntries(entries);
     const totalBytes = measured.sizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0);
     const code = this.#part.proposals.refusal(totalBytes);
     if (code !== undefined) throw new OmnikvError(code, refusalMessage(code, totalBytes));
     this.#input(() => this.#part.proposals.propose(measured));
+  }
+
+  /**
+   * Appends entries to this server's own log during the call, after any proposals that it has already taken. Use it
+   * for entries that only the current leader may write, such as a reading of its clock: they are never buffered or
+   * forwarded. They may still be lost with the leader, like any undecided entry.
+   *
+   * Returns false, and changes nothing, unless this server leads in the Accept phase, has an accept quorum, has no stop
+   * sign at the end of its log and has capacity for the entries. Throws OMNIKV_INVALID_ENTRY.
+   */
+  appendNow(entries: readonly T[]): boolean {
+    const measured = this.#checkEntries(entries);
+    let isAppended = false;
+    this.#input(() => {
+      isAppended = this.#part.proposals.appendNow(measured);
+    });
+    return isAppended;
   }
 
   /** Why `append` of entries of this encoded size would be refused now, if it would. */
@@ -355,6 +366,17 @@ export class OmniPaxos<T> {
       this.#failure = error;
       throw error;
     }
+  }
+
+  #checkEntries(entries: readonly T[]): MeasuredEntries<T> {
+    this.#assertAlive();
+    const isList: boolean = Array.isArray(entries);
+    if (!isList) throw invalidInput('appendAll takes an array of entries');
+    const measured = this.#log.measure(entries);
+    for (const entry of entries) {
+      if (this.#log.isStopSign(entry)) throw invalidInput('only reconfigure makes a stop sign');
+    }
+    return measured;
   }
 
   /** One that the log would name, and the storage does not have, would be missing at the next start (D25). */

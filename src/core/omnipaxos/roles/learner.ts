@@ -35,7 +35,7 @@ export interface Part<T> extends Pick<
   | 'takeReadOutcomes'
   | 'tick'
 > {
-  readonly proposals: Pick<Proposals<T>, 'canReplicateMore' | 'propose' | 'refusal'>;
+  readonly proposals: Pick<Proposals<T>, 'appendNow' | 'canReplicateMore' | 'propose' | 'refusal'>;
 }
 
 /** One question in so many goes to a source that did not answer the last one. */
@@ -50,6 +50,7 @@ function nothing(): void {
 export class Outsider<T> implements Part<T> {
   readonly catchUp: CatchUp<T>;
   readonly proposals: Part<T>['proposals'] = {
+    appendNow: () => false,
     canReplicateMore: true,
     refusal: () => 'OMNIKV_NOT_LEADER',
     propose: nothing,

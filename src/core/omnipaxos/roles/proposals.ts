@@ -79,6 +79,20 @@ export class Proposals<T> {
     if (this.#entries.length >= this.#options.batchSize) this.#dispatch();
   }
 
+  /** See `OmniPaxos.appendNow`. Waiting proposals go first, even if the links are full or their batch is not. */
+  appendNow({ entries, sizes }: MeasuredEntries<T>): boolean {
+    const { leadership } = this.#destination();
+    if (leadership?.takesEntries !== true) return false;
+    if (this.refusal(sizes.reduce((sum, size) => sum + size, 0)) !== undefined) return false;
+    const waiting = this.#take({ paceBytes: Infinity, roomBytes: Infinity });
+    const batch = {
+      entries: [...waiting.entries, ...entries],
+      sizes: [...waiting.sizes, ...sizes],
+    };
+    if (batch.entries.length > 0) leadership.append(batch);
+    return true;
+  }
+
   /** From another server. One that cannot be taken is dropped: its owner repeats it (H12). */
   proposeForwarded(entries: readonly T[]): void {
     if (this.#destination().leadership === undefined) return;

@@ -12,6 +12,7 @@ export type { OmniPaxosStatus } from '../../omnipaxos/omnipaxos.js';
 export type Consensus = Pick<
   OmniPaxos<Uint8Array>,
   | 'appendAll'
+  | 'appendNow'
   | 'compact'
   | 'installSnapshot'
   | 'reconfigure'
