@@ -198,8 +198,8 @@ function inAscii(code) {
 const foreign = await bundle('dist/cli/short-path.js', 'dist/short-path.js');
 if (foreign.length > 0) throw new Error(`the short path loads ${foreign.join(', ')}`);
 await bundle('dist/core/server/main.js', 'dist/core/server/main.bundle.cjs');
-await takeInPackages('dist/core/cluster/cli-lock.js');
-await takeInPackages('dist/core/cluster/execa.js');
+await takeInPackages('dist/core/cluster/directory/cli-lock.js');
+await takeInPackages('dist/core/cluster/processes/execa.js');
 await takeInPackages('dist/core/config/config-schema.js');
 await takeInPackages('dist/core/config/toml-document.js');
 await bundleCommandLine();

@@ -8,7 +8,7 @@
  */
 
 import { openHandle } from '../core/client/index.js';
-import { findCluster } from '../core/cluster/find-cluster.js';
+import { findCluster } from '../core/cluster/directory/find-cluster.js';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
 import { AnsweredError } from './terminal/answered-error.js';
 import { givenDirectory } from './base/arguments.js';

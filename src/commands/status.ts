@@ -15,7 +15,7 @@ import {
   loopDelays,
   statusNotes,
 } from '../cli/views/render-status.js';
-import { collectPicture, statusToJson } from '../core/cluster/index.js';
+import { collectOverview, statusToJson } from '../core/cluster/index.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -45,7 +45,7 @@ export default class Status extends ClusterCommand {
     const { flags } = await this.parse(Status);
     const cluster = this.findCluster(flags);
     const { status, picture } = await this.step('asking the nodes', async () => {
-      return await collectPicture(cluster, { timeoutMs: flags.timeout });
+      return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
     const faults = renderFaults(faultsBeyondMatrix(status), Date.now());
     const lines = [

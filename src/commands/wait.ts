@@ -6,7 +6,7 @@ import { string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { sentenceOn, statusToJson } from '../core/cluster/index.js';
-import { collectPicture, parseWaitCondition, waitFor } from '../core/cluster/index.js';
+import { collectOverview, parseWaitCondition, waitFor } from '../core/cluster/index.js';
 
 export default class Wait extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -31,7 +31,7 @@ export default class Wait extends ClusterCommand {
     const condition = parseWaitCondition(flags.for, cluster.pids);
     const { status } = await this.step(`waiting for ${flags.for}`, async () => {
       await waitFor(cluster, { condition, timeoutMs: flags.timeout });
-      return await collectPicture(cluster, { timeoutMs: flags.timeout });
+      return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
     this.output.prose(sentenceOn(status));
     this.output.success(statusToJson(status));

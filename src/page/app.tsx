@@ -17,7 +17,7 @@ import { Help } from './help.js';
 import { sceneAt } from './history.js';
 import { useDeeds, useSize, useTheme, useWatched, type Notice } from './hooks.js';
 import { KeyForm } from './key-form.js';
-import type { ClusterPicture, Deed, Scene } from './state/scene.js';
+import type { ClusterOverview, Deed, Scene } from './state/scene.js';
 import { isSame, type Selection } from './state/selection.js';
 import type { Server } from './server.js';
 import { Stage } from './stage.js';
@@ -169,7 +169,7 @@ function Announcer({ sentence }: { readonly sentence: string }): JSX.Element {
 }
 
 /** The leader at first; then what a person chose, also when another leads: keys act on it. */
-function useSelection(picture: ClusterPicture) {
+function useSelection(picture: ClusterOverview) {
   const pids = [...picture.nodes, ...picture.outsiders].map(({ pid }) => pid);
   const [selected, select] = useState<Selection>(() => {
     return { kind: 'node', pid: leaderShown(picture) ?? pids[0] ?? 1 };

@@ -5,11 +5,11 @@
 import { useEffect, useRef } from 'preact/hooks';
 
 import { actionsOn, healing } from './state/commands.js';
-import type { ClusterPicture } from './state/scene.js';
+import type { ClusterOverview } from './state/scene.js';
 import type { Selection } from './state/selection.js';
 
 export interface KeysProps {
-  readonly picture: ClusterPicture;
+  readonly picture: ClusterOverview;
   readonly selected: Selection;
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;

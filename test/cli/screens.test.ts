@@ -12,11 +12,11 @@ import { drawTop } from '../../src/cli/views/draw-top.js';
 import type { TimedLine } from '../../src/cli/views/event-lines.js';
 import { renderWhy } from '../../src/cli/views/render-why.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
-import { eventsBetween } from '../../src/core/cluster/picture/cluster-events.js';
-import { describeEvent } from '../../src/core/cluster/picture/describe-events.js';
-import type { ClusterPicture } from '../../src/core/cluster/picture/cluster-picture.js';
-import { explainLeader } from '../../src/core/cluster/picture/why-leader.js';
-import { explainStuck } from '../../src/core/cluster/picture/why-stuck.js';
+import { eventsBetween } from '../../src/core/admin/events/cluster-events.js';
+import { describeEvent } from '../../src/core/admin/events/describe-events.js';
+import type { ClusterOverview } from '../../src/core/admin/status/cluster-overview.js';
+import { explainLeader } from '../../src/core/admin/diagnosis/why-leader.js';
+import { explainStuck } from '../../src/core/admin/diagnosis/why-stuck.js';
 import { labPicture, type Lab } from '../support/lab-status.js';
 
 const SIZES = [
@@ -59,7 +59,7 @@ const STATES: Readonly<Record<string, Lab>> = {
 function eventsBefore(lab: Lab): TimedLine[] {
   const whole = labPicture({ nodes: lab.nodes, leader: 2, n: 3 });
   const first = labPicture({ nodes: lab.nodes, leader: 1 });
-  const between = (atMs: number, [before, after]: readonly [ClusterPicture, ClusterPicture]) =>
+  const between = (atMs: number, [before, after]: readonly [ClusterOverview, ClusterOverview]) =>
     eventsBetween(before, after).map((event) => ({ atMs, text: describeEvent(event) }));
   return [
     { atMs: -65_000, text: 'node 1 crashed' },

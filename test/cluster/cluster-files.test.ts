@@ -4,7 +4,10 @@
 
 import { expect, it } from 'vitest';
 
-import { ensureDirectory, writeFileAtomically } from '../../src/core/cluster/cluster-files.js';
+import {
+  ensureDirectory,
+  writeFileAtomically,
+} from '../../src/core/cluster/directory/cluster-files.js';
 import { crashStates, worstCase } from '../support/crash-states.js';
 import { MemoryFileSystem } from '../support/memory-file-system.js';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { discardCluster, pauseNodes, startNodes } from '../../src/core/cluster/index.js';
-import { inspectNode } from '../../src/core/cluster/nodes/node-process.js';
-import { processesStartedIn } from '../../src/core/cluster/nodes/process-search.js';
+import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
+import { processesStartedIn } from '../../src/core/cluster/processes/process-search.js';
 import { FakeCluster, type Behaviour, type FakeClusterOptions } from '../support/fake-cluster.js';
 import { until } from '../support/until.js';
 

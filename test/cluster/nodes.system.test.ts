@@ -18,7 +18,7 @@ import {
   waitFor,
   type Cluster,
 } from '../../src/core/cluster/index.js';
-import { inspectNode } from '../../src/core/cluster/nodes/node-process.js';
+import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
 import { readProcessStat } from '../../src/core/platform/linux/processes.js';
 import { machine } from '../../src/core/platform/machine.js';
 import { FakeCluster } from '../support/fake-cluster.js';

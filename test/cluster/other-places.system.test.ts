@@ -27,7 +27,7 @@ import {
   initCluster,
   startNodes,
 } from '../../src/core/cluster/index.js';
-import { inspectNode } from '../../src/core/cluster/nodes/node-process.js';
+import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
 import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { readIdentity } from '../../src/core/storage/index.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';

@@ -16,7 +16,7 @@ import {
   waitFor,
   type Cluster,
 } from '../../src/core/cluster/index.js';
-import { inspectNode } from '../../src/core/cluster/nodes/node-process.js';
+import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
 import { FakeCluster } from '../support/fake-cluster.js';
 import { until } from '../support/until.js';
 

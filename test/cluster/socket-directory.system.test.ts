@@ -20,7 +20,7 @@ import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { destroyCluster, findCluster, type Cluster } from '../../src/core/cluster/index.js';
-import { prepareSocketDirectory } from '../../src/core/cluster/socket-directory.js';
+import { prepareSocketDirectory } from '../../src/core/cluster/directory/socket-directory.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
 
 let runtimeDirectory: string;

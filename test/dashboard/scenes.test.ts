@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { Scenes, type ToldScene } from '../../src/core/dashboard/scenes.js';
-import type { PastEvent } from '../../src/core/cluster/picture/past-events.js';
+import type { PastEvent } from '../../src/core/admin/events/past-events.js';
 import { labPicture, type Lab } from '../support/lab-status.js';
 
 const WHOLE: Lab = { nodes: 3, leader: 1 };

@@ -7,8 +7,8 @@ import type {
   ClusterStatus,
   NodeState,
   NodeView,
-} from '../../src/core/cluster/picture/cluster-status.js';
-import { pictureOf, type ClusterPicture } from '../../src/core/cluster/picture/cluster-picture.js';
+} from '../../src/core/admin/status/cluster-status.js';
+import { overviewOf, type ClusterOverview } from '../../src/core/admin/status/cluster-overview.js';
 import {
   CUT,
   NO_FAULT,
@@ -54,8 +54,8 @@ export interface Lab {
   readonly isOld?: boolean;
 }
 
-export function labPicture(lab: Lab): ClusterPicture {
-  return pictureOf(labStatus(lab));
+export function labPicture(lab: Lab): ClusterOverview {
+  return overviewOf(labStatus(lab));
 }
 
 export function labStatus(lab: Lab): ClusterStatus {

@@ -8,7 +8,7 @@ import { string } from '@oclif/core/args';
 import { findCluster, whoRuns, type Cluster } from '../../core/cluster/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import { BaseCommand } from './base-command.js';
-import { describeTooFew } from '../../core/cluster/picture/describe-situation.js';
+import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
 /** What oclif's parser leaves of `--dir`. */
 export interface DirectoryFlags {

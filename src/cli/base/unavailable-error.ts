@@ -4,7 +4,7 @@
 
 import { whoRuns, type Cluster } from '../../core/cluster/index.js';
 import { OmnikvError, type ErrorId } from '../../core/errors.js';
-import { describeTooFew } from '../../core/cluster/picture/describe-situation.js';
+import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
 const UNAVAILABLE: readonly ErrorId[] = [
   'OMNIKV_NO_QUORUM',

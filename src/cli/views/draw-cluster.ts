@@ -7,14 +7,14 @@
  */
 
 import type {
-  ClusterPicture,
-  NodePicture,
-  OutsiderPicture,
-} from '../../core/cluster/picture/cluster-picture.js';
-import type { LinkPicture } from '../../core/cluster/picture/link-picture.js';
-import { situationOf } from '../../core/cluster/picture/situation.js';
+  ClusterOverview,
+  NodeOverview,
+  NonMemberOverview,
+} from '../../core/admin/status/cluster-overview.js';
+import type { LinkOverview } from '../../core/admin/status/link-overview.js';
+import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
 import type { LinkFault } from '../../core/wire/link-fault.js';
-import { describeSituation } from '../../core/cluster/picture/describe-situation.js';
+import { describeDiagnosis } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 
@@ -28,9 +28,9 @@ export interface DrawOptions extends Partial<Drawing> {
   readonly hasLinks?: boolean;
 }
 
-export function drawCluster(picture: ClusterPicture, options: DrawOptions = {}): string[] {
+export function drawCluster(picture: ClusterOverview, options: DrawOptions = {}): string[] {
   const { paint = plain, columns = 80, hasLinks = hasOddLink(picture) } = options;
-  const text = describeSituation(situationOf(picture));
+  const text = describeDiagnosis(diagnose(picture));
   const sentence = wrapText(text, Math.min(columns, MAX_TEXT_WIDTH));
   return [
     ...drawNodes(picture, paint),
@@ -55,7 +55,7 @@ const LOOKS = {
 
 const NODE_HEADER = ['NODE', 'STATE', 'REACHES', 'BALLOT', 'DECIDED', 'ACCEPTED', 'LAG'] as const;
 
-function drawNodes(picture: ClusterPicture, paint: Paint): string[] {
+function drawNodes(picture: ClusterOverview, paint: Paint): string[] {
   const { nodes, outsiders } = picture;
   const rows = [
     NODE_HEADER,
@@ -69,27 +69,27 @@ function drawNodes(picture: ClusterPicture, paint: Paint): string[] {
   });
 }
 
-function outsiderCells(node: OutsiderPicture): readonly string[] {
+function outsiderCells(node: NonMemberOverview): readonly string[] {
   const { pid, decidedIdx, lag } = node;
   const numbers = [decidedIdx, undefined, lag].map((number) => String(number ?? '-'));
   return [String(pid), describeOutsider(node), '-', '-', ...numbers];
 }
 
 /** `joining 43%`, `removed`, `joining, down`. */
-export function describeOutsider({ state, standing, learned }: OutsiderPicture): string {
+export function describeOutsider({ state, standing, learned }: NonMemberOverview): string {
   if (state !== 'running') return `${standing}, ${state}`;
   const isLearning = standing === 'joining' && learned !== undefined;
   return isLearning ? `joining ${Math.floor(learned * 100)}%` : standing;
 }
 
-function nodeCells(node: NodePicture, picture: ClusterPicture): readonly string[] {
+function nodeCells(node: NodeOverview, picture: ClusterOverview): readonly string[] {
   const { pid, ballot, decidedIdx, acceptedIdx, lag } = node;
   const numbers = [decidedIdx, acceptedIdx, lag].map((number) => String(number ?? '-'));
   const shown = ballot === undefined ? '-' : `${ballot.n}@${ballot.pid}`;
   return [String(pid), stateOf(node), reachOf(node, picture), shown, ...numbers];
 }
 
-function stateOf(node: NodePicture): string {
+function stateOf(node: NodeOverview): string {
   const { state, isAnswering, isLeader, isPreparing, follows, relaysThrough } = node;
   if (state !== 'running') return state;
   if (!isAnswering) return 'does not answer';
@@ -100,14 +100,14 @@ function stateOf(node: NodePicture): string {
   return `follows ${follows}${through}`;
 }
 
-function reachOf(node: NodePicture, picture: ClusterPicture): string {
+function reachOf(node: NodeOverview, picture: ClusterOverview): string {
   if (node.state !== 'running') return '-';
   const count = `${node.reaches.length + 1} of ${picture.nodes.length}`;
   if (node.isQuorumConnected) return `${count}, quorum`;
   return node.isCutOff ? `${count}, cut off` : count;
 }
 
-function lookOf(node: NodePicture): Look {
+function lookOf(node: NodeOverview): Look {
   if (node.state === 'down') return LOOKS.down;
   if (node.state === 'paused') return LOOKS.paused;
   if (!node.isAnswering) return LOOKS.unknown;
@@ -117,7 +117,7 @@ function lookOf(node: NodePicture): Look {
 }
 
 /** Rows send, columns receive. Nothing for a cluster of one. */
-export function drawLinks(picture: ClusterPicture, paint: Paint = plain): string[] {
+export function drawLinks(picture: ClusterOverview, paint: Paint = plain): string[] {
   const pids = picture.nodes.map(({ pid }) => pid);
   if (pids.length < 2) return ['no links: it is the only node'];
   const header = ['FROM\\TO', ...pids.map(String)].map((cell) => cell.padEnd(CELL_WIDTH));
@@ -134,7 +134,7 @@ export function drawLinks(picture: ClusterPicture, paint: Paint = plain): string
   return [paint(header.join(' ').trimEnd(), 'dim'), ...rows];
 }
 
-const CELL_COLOURS: Readonly<Record<LinkPicture['state'], Colour | undefined>> = {
+const CELL_COLOURS: Readonly<Record<LinkOverview['state'], Colour | undefined>> = {
   works: undefined,
   cut: 'red',
   faulty: 'yellow',
@@ -142,7 +142,7 @@ const CELL_COLOURS: Readonly<Record<LinkPicture['state'], Colour | undefined>> =
   unknown: 'yellow',
 };
 
-function cellOf({ state, fault, areEndsUp }: LinkPicture): string {
+function cellOf({ state, fault, areEndsUp }: LinkOverview): string {
   // Also if an end is down: the cut is there when it comes back.
   if (fault?.isCut === true) return 'cut';
   switch (state) {
@@ -182,7 +182,7 @@ function percent(probability: number): string {
 }
 
 /** True if the matrix says something that the table of nodes does not. */
-export function hasOddLink(picture: ClusterPicture): boolean {
+export function hasOddLink(picture: ClusterOverview): boolean {
   return picture.links.some(
     ({ state, areEndsUp, fault }) => (areEndsUp && state !== 'works') || fault !== undefined,
   );

@@ -5,8 +5,8 @@
  * is not as it should be, then to events, then to the links all the same.
  */
 
-import { decidedPerSecond } from '../../core/cluster/picture/cluster-events.js';
-import type { ClusterPicture } from '../../core/cluster/picture/cluster-picture.js';
+import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
+import type { ClusterOverview } from '../../core/admin/status/cluster-overview.js';
 import { counted } from '../terminal/counted.js';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
 import { drawCluster, hasOddLink } from './draw-cluster.js';
@@ -28,7 +28,7 @@ export interface TopView {
   /** One a look, oldest first. */
   readonly samples: readonly Sample[];
   readonly writesPerSecond: number;
-  readonly picture: ClusterPicture;
+  readonly picture: ClusterOverview;
   /** Oldest first. */
   readonly events: readonly TimedLine[];
 }

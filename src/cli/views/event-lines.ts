@@ -1,7 +1,7 @@
 /** Events of a cluster as lines of `top` and `why`, with their times. */
 
-import { describePastEvent } from '../../core/cluster/picture/describe-events.js';
-import type { Past } from '../../core/cluster/picture/past-events.js';
+import { describePastEvent } from '../../core/admin/events/describe-events.js';
+import type { Past } from '../../core/admin/events/past-events.js';
 import { formatDuration } from '../../core/text.js';
 
 /** An event in words, as `top` shows it. */

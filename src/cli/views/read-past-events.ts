@@ -5,7 +5,7 @@
 import type { Cluster } from '../../core/cluster/index.js';
 import { LogTail } from './log-tail.js';
 import { loggerFileOf } from '../base/node-config-file.js';
-import { pastEventsOf, type Past } from '../../core/cluster/picture/past-events.js';
+import { pastEventsOf, type Past } from '../../core/admin/events/past-events.js';
 import { parseLogLine } from './render-log-line.js';
 
 /** Of each node: enough for the latest events. */

@@ -5,7 +5,7 @@
  * the commands take it: `1-3` for both, `1>3` for one.
  */
 
-import { faultWords } from '../../core/cluster/picture/describe-fault.js';
+import { faultWords } from '../../core/admin/events/describe-fault.js';
 import { formatDuration } from '../../core/text.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
 

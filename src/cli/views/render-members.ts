@@ -3,8 +3,8 @@
  */
 
 import type { ClusterStatus, MemberReport } from '../../core/cluster/index.js';
-import { pictureOf } from '../../core/cluster/picture/cluster-picture.js';
-import { nodeList } from '../../core/cluster/picture/describe-situation.js';
+import { overviewOf } from '../../core/admin/status/cluster-overview.js';
+import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { Configuration } from '../../core/membership.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable, type Output } from '../terminal/output.js';
@@ -13,7 +13,7 @@ import { describeOutsider } from './draw-cluster.js';
 const HEADER = ['NODE', 'STANDING', 'PROCESS', 'DECIDED'] as const;
 
 export function memberTable(status: ClusterStatus, configuration: Configuration): string[] {
-  const { outsiders } = pictureOf(status);
+  const { outsiders } = overviewOf(status);
   const rows = status.nodes.map(({ pid, state, osPid, status: node }) => {
     const outsider = outsiders.find((other) => other.pid === pid);
     const standing = outsider === undefined ? 'member' : describeOutsider(outsider);

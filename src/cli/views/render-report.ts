@@ -10,7 +10,7 @@ import type {
   StopReport,
 } from '../../core/cluster/index.js';
 import { counted } from '../terminal/counted.js';
-import { nodeList } from '../../core/cluster/picture/describe-situation.js';
+import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 /** Nodes that did not need the command are notes: the exit status is 0 all the same. */

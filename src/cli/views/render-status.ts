@@ -4,14 +4,14 @@
  * Health is the exit status of `status`: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
-import { candidatesOf, pictureOf } from '../../core/cluster/picture/cluster-picture.js';
+import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overview.js';
 import type { ClusterStatus, NodeState } from '../../core/cluster/index.js';
-import { lacksRoom } from '../../core/cluster/picture/cluster-status.js';
-import { describeDifference } from '../../core/cluster/picture/compare-states.js';
-import { cutLinks } from '../../core/cluster/picture/situation.js';
+import { lacksRoom } from '../../core/admin/status/cluster-status.js';
+import { describeDifference } from '../../core/admin/status/compare-states.js';
+import { cutLinks } from '../../core/admin/diagnosis/diagnosis.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
-import { formatDiskSpace } from '../../core/cluster/picture/describe-situation.js';
+import { formatDiskSpace } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import { formatDuration, shellQuote } from '../../core/text.js';
 import { renderTable } from '../terminal/output.js';
 
@@ -103,7 +103,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   const recoverable = down.filter((pid) => !lost.includes(pid));
   const paused = pidsThatAre(status, 'paused');
   const running = `${status.runningCount} of ${members.length} nodes running`;
-  const picture = pictureOf(status);
+  const picture = overviewOf(status);
   const cut = cutLinks(picture);
   const full = status.nodes.filter((node) => lacksRoom(node.status)).map(({ pid }) => pid);
   const suggestions = [

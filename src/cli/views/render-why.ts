@@ -3,21 +3,21 @@
  */
 
 import type { ClusterExplanation } from '../../core/cluster/index.js';
-import type { Cure, CureSet, SmallestCures } from '../../core/cluster/picture/smallest-cures.js';
+import type { Remedy, RemedySet, SmallestRemedies } from '../../core/admin/diagnosis/remedies.js';
 import type {
   Answer,
   LeaderExplanation,
   NoLeaderExplanation,
   PeerAnswer,
   Restraint,
-} from '../../core/cluster/picture/why-leader.js';
-import type { StuckExplanation } from '../../core/cluster/picture/why-stuck.js';
+} from '../../core/admin/diagnosis/why-leader.js';
+import type { StuckExplanation } from '../../core/admin/diagnosis/why-stuck.js';
 import {
   describeCandidates,
   describeRemark,
   inBallot,
   nodeList,
-} from '../../core/cluster/picture/describe-situation.js';
+} from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { JsonObject } from '../terminal/output.js';
 
 /** Why it is stuck, if it is; else why the leader leads, and what is wrong all the same. */
@@ -169,7 +169,7 @@ function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string
   ];
 }
 
-function renderCures({ sets, isCut }: SmallestCures): string[] {
+function renderCures({ sets, isCut }: SmallestRemedies): string[] {
   if (sets.length === 0) {
     return [
       'no command would help: the nodes have not answered one another yet; look again in a moment, then at omnikv logs',
@@ -188,7 +188,7 @@ function renderCures({ sets, isCut }: SmallestCures): string[] {
 }
 
 /** What to type: nodes of one kind in one command, each link in one of its own. */
-export function commandsOf(cures: readonly Cure[]): string[] {
+export function commandsOf(cures: readonly Remedy[]): string[] {
   const nodes = (kind: 'recover' | 'resume') => {
     const pids = cures.flatMap((cure) => (cure.kind === kind ? [cure.pid] : []));
     return pids.length === 0 ? [] : [`omnikv ${kind} ${pids.sort((a, b) => a - b).join(',')}`];
@@ -225,6 +225,6 @@ export function whyStuckToJson(why: StuckExplanation): JsonObject {
   }
 }
 
-function remedyToJson({ cures, pid, reached }: CureSet): JsonObject {
+function remedyToJson({ cures, pid, reached }: RemedySet): JsonObject {
   return { commands: commandsOf(cures), cures, node: pid, reached };
 }

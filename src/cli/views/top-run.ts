@@ -4,13 +4,13 @@
  * On a terminal each look redraws the screen; elsewhere each event is a line, under --json an object.
  */
 
-import { decidedPerSecond } from '../../core/cluster/picture/cluster-events.js';
+import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
 import type { OmnikvError } from '../../core/errors.js';
-import type { ClusterLook } from '../../core/cluster/index.js';
-import { describePastEvent } from '../../core/cluster/picture/describe-events.js';
-import { refusedWrites } from '../../core/cluster/picture/describe-situation.js';
-import type { Past } from '../../core/cluster/picture/past-events.js';
-import { situationOf } from '../../core/cluster/picture/situation.js';
+import type { ClusterSample } from '../../core/cluster/index.js';
+import { describePastEvent } from '../../core/admin/events/describe-events.js';
+import { refusedWrites } from '../../core/admin/diagnosis/describe-diagnosis.js';
+import type { Past } from '../../core/admin/events/past-events.js';
+import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
 import { Scenes, type ToldEvent, type ToldScene } from '../../core/dashboard/scenes.js';
 import { drawTop, type Sample } from './draw-top.js';
 import { timedLine, type TimedLine } from './event-lines.js';
@@ -42,7 +42,7 @@ export class TopRun {
     this.#screen = new Screen(output);
   }
 
-  look(look: ClusterLook): void {
+  look(look: ClusterSample): void {
     const { atMs } = look;
     const isFirst = this.#scene === undefined;
     const scene = this.#scenes.next(look);
@@ -58,7 +58,7 @@ export class TopRun {
 
   /** What the last look leaves to be said by the exit status. */
   get problem(): OmnikvError | undefined {
-    const situation = this.#scene && situationOf(this.#scene.picture);
+    const situation = this.#scene && diagnose(this.#scene.picture);
     return situation?.kind === 'leads' ? refusedWrites(situation.remarks) : undefined;
   }
 

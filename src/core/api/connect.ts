@@ -2,8 +2,8 @@
  * Finds the cluster as the command line does, and gives a handle on it.
  */
 
-import { connectToCluster } from '../cluster/connect-to-cluster.js';
-import { findCluster } from '../cluster/find-cluster.js';
+import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
+import { findCluster } from '../cluster/directory/find-cluster.js';
 import { checkOptions } from './call-check.js';
 import type { ConnectOptions, Kv } from './kv.js';
 import { KvHandle } from './kv-handle.js';

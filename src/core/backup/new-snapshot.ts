@@ -5,9 +5,9 @@
  * whatever the node does with its name.
  */
 
-import { connectToCluster } from '../cluster/connect-to-cluster.js';
-import { hasCode } from '../cluster/cluster-files.js';
-import type { Cluster } from '../cluster/find-cluster.js';
+import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
+import { hasCode } from '../cluster/directory/cluster-files.js';
+import type { Cluster } from '../cluster/directory/find-cluster.js';
 import type { CallOptions, Client } from '../client/index.js';
 import type { FileHandle } from '../platform/ports/index.js';
 import { snapshotFile } from '../storage/index.js';

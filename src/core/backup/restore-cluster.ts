@@ -6,7 +6,7 @@
  * has seen must never be given to another value.
  */
 
-import type { Cluster } from '../cluster/find-cluster.js';
+import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../cluster/init-cluster.js';
 import { membershipOf } from '../membership.js';
 import { machine } from '../platform/machine.js';

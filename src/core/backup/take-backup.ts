@@ -5,8 +5,8 @@
  * Whatever ends this early leaves nothing behind.
  */
 
-import { removeIfThere } from '../cluster/cluster-files.js';
-import type { Cluster } from '../cluster/find-cluster.js';
+import { removeIfThere } from '../cluster/directory/cluster-files.js';
+import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { OmnikvError } from '../errors.js';
 import { countKeys } from '../kv/table/rows.js';
 import type { FileHandle, FileSystem } from '../platform/ports/index.js';

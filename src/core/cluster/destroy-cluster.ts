@@ -5,15 +5,15 @@
  * somebody else put there stays; `init --force` moves the remains of an interrupted destroy aside.
  */
 
-import { withCliLock, type OnStep } from './cli-lock.js';
-import { reading, removeIfEmpty } from './cluster-files.js';
+import { withCliLock, type OnStep } from './directory/cli-lock.js';
+import { reading, removeIfEmpty } from './directory/cluster-files.js';
 import { OmnikvError } from '../errors.js';
-import { findCluster, type Cluster } from './find-cluster.js';
-import { listSetAside } from './move-aside.js';
-import { checkRemoval, planRemoval, removeAll } from './removal-plan.js';
-import { removeSocketDirectory } from './socket-directory.js';
-import { inspectNodes, isLive } from './nodes/node-process.js';
-import { stopNodes } from './nodes/stop-nodes.js';
+import { findCluster, type Cluster } from './directory/find-cluster.js';
+import { listSetAside } from './directory/move-aside.js';
+import { checkRemoval, planRemoval, removeAll } from './directory/removal-plan.js';
+import { removeSocketDirectory } from './directory/socket-directory.js';
+import { inspectNodes, isLive } from './processes/node-process.js';
+import { stopNodes } from './processes/stop-nodes.js';
 
 export interface DestroyReport {
   readonly stoppedCount: number;

@@ -12,9 +12,9 @@ import { ClusterLayout } from '../config/cluster-layout.js';
 import { OmnikvError } from '../errors.js';
 import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
 import { systemError } from '../system-error.js';
-import { signalProcess, waitUntilGone } from './nodes/node-process.js';
-import { processesStartedIn } from './nodes/process-search.js';
-import { removeSocketDirectory } from './socket-directory.js';
+import { signalProcess, waitUntilGone } from './processes/node-process.js';
+import { processesStartedIn } from './processes/process-search.js';
+import { removeSocketDirectory } from './directory/socket-directory.js';
 
 /** After SIGKILL only a disk that hangs keeps a process. */
 const KILL_PATIENCE_MS = 5_000;

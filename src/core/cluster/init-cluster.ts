@@ -18,7 +18,7 @@ import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { socketSurroundings } from '../platform/surroundings.js';
 import { requireSystem } from '../platform/system.js';
-import { withCliLock } from './cli-lock.js';
+import { withCliLock } from './directory/cli-lock.js';
 import {
   ensureDirectory,
   listIfThere,
@@ -27,11 +27,11 @@ import {
   removeIfThere,
   writeFileAtomically,
   writing,
-} from './cluster-files.js';
-import type { Cluster, ClusterEnvironment } from './find-cluster.js';
-import { moveAside } from './move-aside.js';
-import { inspectNode, isLive } from './nodes/node-process.js';
-import { prepareSocketDirectory } from './socket-directory.js';
+} from './directory/cluster-files.js';
+import type { Cluster, ClusterEnvironment } from './directory/find-cluster.js';
+import { moveAside } from './directory/move-aside.js';
+import { inspectNode, isLive } from './processes/node-process.js';
+import { prepareSocketDirectory } from './directory/socket-directory.js';
 
 export const DEFAULT_INIT_NODES = 3;
 

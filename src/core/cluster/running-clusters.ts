@@ -5,10 +5,10 @@
  */
 
 import { OmnikvError } from '../errors.js';
-import { collectStatus } from './picture/cluster-status.js';
-import { findCluster } from './find-cluster.js';
-import type { LookOptions } from './picture/look-at-cluster.js';
-import { findNodesByDirectory } from './nodes/process-search.js';
+import { collectStatus } from '../admin/status/cluster-status.js';
+import { findCluster } from './directory/find-cluster.js';
+import type { LookOptions } from '../admin/diagnosis/explain-cluster.js';
+import { findNodesByDirectory } from './processes/process-search.js';
 
 export type RunningCluster =
   | {

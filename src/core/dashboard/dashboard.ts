@@ -10,9 +10,9 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 import { openHandle } from '../client/index.js';
-import { hasCode } from '../cluster/cluster-files.js';
+import { hasCode } from '../cluster/directory/cluster-files.js';
 import { watchCluster, type Cluster } from '../cluster/index.js';
-import type { Past } from '../cluster/picture/past-events.js';
+import type { Past } from '../admin/events/past-events.js';
 import { OmnikvError } from '../errors.js';
 import { Deeds } from './deeds.js';
 import { Guard, newSecret, RUN_PATH, TOKEN_PATH } from './guard.js';

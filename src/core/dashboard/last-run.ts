@@ -6,8 +6,12 @@
  * dashboard of its own.
  */
 
-import { ensureDirectory, readIfThere, writeFileAtomically } from '../cluster/cluster-files.js';
-import type { Cluster } from '../cluster/find-cluster.js';
+import {
+  ensureDirectory,
+  readIfThere,
+  writeFileAtomically,
+} from '../cluster/directory/cluster-files.js';
+import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { machine } from '../platform/machine.js';
 import type { ProcessIdentity } from '../platform/ports/processes.js';
 

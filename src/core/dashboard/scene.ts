@@ -5,8 +5,8 @@
  * `GET /api/test` has no type: it gives a file for vitest that does the deeds again, to be saved.
  */
 
-import type { ClusterEvent } from '../cluster/picture/cluster-events.js';
-import type { ClusterPicture } from '../cluster/picture/cluster-picture.js';
+import type { ClusterEvent } from '../admin/events/cluster-events.js';
+import type { ClusterOverview } from '../admin/status/cluster-overview.js';
 
 /** One look at the cluster, in words and numbers. `status`, `top` and the page show nothing else. */
 export interface Scene {
@@ -14,7 +14,7 @@ export interface Scene {
   readonly seq: number;
   /** Unix time in milliseconds. */
   readonly atMs: number;
-  readonly picture: ClusterPicture;
+  readonly picture: ClusterOverview;
   /** Whether writes go on: `changing` while a node takes over. */
   readonly health: 'serving' | 'changing' | 'unavailable' | 'stopped';
   /** What is going on, in one sentence. */

@@ -5,13 +5,13 @@
  * `top` and the dashboard draw scenes and nothing else, so that they cannot disagree.
  */
 
-import { decidedPerSecond, eventsBetween } from '../cluster/picture/cluster-events.js';
-import type { ClusterEvent } from '../cluster/picture/cluster-events.js';
-import type { ClusterPicture } from '../cluster/picture/cluster-picture.js';
-import { describeEvent } from '../cluster/picture/describe-events.js';
-import { describeSituation } from '../cluster/picture/describe-situation.js';
-import type { Past } from '../cluster/picture/past-events.js';
-import { situationOf, type ClusterSituation } from '../cluster/picture/situation.js';
+import { decidedPerSecond, eventsBetween } from '../admin/events/cluster-events.js';
+import type { ClusterEvent } from '../admin/events/cluster-events.js';
+import type { ClusterOverview } from '../admin/status/cluster-overview.js';
+import { describeEvent } from '../admin/events/describe-events.js';
+import { describeDiagnosis } from '../admin/diagnosis/describe-diagnosis.js';
+import type { Past } from '../admin/events/past-events.js';
+import { diagnose, type Diagnosis } from '../admin/diagnosis/diagnosis.js';
 import type { Scene, WriterPicture } from './scene.js';
 
 export interface ScenesOptions {
@@ -22,7 +22,7 @@ export interface ScenesOptions {
 }
 
 export interface Look {
-  readonly picture: ClusterPicture;
+  readonly picture: ClusterOverview;
   /** From the start of the command. */
   readonly atMs: number;
 }
@@ -41,7 +41,7 @@ const RATE_MS = 1_600;
 export class Scenes {
   readonly #options: ScenesOptions;
   #seq = 0;
-  #before: ClusterPicture | undefined;
+  #before: ClusterOverview | undefined;
   #samples: readonly { readonly atMs: number; readonly decidedIdx: number }[] = [];
   /** When somebody led for the last time. */
   #ledAtMs: number | undefined;
@@ -54,11 +54,11 @@ export class Scenes {
     const before = this.#before;
     this.#before = picture;
     this.#seq += 1;
-    const situation = situationOf(picture);
+    const situation = diagnose(picture);
     const events = before === undefined ? [] : eventsBetween(before, picture);
     if (situation.kind === 'leads') {
       const isNew = events.some(({ kind }) => kind === 'leaderCame');
-      const wasLed = before === undefined || situationOf(before).kind === 'leads';
+      const wasLed = before === undefined || diagnose(before).kind === 'leads';
       events.push(...this.#gapBefore(atMs, { isNew, wasLed }));
       this.#ledAtMs = atMs;
     }
@@ -67,7 +67,7 @@ export class Scenes {
       atMs: Math.round(this.#options.startedAtEpochMs + atMs),
       picture,
       health: healthOf(situation),
-      sentence: describeSituation(situation),
+      sentence: describeDiagnosis(situation),
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
       writesPerSecond: this.#rateWith({ atMs, decidedIdx: picture.decidedIdx }),
       writers,
@@ -100,7 +100,7 @@ export class Scenes {
 }
 
 /** Whether writes go on. A node that reaches a quorum takes over by itself. */
-function healthOf(situation: ClusterSituation): Scene['health'] {
+function healthOf(situation: Diagnosis): Scene['health'] {
   switch (situation.kind) {
     case 'leads': {
       const areRefused = situation.remarks.some(({ kind }) => kind === 'writesRefused');

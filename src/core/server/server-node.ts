@@ -32,7 +32,7 @@ import type { NodeStatus, RecoveredStatus } from '../wire/node-status.js';
 import { ClientGateway } from './client-gateway.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
-import { ModestStart } from './modest-start.js';
+import { LowPriorityStart } from './low-priority-start.js';
 import { openNodeStorage } from './node-storage.js';
 import {
   canRelayTo,
@@ -42,7 +42,7 @@ import {
   sendRelay,
   sendToPeers,
 } from './peer-gateway.js';
-import { PlaceKeeper } from './place-keeper.js';
+import { RunFileWatchdog } from './run-file-watchdog.js';
 import type { RunDirectory } from './run-directory.js';
 import { describeProtocol } from './status.js';
 
@@ -67,9 +67,9 @@ export class ServerNode {
   readonly #faults: FaultLoader;
   readonly #gateway: ClientGateway;
   readonly #socketServer: SocketServer;
-  readonly #placeKeeper: PlaceKeeper;
+  readonly #placeKeeper: RunFileWatchdog;
   readonly #ticks: TickDriver;
-  readonly #modestStart = new ModestStart({ machine, scheduler: nodeScheduler });
+  readonly #modestStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #loopDelay = new LoopDelay();
   readonly #startedAtMs = nodeClock.nowMs();
   /** Its data was made for a cluster that ran already. */
@@ -111,7 +111,7 @@ export class ServerNode {
       reconfigure: (change) => this.#reconfigure(change),
     });
     this.#socketServer = this.#buildSocketServer();
-    this.#placeKeeper = new PlaceKeeper({
+    this.#placeKeeper = new RunFileWatchdog({
       layout: options.layout,
       pid: config.omniPaxos.pid,
       logger,

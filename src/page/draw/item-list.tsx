@@ -5,13 +5,13 @@
 
 import type { JSX } from 'preact';
 
-import type { ClusterPicture } from '../state/scene.js';
+import type { ClusterOverview } from '../state/scene.js';
 import { isSame, nameOf, type Selection } from '../state/selection.js';
 import { describeLink, linkLooks } from './link-look.js';
 import { describeNode, nodeLooks } from './node-look.js';
 
 export interface ItemListProps {
-  readonly picture: ClusterPicture;
+  readonly picture: ClusterOverview;
   readonly selected: Selection | undefined;
   readonly onFocus: (item: Selection | undefined) => void;
   readonly onOpen: (item: Selection) => void;
@@ -22,7 +22,7 @@ interface Item {
   readonly label: string;
 }
 
-export function itemsOf(picture: ClusterPicture): readonly Item[] {
+export function itemsOf(picture: ClusterOverview): readonly Item[] {
   return [
     ...nodeLooks(picture).map((look) => {
       return { self: { kind: 'node', pid: look.pid }, label: describeNode(picture, look) } as const;

@@ -10,7 +10,7 @@
  * | off    | faint dots: an end is down, or there is no connection        |
  */
 
-import type { ClusterPicture, LinkPicture } from '../state/scene.js';
+import type { ClusterOverview, LinkOverview } from '../state/scene.js';
 import { countText } from './words.js';
 
 export interface LinkLook {
@@ -23,9 +23,9 @@ export interface LinkLook {
   readonly chip: string | undefined;
 }
 
-type Fault = NonNullable<LinkPicture['fault']>;
+type Fault = NonNullable<LinkOverview['fault']>;
 
-export function linkLooks(picture: ClusterPicture): readonly LinkLook[] {
+export function linkLooks(picture: ClusterOverview): readonly LinkLook[] {
   return picture.links
     .filter(({ from, to }) => from < to)
     .flatMap((forth) => {
@@ -34,7 +34,7 @@ export function linkLooks(picture: ClusterPicture): readonly LinkLook[] {
     });
 }
 
-function lookOf(picture: ClusterPicture, forth: LinkPicture, back: LinkPicture): LinkLook {
+function lookOf(picture: ClusterOverview, forth: LinkOverview, back: LinkOverview): LinkLook {
   const { from: a, to: b } = forth;
   const plain = { a, b, arrivesAt: undefined, chip: undefined };
   const isDown = (pid: number) => picture.nodes.find((node) => node.pid === pid)?.state === 'down';

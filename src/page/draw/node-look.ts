@@ -12,7 +12,7 @@
  * | outside   | +    | dots                           | has no vote: it joins, or is out   |
  */
 
-import type { ClusterPicture, NodePicture, OutsiderPicture } from '../state/scene.js';
+import type { ClusterOverview, NodeOverview, NonMemberOverview } from '../state/scene.js';
 import { countText } from './words.js';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';
@@ -31,7 +31,7 @@ export interface NodeLook {
 const LAG_TO_SHOW = 1_000;
 
 /** Members first, then who has no vote; each in the order of their numbers. */
-export function nodeLooks(picture: ClusterPicture): readonly NodeLook[] {
+export function nodeLooks(picture: ClusterOverview): readonly NodeLook[] {
   const leader = leaderShown(picture);
   return [
     ...picture.nodes.map((node) => lookOf(picture, node, leader)),
@@ -40,32 +40,36 @@ export function nodeLooks(picture: ClusterPicture): readonly NodeLook[] {
 }
 
 /** Who wears the star: who serves, or else who says so in the highest ballot. */
-export function leaderShown(picture: ClusterPicture): number | undefined {
+export function leaderShown(picture: ClusterOverview): number | undefined {
   const claimants = picture.nodes.filter((node) => node.isLeader);
   const [first] = claimants.sort((a, b) => compareBallots(b.ballot, a.ballot));
   return picture.leader ?? first?.pid;
 }
 
 /** With the members the count begins anew. */
-function compareBallots(a: NodePicture['ballot'], b: NodePicture['ballot']): number {
+function compareBallots(a: NodeOverview['ballot'], b: NodeOverview['ballot']): number {
   const configurations = (a?.configurationId ?? 0) - (b?.configurationId ?? 0);
   return configurations || (a?.n ?? 0) - (b?.n ?? 0);
 }
 
-function lookOf(picture: ClusterPicture, node: NodePicture, leader: number | undefined): NodeLook {
+function lookOf(
+  picture: ClusterOverview,
+  node: NodeOverview,
+  leader: number | undefined,
+): NodeLook {
   const kind = kindOf(node, leader);
   const { pid, isQuorumConnected: hasQuorum } = node;
   return { pid, kind, hasQuorum, label: labelOf(picture, node, kind), note: noteOf(node) };
 }
 
-function kindOf(node: NodePicture, leader: number | undefined): NodeKind {
+function kindOf(node: NodeOverview, leader: number | undefined): NodeKind {
   if (node.state === 'paused' || node.state === 'down') return node.state;
   if (!node.isAnswering) return 'silent';
   if (node.pid === leader) return 'leads';
   return node.isQuorumConnected ? 'connected' : 'alone';
 }
 
-function labelOf(picture: ClusterPicture, node: NodePicture, kind: NodeKind): string {
+function labelOf(picture: ClusterOverview, node: NodeOverview, kind: NodeKind): string {
   switch (kind) {
     case 'paused':
     case 'down':
@@ -83,7 +87,7 @@ function labelOf(picture: ClusterPicture, node: NodePicture, kind: NodeKind): st
   }
 }
 
-function followerLabel(picture: ClusterPicture, node: NodePicture): string {
+function followerLabel(picture: ClusterOverview, node: NodeOverview): string {
   if (node.isLeader) return 'led before';
   if (node.relaysThrough !== undefined) return `through ${node.relaysThrough}`;
   if (node.isQuorumConnected && !hasLeader(picture)) return 'can lead';
@@ -92,18 +96,18 @@ function followerLabel(picture: ClusterPicture, node: NodePicture): string {
 }
 
 /** One that serves, or is about to. */
-function hasLeader(picture: ClusterPicture): boolean {
+function hasLeader(picture: ClusterOverview): boolean {
   const leader = leaderShown(picture);
   return picture.nodes.some(({ pid, isQuorumConnected }) => pid === leader && isQuorumConnected);
 }
 
-function noteOf({ decidedIdx, lag = 0, hearsLeader, isLeader }: NodePicture): string {
+function noteOf({ decidedIdx, lag = 0, hearsLeader, isLeader }: NodeOverview): string {
   if (decidedIdx === undefined) return '';
   const isBehind = lag >= LAG_TO_SHOW || (lag > 0 && !hearsLeader && !isLeader);
   return isBehind ? `−${countText(lag)} entries` : `at ${countText(decidedIdx)}`;
 }
 
-function outsiderLook({ pid, standing, learned, state }: OutsiderPicture): NodeLook {
+function outsiderLook({ pid, standing, learned, state }: NonMemberOverview): NodeLook {
   const isJoining = standing === 'joining';
   const part = learned === undefined ? state : `has ${Math.floor(learned * 100)} %`;
   return {
@@ -114,7 +118,7 @@ function outsiderLook({ pid, standing, learned, state }: OutsiderPicture): NodeL
 }
 
 /** For who does not see the picture. */
-export function describeNode(picture: ClusterPicture, { pid, label }: NodeLook): string {
+export function describeNode(picture: ClusterOverview, { pid, label }: NodeLook): string {
   const node = picture.nodes.find((candidate) => candidate.pid === pid);
   if (node?.isAnswering !== true) return `node ${pid}, ${label}`;
   return `node ${pid}, ${label}, reaches ${node.reaches.length + 1} of ${picture.nodes.length}`;

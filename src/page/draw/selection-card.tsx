@@ -5,7 +5,12 @@
 import type { ComponentChildren, JSX } from 'preact';
 
 import { actionsOn } from '../state/commands.js';
-import type { ClusterPicture, LinkPicture, NodePicture, OutsiderPicture } from '../state/scene.js';
+import type {
+  ClusterOverview,
+  LinkOverview,
+  NodeOverview,
+  NonMemberOverview,
+} from '../state/scene.js';
 import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
 import { faultText } from './link-look.js';
@@ -13,7 +18,7 @@ import { nodeLooks } from './node-look.js';
 import { bytesText, countText } from './words.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
-  readonly picture: ClusterPicture;
+  readonly picture: ClusterOverview;
   readonly selected: Selection;
   /** Below the buttons: a key can be put and got at a node. */
   readonly children?: ComponentChildren;
@@ -41,7 +46,7 @@ export function SelectionCard(props: SelectionCardProps): JSX.Element {
   );
 }
 
-function factsOf(picture: ClusterPicture, selected: Selection): readonly Fact[] {
+function factsOf(picture: ClusterOverview, selected: Selection): readonly Fact[] {
   if (selected.kind === 'link') {
     return picture.links
       .filter(({ from, to }) => [from, to].every((pid) => pid === selected.a || pid === selected.b))
@@ -53,14 +58,14 @@ function factsOf(picture: ClusterPicture, selected: Selection): readonly Fact[] 
   return outsider === undefined ? [] : outsiderFacts(outsider);
 }
 
-function linkState({ state, fault, areEndsUp }: LinkPicture): string {
+function linkState({ state, fault, areEndsUp }: LinkOverview): string {
   const set = fault === undefined ? [] : allFaults(fault);
   if (set.length > 0) return set.join(', ');
   if (state === 'works') return 'works';
   return areEndsUp ? 'nothing arrives' : 'an end does not run';
 }
 
-function allFaults(fault: NonNullable<LinkPicture['fault']>): readonly string[] {
+function allFaults(fault: NonNullable<LinkOverview['fault']>): readonly string[] {
   if (fault.isCut) return ['cut'];
   const none = { ...fault, delayMs: 0, dropProbability: 0, bytesPerSecond: undefined };
   const parts = [
@@ -73,7 +78,7 @@ function allFaults(fault: NonNullable<LinkPicture['fault']>): readonly string[] 
   return parts.length > 0 ? parts : [faultText(fault)];
 }
 
-function nodeFacts(picture: ClusterPicture, node: NodePicture): readonly Fact[] {
+function nodeFacts(picture: ClusterOverview, node: NodeOverview): readonly Fact[] {
   const { pid, state, reaches, ballot, decidedIdx, lag = 0, disk } = node;
   const look = nodeLooks(picture).find((candidate) => candidate.pid === pid);
   const reach = `reaches ${reaches.length + 1} of ${picture.nodes.length}`;
@@ -96,7 +101,7 @@ function diskText(isFull: boolean, freeBytes: number): string {
   return isFull ? `nearly full, ${bytesText(freeBytes)} free` : `${bytesText(freeBytes)} free`;
 }
 
-function outsiderFacts({ state, standing, decidedIdx, lag }: OutsiderPicture): readonly Fact[] {
+function outsiderFacts({ state, standing, decidedIdx, lag }: NonMemberOverview): readonly Fact[] {
   return [
     ['state', state],
     ['role', standing === 'joining' ? 'learns, has no vote yet' : 'removed, has no vote'],

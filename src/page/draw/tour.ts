@@ -6,7 +6,7 @@
  */
 
 import { leaderShown } from './node-look.js';
-import type { ClusterPicture, Scene } from '../state/scene.js';
+import type { ClusterOverview, Scene } from '../state/scene.js';
 
 export interface TourStep {
   readonly title: string;
@@ -21,11 +21,11 @@ export interface TourStep {
 export const STEP_COUNT = 4;
 
 /** `before`: the picture when the step began. */
-export function tourStep(number: number, before: ClusterPicture, scene: Scene): TourStep {
+export function tourStep(number: number, before: ClusterOverview, scene: Scene): TourStep {
   return [crash, cut, loseQuorum, heal][number - 1]!(before, scene);
 }
 
-function crash(before: ClusterPicture, { picture, health }: Scene): TourStep {
+function crash(before: ClusterOverview, { picture, health }: Scene): TourStep {
   const old = leaderShown(before) ?? 1;
   const isDone = health === 'serving' && picture.leader !== old;
   return {
@@ -39,7 +39,7 @@ function crash(before: ClusterPicture, { picture, health }: Scene): TourStep {
   };
 }
 
-function cut(before: ClusterPicture, { picture, writers, health }: Scene): TourStep {
+function cut(before: ClusterOverview, { picture, writers, health }: Scene): TourStep {
   const leader = leaderShown(before) ?? 1;
   const followers = before.nodes.filter(({ pid, state }) => pid !== leader && state === 'running');
   const written = followers.find(({ pid }) => writers.some(({ node }) => node === pid));
@@ -58,7 +58,7 @@ function cut(before: ClusterPicture, { picture, writers, health }: Scene): TourS
   };
 }
 
-function loseQuorum(before: ClusterPicture, { picture, health }: Scene): TourStep {
+function loseQuorum(before: ClusterOverview, { picture, health }: Scene): TourStep {
   const old = leaderShown(before);
   const isDone = health === 'serving' && picture.leader !== old;
   return {
@@ -72,7 +72,7 @@ function loseQuorum(before: ClusterPicture, { picture, health }: Scene): TourSte
   };
 }
 
-function heal(_before: ClusterPicture, { picture, health }: Scene): TourStep {
+function heal(_before: ClusterOverview, { picture, health }: Scene): TourStep {
   const isWhole =
     picture.nodes.every(({ state }) => state === 'running') &&
     picture.links.every(({ fault }) => fault === undefined);

@@ -5,7 +5,7 @@
  * A button stays in its place when it changes its meaning, so that nothing moves under a finger.
  */
 
-import type { ClusterPicture, NodePicture } from './scene.js';
+import type { ClusterOverview, NodeOverview } from './scene.js';
 import type { Selection } from './selection.js';
 
 export interface Action {
@@ -18,7 +18,7 @@ export interface Action {
 }
 
 /** Always in sight; it stands out if there is something to heal. */
-export function healing(picture: ClusterPicture): Action {
+export function healing(picture: ClusterOverview): Action {
   const isBroken = picture.links.some(({ fault }) => fault !== undefined);
   const tone = isBroken ? 'primary' : 'plain';
   return { key: 'h', label: 'Heal', words: ['heal'], tone };
@@ -34,7 +34,7 @@ const SCENARIOS = [
 const START: Action = { key: undefined, label: 'Start', words: ['start'], tone: 'primary' };
 
 /** Fewer than three nodes have no partial partition. */
-export function scenarios(picture: ClusterPicture): readonly Action[] {
+export function scenarios(picture: ClusterOverview): readonly Action[] {
   if (picture.nodes.every(({ state }) => state === 'down')) return [START];
   const isPossible = picture.nodes.length >= 3;
   return SCENARIOS.map(({ label, name }) => {
@@ -43,7 +43,7 @@ export function scenarios(picture: ClusterPicture): readonly Action[] {
   });
 }
 
-export function actionsOn(picture: ClusterPicture, selection: Selection): readonly Action[] {
+export function actionsOn(picture: ClusterOverview, selection: Selection): readonly Action[] {
   if (selection.kind === 'link') return linkActions(selection);
   const { pid } = selection;
   const node = picture.nodes.find((candidate) => candidate.pid === pid);
@@ -52,7 +52,7 @@ export function actionsOn(picture: ClusterPicture, selection: Selection): readon
   return [...processActions(pid, state), ...memberActions(pid, node, picture.nodes.length)];
 }
 
-function processActions(pid: number, state: NodePicture['state']): readonly Action[] {
+function processActions(pid: number, state: NodeOverview['state']): readonly Action[] {
   const name = String(pid);
   const isUp = state === 'running' || state === 'starting';
   const isDown = state === 'down' || state === 'stale';
@@ -68,7 +68,7 @@ function processActions(pid: number, state: NodePicture['state']): readonly Acti
 
 function memberActions(
   pid: number,
-  node: NodePicture | undefined,
+  node: NodeOverview | undefined,
   nodeCount: number,
 ): readonly Action[] {
   const hasOthers = node !== undefined && nodeCount > 1;

@@ -15,7 +15,7 @@ export type {
   WriterPicture,
 } from '#dist/core/dashboard/scene.js';
 
-export type ClusterPicture = Scene['picture'];
-export type NodePicture = ClusterPicture['nodes'][number];
-export type OutsiderPicture = ClusterPicture['outsiders'][number];
-export type LinkPicture = ClusterPicture['links'][number];
+export type ClusterOverview = Scene['picture'];
+export type NodeOverview = ClusterOverview['nodes'][number];
+export type NonMemberOverview = ClusterOverview['outsiders'][number];
+export type LinkOverview = ClusterOverview['links'][number];

@@ -9,7 +9,7 @@ import {
   hasOddLink,
   shortFault,
 } from '../../../src/cli/views/draw-cluster.js';
-import { pictureOf } from '../../../src/core/cluster/picture/cluster-picture.js';
+import { overviewOf } from '../../../src/core/admin/status/cluster-overview.js';
 import { NO_FAULT } from '../../../src/core/wire/link-fault.js';
 import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 
@@ -41,7 +41,7 @@ all well: node 1 leads in ballot 4
     const nodes = status.nodes.map((node, i) => ({ ...node, standing: standings[i]! }));
     const quorum = { readQuorumSize: 2, writeQuorumSize: 2 };
     const half = { ...nodes[3]!, status: { ...nodes[3]!.status!, decidedIdx: 602, fetched: null } };
-    const drawn = drawCluster(pictureOf({ ...status, quorum, nodes: nodes.with(3, half) }));
+    const drawn = drawCluster(overviewOf({ ...status, quorum, nodes: nodes.with(3, half) }));
     expect(`\n${drawn.join('\n')}\n`).toBe(`
   NODE  STATE        REACHES         BALLOT  DECIDED  ACCEPTED  LAG
 ★ 1     leader       3 of 3, quorum  4@1     1204     1204      0

@@ -5,11 +5,11 @@
 import { describe, expect, it } from 'vitest';
 import { Screen } from '../../../src/cli/terminal/screen.js';
 import { TopRun } from '../../../src/cli/views/top-run.js';
-import type { ClusterLook } from '../../../src/core/cluster/index.js';
+import type { ClusterSample } from '../../../src/core/cluster/index.js';
 import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
-function look(atMs: number, lab: Lab): ClusterLook {
+function look(atMs: number, lab: Lab): ClusterSample {
   return { status: labStatus(lab), picture: labPicture(lab), atMs };
 }
 

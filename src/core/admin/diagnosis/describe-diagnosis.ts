@@ -1,0 +1,163 @@
+/**
+ * One sentence that says what is going on in a cluster: every situation and every remark has its
+ * words here, and a test goes through all of them.
+ */
+
+import { OmnikvError } from '../../errors.js';
+import type { SnapshotStep } from '../status/cluster-overview.js';
+import { describeDifference } from '../status/compare-states.js';
+import type { Diagnosis, FullDisk, Remark } from './diagnosis.js';
+
+export function describeDiagnosis(situation: Diagnosis): string {
+  switch (situation.kind) {
+    case 'leads': {
+      const { pid, n, remarks, spare } = situation;
+      const leads = `node ${pid} leads${inBallot(n)}`;
+      if (remarks.length > 0) {
+        return [leads, ...remarks.map(describeRemark), ...describeSpare(spare)].join('; ');
+      }
+      if (spare === 0) return `${leads}; cannot survive any node failure`;
+      return [`all well: ${leads}`, ...describeSpare(spare)].join('; ');
+    }
+    case 'stopped':
+      return 'no node runs; omnikv start starts them';
+    case 'tooFewRun': {
+      const { running, of, needed, paused } = situation;
+      const also = paused.length === 0 ? '' : `; ${nodeList(paused)} ${isOrAre(paused)} paused`;
+      return `no leader: ${describeTooFew({ running, of, needed })}${also}`;
+    }
+    case 'takingOver':
+      return `node ${situation.pid} is taking over${inBallot(situation.n)}`;
+    case 'leaderWithoutQuorum': {
+      const { pid, n, candidates } = situation;
+      const led = `node ${pid} led${inBallot(n)} and has lost its quorum`;
+      if (candidates.length > 0) return `${led}; ${describeCandidates(candidates)}`;
+      return `${led}, and no other node reaches one; omnikv why says what would help`;
+    }
+    case 'noLeader': {
+      const { candidates, needed, runsWhole } = situation;
+      if (candidates.length > 0) return `no leader; ${describeCandidates(candidates)}`;
+      const nodes = runsWhole ? 'all nodes run' : 'enough nodes run';
+      return `no leader: ${nodes}, but none reaches a quorum of ${needed}; omnikv why says what would help`;
+    }
+  }
+}
+
+/** For status, for whoever took a node away, and for whoever gets no answer. */
+export function describeTooFew(nodes: {
+  readonly running: number;
+  readonly of: number;
+  readonly needed: number;
+}): string {
+  return `${nodes.running} of ${nodes.of} nodes running, and a leader needs ${nodes.needed}`;
+}
+
+function describeSpare(spare: number | undefined): string[] {
+  if (spare === undefined) return [];
+  if (spare === 0) return ['may not survive another node failure'];
+  const count = spare === 1 ? 'one more node failure' : `${spare} more node failures`;
+  return [`can survive ${count}`];
+}
+
+export function describeCandidates(pids: readonly number[]): string {
+  if (pids.length === 1)
+    return `node ${pids[0]} is the only quorum-connected node and will take over`;
+  return `${nodeList(pids)} are quorum-connected and one of them will take over`;
+}
+
+export function describeRemark(remark: Remark): string {
+  switch (remark.kind) {
+    case 'statesDiffer':
+      return describeDifference(remark);
+    case 'writesRefused':
+      return `writes are refused: ${remark.disks.map(describeDisk).join(', ')}; free space there, and they resume by themselves`;
+    case 'fullDisks': {
+      const takes = remark.disks.length === 1 ? 'it takes' : 'they take';
+      return `${remark.disks.map(describeDisk).join(', ')}: ${takes} no new entries until there is space`;
+    }
+    case 'oldLeader':
+      return `node ${remark.pid} still believes that it leads${inBallot(remark.n)} and can decide nothing`;
+    case 'cutOff':
+      return `${nodeList(remark.pids)} ${isOrAre(remark.pids)} cut off from all others`;
+    case 'relayed':
+      return `node ${remark.pid} does not hear it and serves its clients through node ${remark.through}`;
+    case 'unheard':
+      return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'does' : 'do'} not hear it`;
+    case 'absent': {
+      const state =
+        remark.state === 'stale' ? 'not the process that its run file names' : remark.state;
+      return `${nodeList(remark.pids)} ${isOrAre(remark.pids)} ${state}`;
+    }
+    case 'silent':
+      return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'does' : 'do'} not answer`;
+    case 'behind':
+      return `node ${remark.pid} lacks ${remark.lag} decided entries`;
+    case 'noRoom':
+    case 'fetches':
+    case 'loads':
+      return describeSnapshotStep(remark);
+    case 'harmlessCuts': {
+      const { links } = remark;
+      const subject = links.length === 1 ? `link ${links[0]} is` : `links ${links.join(', ')} are`;
+      return `${subject} cut, and every running node hears the leader`;
+    }
+    case 'faultyLinks': {
+      const { links } = remark;
+      const isOne = links.length === 1;
+      const subject = isOne ? `link ${links[0]} is` : `links ${links.join(', ')} are`;
+      return `${subject} slow or lossy (omnikv heal makes ${isOne ? 'it' : 'them'} whole)`;
+    }
+  }
+}
+
+function describeSnapshotStep(step: SnapshotStep): string {
+  switch (step.kind) {
+    case 'noRoom':
+      return `node ${step.pid} needs a snapshot of ${formatDiskSpace(step.sizeBytes)} and waits for room on its disk`;
+    case 'fetches':
+      return `node ${step.pid} fetches a snapshot and has learned ${Math.floor(step.learned * 100)}%`;
+    case 'loads':
+      return `node ${step.pid} loads a snapshot`;
+  }
+}
+
+/** Why writes are refused, for every command that explains the cluster; undefined if they are not (D19). */
+export function refusedWrites(remarks: readonly Remark[]): OmnikvError | undefined {
+  const refused = remarks.find((remark) => remark.kind === 'writesRefused');
+  if (refused === undefined) return undefined;
+  const pids = refused.disks.map(({ pid }) => pid);
+  return new OmnikvError(
+    'OMNIKV_DEGRADED',
+    `writes are refused; disk nearly full: node ${pids.join(', ')}`,
+    {
+      suggestions: [
+        'free space on that disk, or omnikv del large values: a little room is kept for that',
+      ],
+    },
+  );
+}
+
+function describeDisk({ pid, space }: FullDisk): string {
+  const disk = `the disk of node ${pid} is nearly full`;
+  if (space === undefined) return disk;
+  const { freeBytes, reserveBytes } = space;
+  return `${disk} (${formatDiskSpace(freeBytes)} free, ${formatDiskSpace(reserveBytes)} reserved)`;
+}
+
+export function formatDiskSpace(bytes: number): string {
+  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
+}
+
+/** "node 2", "nodes 1 and 3", "nodes 1, 3 and 5". */
+export function nodeList(pids: readonly number[]): string {
+  if (pids.length === 1) return `node ${pids[0]}`;
+  return `nodes ${pids.slice(0, -1).join(', ')} and ${pids.at(-1)}`;
+}
+
+function isOrAre(pids: readonly number[]): string {
+  return pids.length === 1 ? 'is' : 'are';
+}
+
+export function inBallot(n: number | undefined): string {
+  return n === undefined ? '' : ` in ballot ${n}`;
+}

@@ -1,0 +1,192 @@
+/**
+ * What is going on in a cluster, as one of few cases. Pure; src/cli has the sentence of each.
+ *
+ * | who leads                     | who reaches a quorum | case                                  |
+ * |-------------------------------|----------------------|---------------------------------------|
+ * | a node that reaches its quorum |                      | leads, with remarks on the others     |
+ * | (any)                         | no node runs         | stopped                               |
+ * | (any)                         | too few nodes run    | tooFewRun                             |
+ * | a node, not serving yet       | that node            | takingOver                            |
+ * | a node without its quorum     | some, or none        | leaderWithoutQuorum, with candidates  |
+ * | none                          | some, or none        | noLeader, with candidates             |
+ */
+
+import type { DiskSpace } from '../../wire/node-status.js';
+import type { NodeState } from '../status/cluster-status.js';
+import {
+  candidatesOf,
+  claimantOf,
+  nodeIn,
+  quorumSize,
+  type ClusterOverview,
+  type NodeOverview,
+  type SnapshotStep,
+} from '../status/cluster-overview.js';
+import type { Difference } from '../status/compare-states.js';
+import { spareNodes } from './spare-nodes.js';
+
+export type Diagnosis =
+  | {
+      readonly kind: 'leads';
+      readonly pid: number;
+      readonly n: number | undefined;
+      readonly remarks: readonly Remark[];
+      /** How many more nodes may fail, whichever they are; undefined if that is not known yet. */
+      readonly spare: number | undefined;
+    }
+  | { readonly kind: 'stopped' }
+  | {
+      readonly kind: 'tooFewRun';
+      readonly running: number;
+      readonly of: number;
+      readonly needed: number;
+      readonly paused: readonly number[];
+    }
+  | { readonly kind: 'takingOver'; readonly pid: number; readonly n: number | undefined }
+  | {
+      readonly kind: 'leaderWithoutQuorum';
+      readonly pid: number;
+      readonly n: number | undefined;
+      readonly candidates: readonly number[];
+    }
+  | {
+      readonly kind: 'noLeader';
+      readonly candidates: readonly number[];
+      readonly needed: number;
+      readonly runsWhole: boolean;
+    };
+
+export interface FullDisk {
+  readonly pid: number;
+  /** Undefined if the node does not say. */
+  readonly space: DiskSpace | undefined;
+}
+
+export type Remark =
+  | ({ readonly kind: 'statesDiffer' } & Difference)
+  /** The leader's disk is full, or those of so many that too few are left to accept (D19). */
+  | { readonly kind: 'writesRefused'; readonly disks: readonly FullDisk[] }
+  | { readonly kind: 'fullDisks'; readonly disks: readonly FullDisk[] }
+  /** A node that has not noticed that another leads. */
+  | { readonly kind: 'oldLeader'; readonly pid: number; readonly n: number | undefined }
+  | { readonly kind: 'cutOff'; readonly pids: readonly number[] }
+  | { readonly kind: 'relayed'; readonly pid: number; readonly through: number }
+  | { readonly kind: 'unheard'; readonly pids: readonly number[] }
+  | { readonly kind: 'absent'; readonly state: AbsentState; readonly pids: readonly number[] }
+  | { readonly kind: 'silent'; readonly pids: readonly number[] }
+  | { readonly kind: 'behind'; readonly pid: number; readonly lag: number }
+  | SnapshotStep
+  | { readonly kind: 'harmlessCuts'; readonly links: readonly string[] }
+  | { readonly kind: 'faultyLinks'; readonly links: readonly string[] };
+
+type AbsentState = Exclude<NodeState, 'running'>;
+
+const ABSENT_STATES: readonly AbsentState[] = ['down', 'paused', 'starting', 'stale'];
+/** Under load a follower is always some entries behind. */
+const LAG_TO_MENTION = 10_000;
+
+export function diagnose(picture: ClusterOverview): Diagnosis {
+  const leader = nodeIn(picture, picture.leader);
+  if (leader?.isQuorumConnected === true) {
+    const { pid, ballot } = leader;
+    const remarks = remarksOn(picture, leader);
+    return { kind: 'leads', pid, n: ballot?.n, remarks, spare: spareOf(picture, remarks) };
+  }
+  const { nodes } = picture;
+  const running = nodes.filter((node) => node.state === 'running').length;
+  const needed = quorumSize(picture);
+  const paused = pidsOf(nodes.filter((node) => node.state === 'paused'));
+  if (nodes.every((node) => node.state === 'down')) return { kind: 'stopped' };
+  if (running < needed) return { kind: 'tooFewRun', running, of: nodes.length, needed, paused };
+  const claimant = leader ?? claimantOf(picture);
+  const candidates = pidsOf(candidatesOf(picture)).filter((pid) => pid !== claimant?.pid);
+  if (claimant === undefined) {
+    return { kind: 'noLeader', candidates, needed, runsWhole: running === nodes.length };
+  }
+  const { pid, ballot } = claimant;
+  if (claimant.isQuorumConnected) return { kind: 'takingOver', pid, n: ballot?.n };
+  return { kind: 'leaderWithoutQuorum', pid, n: ballot?.n, candidates };
+}
+
+function spareOf(picture: ClusterOverview, remarks: readonly Remark[]): number | undefined {
+  const most = picture.nodes.length - quorumSize(picture);
+  const spare = spareNodes(picture);
+  // Nothing is wrong, and some heartbeats have not come back yet: the next ones will.
+  const isSettling = remarks.length === 0 && spare < most;
+  // Of a cluster of one everybody knows.
+  return picture.nodes.length === 1 || isSettling ? undefined : spare;
+}
+
+function remarksOn(picture: ClusterOverview, leader: NodeOverview): Remark[] {
+  const others = picture.nodes.filter((node) => node.pid !== leader.pid);
+  const answering = others.filter((node) => node.isAnswering);
+  const remarks: Remark[] = diskRemarks(picture, leader);
+  if (picture.difference !== undefined)
+    remarks.unshift({ kind: 'statesDiffer', ...picture.difference });
+  for (const { pid, ballot } of answering.filter((node) => node.isLeader)) {
+    remarks.push({ kind: 'oldLeader', pid, n: ballot?.n });
+  }
+  const cutOff = answering.filter((node) => node.isCutOff && !node.isLeader);
+  if (cutOff.length > 0) remarks.push({ kind: 'cutOff', pids: pidsOf(cutOff) });
+  const deaf = answering.filter((node) => !node.isLeader && !node.isCutOff && isDeaf(node, leader));
+  for (const { pid, relaysThrough } of deaf) {
+    if (relaysThrough !== undefined) remarks.push({ kind: 'relayed', pid, through: relaysThrough });
+  }
+  const unheard = deaf.filter((node) => node.relaysThrough === undefined);
+  if (unheard.length > 0) remarks.push({ kind: 'unheard', pids: pidsOf(unheard) });
+  for (const state of ABSENT_STATES) {
+    const absent = others.filter((node) => node.state === state);
+    if (absent.length > 0) remarks.push({ kind: 'absent', state, pids: pidsOf(absent) });
+  }
+  const silent = others.filter((node) => node.state === 'running' && !node.isAnswering);
+  if (silent.length > 0) remarks.push({ kind: 'silent', pids: pidsOf(silent) });
+  for (const { pid, lag = 0 } of answering) {
+    if (lag >= LAG_TO_MENTION) remarks.push({ kind: 'behind', pid, lag });
+  }
+  return [...remarks, ...picture.snapshotSteps, ...linkRemarks(picture, remarks)];
+}
+
+function diskRemarks(picture: ClusterOverview, leader: NodeOverview): Remark[] {
+  const full = picture.nodes.filter((node) => node.isDiskFull);
+  if (full.length === 0) return [];
+  const accepting = picture.nodes.filter((node) => node.isAnswering && !node.isDiskFull).length;
+  const areRefused = leader.isDiskFull || accepting < picture.quorum.writeQuorumSize;
+  const disks = full.map(({ pid, disk }) => ({ pid, space: disk }));
+  return [{ kind: areRefused ? 'writesRefused' : 'fullDisks', disks }];
+}
+
+/** A node that follows another than the leader has not heard of the leader either. */
+function isDeaf(node: NodeOverview, leader: NodeOverview): boolean {
+  if (node.relaysThrough !== undefined) return true;
+  if (!leader.reaches.includes(node.pid) && !node.reaches.includes(leader.pid)) {
+    return !(node.follows === leader.pid && node.hearsLeader);
+  }
+  return false;
+}
+
+/** Links that are not fine although every node is. Mentioned only if nothing is worse. */
+function linkRemarks(picture: ClusterOverview, remarks: readonly Remark[]): Remark[] {
+  const faulty = linkNames(picture.links.filter((link) => link.state === 'faulty'));
+  const more: Remark[] = faulty.length === 0 ? [] : [{ kind: 'faultyLinks', links: faulty }];
+  const isHarmless = remarks.every(({ kind }) => kind === 'absent' || kind === 'behind');
+  const links = isHarmless ? cutLinks(picture) : [];
+  return links.length === 0 ? more : [{ kind: 'harmlessCuts', links }, ...more];
+}
+
+/** `1-3` if both directions are cut, `1>3` if one is: as `cut` and `heal` take them. */
+export function cutLinks(picture: ClusterOverview): readonly string[] {
+  return linkNames(picture.links.filter((link) => link.fault?.isCut === true));
+}
+
+/** Both directions of a link become one name. */
+export function linkNames(links: readonly { from: number; to: number }[]): readonly string[] {
+  const has = (from: number, to: number) => links.some((at) => at.from === from && at.to === to);
+  return links.flatMap(({ from, to }) => {
+    if (!has(to, from)) return [`${from}>${to}`];
+    return from < to ? [`${from}-${to}`] : [];
+  });
+}
+
+function pidsOf(nodes: readonly NodeOverview[]): readonly number[] {
+  return nodes.map((node) => node.pid);
+}

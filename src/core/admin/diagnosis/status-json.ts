@@ -1,0 +1,104 @@
+/**
+ * A cluster's state in one sentence and as JSON: what `status` says, for whatever shows it.
+ */
+
+import type { DirectedFault } from '../../wire/link-fault.js';
+import { overviewOf } from '../status/cluster-overview.js';
+import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
+import { describeDiagnosis } from './describe-diagnosis.js';
+import { diagnose } from './diagnosis.js';
+
+type Json = Readonly<Record<string, unknown>>;
+
+/** What is going on, as `top` says it, too. */
+export function sentenceOn(status: ClusterStatus): string {
+  return describeDiagnosis(diagnose(overviewOf(status)));
+}
+
+export function statusToJson(status: ClusterStatus): Json {
+  return {
+    summary: sentenceOn(status),
+    clusterId: status.clusterId,
+    health: status.health,
+    leader: status.leader ?? null,
+    runningCount: status.runningCount,
+    members: status.configuration?.members ?? null,
+    configurationId: status.configuration?.configurationId ?? null,
+    faults: status.faults.map(faultToJson),
+    nodes: status.nodes.map((node) => nodeToJson(node, status)),
+  };
+}
+
+type Links = Readonly<Record<string, { readonly state: string }>>;
+
+/** The kernel keeps the connections of a paused node open; nobody hears it all the same. */
+function linksOf(node: NodeView, cluster: ClusterStatus): Links {
+  const paused = cluster.nodes.filter(({ state }) => state === 'paused');
+  const silent = paused.map(({ pid }) => String(pid));
+  const links = Object.entries(node.status?.links ?? {}).map(([pid, link]) => {
+    const isSilent = link.state === 'connected' && silent.includes(pid);
+    return [pid, isSilent ? { ...link, state: 'paused' } : link] as const;
+  });
+  return Object.fromEntries(links);
+}
+
+function highestDecided(status: ClusterStatus): number {
+  return Math.max(0, ...status.nodes.map((node) => node.status?.decidedIdx ?? 0));
+}
+
+/** Every field is always there: null if the node does not say. */
+function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
+  const { status } = node;
+  return {
+    pid: node.pid,
+    standing: node.standing,
+    osPid: node.osPid ?? null,
+    state: node.state,
+    role: status?.role ?? null,
+    phase: status?.phase ?? null,
+    leader: status?.leader ?? null,
+    isServing: status?.isServing ?? false,
+    ballot: status?.ballot ?? null,
+    decidedIdx: status?.decidedIdx ?? null,
+    acceptedIdx: status?.acceptedIdx ?? null,
+    compactedIdx: status?.compactedIdx ?? null,
+    appliedIdx: status?.appliedIdx ?? null,
+    lag: status === undefined ? null : highestDecided(cluster) - status.decidedIdx,
+    digest: status?.digest ?? null,
+    uptimeMs: status?.uptimeMs ?? null,
+    startedAt: node.startedAt ?? null,
+    version: node.version ?? null,
+    links: linksOf(node, cluster),
+    election: status?.election ?? null,
+    relaysThrough: status?.relaysThrough ?? null,
+    ...snapshotsOf(node),
+    recovered: status?.recovered ?? null,
+    isConfigChanged: node.isConfigChanged,
+    hasData: node.hasData,
+    isDataOpenToAll: node.isDataOpenToAll,
+    isDiskFull: status?.isDiskFull ?? false,
+    disk: status?.disk ?? null,
+    loopDelay: status?.loopDelay ?? null,
+    problem: node.problem ?? null,
+  };
+}
+
+function snapshotsOf({ status }: NodeView) {
+  return {
+    snapshotIdx: status?.snapshotIdx ?? null,
+    fetched: status?.fetched ?? null,
+    isLoading: status?.isLoading ?? false,
+    noRoomForBytes: status?.noRoomForBytes ?? null,
+  };
+}
+
+/** Every field is always there: null if there is no bound. */
+export function faultToJson({ from, to, fault, expiresAtEpochMs }: DirectedFault): Json {
+  return {
+    from,
+    to,
+    ...fault,
+    bytesPerSecond: fault.bytesPerSecond ?? null,
+    expiresAtEpochMs: expiresAtEpochMs ?? null,
+  };
+}

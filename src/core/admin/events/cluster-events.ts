@@ -1,0 +1,201 @@
+/**
+ * What happened between two pictures of a cluster: leaders, nodes, links, relays. Pure.
+ *
+ * Ballots tell of a change of leader that no picture shows. The old leader's state in both pictures
+ * says why it lost the lead. If neither shows a reason, none is made up.
+ */
+
+import type { Ballot } from '../../omnipaxos/model/ballot.js';
+import type { LinkFault } from '../../wire/link-fault.js';
+import {
+  compareShown,
+  nodeIn,
+  quorumSize,
+  type ClusterOverview,
+} from '../status/cluster-overview.js';
+import type { NodeState } from '../status/cluster-status.js';
+import type { LinkOverview } from '../status/link-overview.js';
+import { linkNames } from '../diagnosis/diagnosis.js';
+
+export type LeaderChangeReason =
+  /** No leader was known before. */
+  | { readonly kind: 'first' }
+  | { readonly kind: 'notRunning'; readonly pid: number; readonly state: NodeState }
+  | { readonly kind: 'silent'; readonly pid: number }
+  | {
+      readonly kind: 'noQuorum';
+      readonly pid: number;
+      readonly reached: number;
+      readonly of: number;
+      readonly needed: number;
+    }
+  /** It still reaches a quorum: handed over, restarted in between, or its disk was slow (P5). */
+  | { readonly kind: 'gaveWay'; readonly pid: number }
+  /** The same node leads in a higher ballot. */
+  | { readonly kind: 'anew' };
+
+export type ClusterEvent =
+  | {
+      readonly kind: 'leaderCame';
+      readonly pid: number;
+      readonly n: number | undefined;
+      readonly before: number | undefined;
+      readonly reason: LeaderChangeReason;
+    }
+  | { readonly kind: 'leaderLost'; readonly pid: number; readonly reason: LeaderChangeReason }
+  | {
+      readonly kind: 'nodeState';
+      readonly pid: number;
+      readonly from: NodeState;
+      readonly to: NodeState;
+    }
+  | { readonly kind: 'diskFull' | 'diskRoom'; readonly pid: number }
+  | { readonly kind: 'membersChanged'; readonly members: readonly number[] }
+  | { readonly kind: 'linksCut' | 'linksHealed'; readonly links: readonly string[] }
+  /** `fault` undefined: it is as it should be again. */
+  | {
+      readonly kind: 'linkFault';
+      readonly links: readonly string[];
+      readonly fault: LinkFault | undefined;
+    }
+  | { readonly kind: 'linksLost' | 'linksBack'; readonly links: readonly string[] }
+  | { readonly kind: 'relay'; readonly pid: number; readonly through: number | undefined }
+  /** Nobody could write for so long; at most so long if only the looks tell, and no log. */
+  | { readonly kind: 'writesBack'; readonly gapMs: number; readonly isAtMost: boolean };
+
+/** Causes come before effects: nodes and links, then leaders, then relays. */
+export function eventsBetween(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  return [
+    ...nodeEvents(before, after),
+    ...memberEvents(before, after),
+    ...diskEvents(before, after),
+    ...linkEvents(before, after),
+    ...leaderEvents(before, after),
+    ...relayEvents(before, after),
+  ];
+}
+
+function nodeEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  return after.nodes.flatMap(({ pid, state }) => {
+    const from = nodeIn(before, pid)?.state ?? state;
+    return from === state ? [] : [{ kind: 'nodeState', pid, from, to: state } as const];
+  });
+}
+
+function memberEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  const ids = [before, after].map(({ configurationId }) => configurationId);
+  if (ids.includes(undefined) || ids[0] === ids[1]) return [];
+  return [{ kind: 'membersChanged', members: after.nodes.map(({ pid }) => pid) }];
+}
+
+function diskEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  return after.nodes.flatMap(({ pid, isAnswering, isDiskFull }) => {
+    const old = nodeIn(before, pid);
+    const isKnown = isAnswering && old?.isAnswering === true;
+    if (!isKnown || old.isDiskFull === isDiskFull) return [];
+    return [{ kind: isDiskFull ? 'diskFull' : 'diskRoom', pid } as const];
+  });
+}
+
+/** Faults of a node that is not asked (down, paused) are unknown, and neither set nor healed. */
+function linkEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  const pairs = after.links.flatMap((link) => {
+    const old = before.links.find(({ from, to }) => from === link.from && to === link.to);
+    const isKnown = [before, after].every((at) => nodeIn(at, link.from)?.isAnswering === true);
+    return old !== undefined && isKnown ? [{ old, link }] : [];
+  });
+  const isCut = ({ fault }: LinkOverview) => fault?.isCut === true;
+  const isLost = ({ state, areEndsUp, fault }: LinkOverview) =>
+    state === 'down' && areEndsUp && fault?.isCut !== true;
+  const events: ClusterEvent[] = [];
+  const add = (
+    kind: 'linksCut' | 'linksHealed' | 'linksLost' | 'linksBack',
+    when: (pair: { readonly old: LinkOverview; readonly link: LinkOverview }) => boolean,
+  ) => {
+    const links = linkNames(pairs.filter(when).map(({ link }) => link));
+    if (links.length > 0) events.push({ kind, links });
+  };
+  add('linksCut', ({ old, link }) => !isCut(old) && isCut(link));
+  add('linksHealed', ({ old, link }) => isCut(old) && !isCut(link));
+  events.push(...faultEvents(pairs.filter(({ link }) => !isCut(link))));
+  const lively = ({ old, link }: { readonly old: LinkOverview; readonly link: LinkOverview }) =>
+    old.areEndsUp && link.areEndsUp;
+  add('linksLost', (pair) => lively(pair) && !isLost(pair.old) && isLost(pair.link));
+  add('linksBack', (pair) => lively(pair) && isLost(pair.old) && pair.link.state === 'works');
+  return events;
+}
+
+/** Links that got the same fault are one event. */
+function faultEvents(
+  pairs: readonly { readonly old: LinkOverview; readonly link: LinkOverview }[],
+): ClusterEvent[] {
+  const changed = pairs.filter(({ old, link }) => {
+    const was = old.fault?.isCut === true ? undefined : old.fault;
+    return JSON.stringify(was) !== JSON.stringify(link.fault);
+  });
+  const groups = new Map<string, LinkOverview[]>();
+  for (const { link } of changed) {
+    const key = JSON.stringify(link.fault ?? null);
+    groups.set(key, [...(groups.get(key) ?? []), link]);
+  }
+  return [...groups.values()].map((links) => {
+    return { kind: 'linkFault', links: linkNames(links), fault: links[0]?.fault };
+  });
+}
+
+function leaderEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  const was = nodeIn(before, before.leader);
+  const is = nodeIn(after, after.leader);
+  if (is === undefined) {
+    if (was === undefined) return [];
+    return [{ kind: 'leaderLost', pid: was.pid, reason: reasonOf(before, after, was.pid) }];
+  }
+  const { pid, ballot } = is;
+  const isSame = was?.pid === pid && compareShown(was.ballot, ballot) === 0;
+  if (isSame) return [];
+  const old = was?.pid ?? lastBallot(before)?.pid;
+  const event = { kind: 'leaderCame', pid, n: ballot?.n, before: old } as const;
+  if (old === undefined) return [{ ...event, reason: { kind: 'first' } }];
+  if (old !== pid) return [{ ...event, reason: reasonOf(before, after, old) }];
+  const isAnew = compareShown(lastBallot(before), ballot) !== 0;
+  return [{ ...event, reason: isAnew ? { kind: 'anew' } : { kind: 'first' } }];
+}
+
+function lastBallot(picture: ClusterOverview): Ballot | undefined {
+  return picture.nodes.map((node) => node.ballot).sort((a, b) => compareShown(b, a))[0];
+}
+
+function reasonOf(
+  before: ClusterOverview,
+  after: ClusterOverview,
+  pid: number,
+): LeaderChangeReason {
+  const states = [nodeIn(after, pid), nodeIn(before, pid)].flatMap((node) => node ?? []);
+  const stopped = states.find(({ state }) => state !== 'running');
+  if (stopped !== undefined) return { kind: 'notRunning', pid, state: stopped.state };
+  if (states.some(({ isAnswering }) => !isAnswering)) return { kind: 'silent', pid };
+  if (states.every(({ isQuorumConnected }) => isQuorumConnected)) return { kind: 'gaveWay', pid };
+  const reached = Math.min(...states.map(({ reaches }) => reaches.length + 1));
+  const of = after.nodes.length;
+  return { kind: 'noQuorum', pid, reached, of, needed: quorumSize(after) };
+}
+
+function relayEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  return after.nodes.flatMap(({ pid, isAnswering, relaysThrough: through }) => {
+    const old = nodeIn(before, pid);
+    if (!isAnswering || old?.relaysThrough === through || old?.isAnswering !== true) return [];
+    return [{ kind: 'relay', pid, through } as const];
+  });
+}
+
+/** Decided entries a second over the samples, oldest first; undefined for fewer than two. */
+export function decidedPerSecond(
+  samples: readonly { readonly atMs: number; readonly decidedIdx: number }[],
+): number | undefined {
+  const first = samples[0];
+  const last = samples.at(-1);
+  if (first === undefined || last === undefined || last.atMs <= first.atMs) return undefined;
+  // The node that knew most may have stopped answering: nothing was undone.
+  const entries = Math.max(last.decidedIdx - first.decidedIdx, 0);
+  return (entries * 1_000) / (last.atMs - first.atMs);
+}

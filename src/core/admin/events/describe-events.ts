@@ -1,0 +1,132 @@
+/**
+ * Events of a cluster in words, one line each, and as JSON.
+ */
+
+import { formatDuration } from '../../text.js';
+import type { ClusterEvent, LeaderChangeReason } from './cluster-events.js';
+import { faultWords } from './describe-fault.js';
+import { inBallot, nodeList } from '../diagnosis/describe-diagnosis.js';
+import type { PastEvent } from './past-events.js';
+import { linkNames } from '../diagnosis/diagnosis.js';
+
+type Json = Readonly<Record<string, unknown>>;
+
+export function describeEvent(event: ClusterEvent): string {
+  switch (event.kind) {
+    case 'leaderCame': {
+      const { pid, n, before, reason } = event;
+      if (reason.kind === 'anew') return `node ${pid} leads again${inBallot(n)}`;
+      const why = describeReason(reason);
+      const which = why === undefined ? '' : `, which ${why}`;
+      const after = before === undefined || before === pid ? '' : ` after node ${before}${which}`;
+      return `node ${pid} leads${inBallot(n)}${after}`;
+    }
+    case 'leaderLost': {
+      const why = describeReason(event.reason);
+      return `node ${event.pid} no longer leads${why === undefined ? '' : `: it ${why}`}`;
+    }
+    case 'nodeState':
+      return describeState(event);
+    case 'membersChanged':
+      return describeMembers(event.members);
+    case 'diskFull':
+      return `the disk of node ${event.pid} is nearly full`;
+    case 'diskRoom':
+      return `the disk of node ${event.pid} has room again`;
+    case 'linksCut':
+      return `${linkList(event.links)} cut`;
+    case 'linksHealed':
+      return `${linkList(event.links)} healed`;
+    case 'linkFault': {
+      const { links, fault } = event;
+      return fault === undefined
+        ? `${linkList(links)} no longer slow or lossy`
+        : `${linkList(links)} slow or lossy: ${faultWords(fault)}`;
+    }
+    case 'linksLost':
+      return `${linkList(event.links)} lost its connection`;
+    case 'linksBack':
+      return `${linkList(event.links)} connected again`;
+    case 'relay': {
+      const { pid, through } = event;
+      return through === undefined
+        ? `node ${pid} no longer relays`
+        : `node ${pid} serves its clients through node ${through}`;
+    }
+    case 'writesBack': {
+      const gap = formatDuration(event.gapMs);
+      return event.isAtMost
+        ? `writes work again, after ${gap} at most`
+        : `nobody could write for ${gap}`;
+    }
+  }
+}
+
+/** What is true of the old leader; undefined if there is nothing to say. */
+function describeReason(reason: LeaderChangeReason): string | undefined {
+  switch (reason.kind) {
+    case 'first':
+    case 'anew':
+      return undefined;
+    case 'notRunning':
+      return `is ${reason.state}`;
+    case 'silent':
+      return 'does not answer';
+    case 'noQuorum':
+      return `reaches only ${reason.reached} of ${reason.of}`;
+    case 'gaveWay':
+      return 'gave way: it handed over, restarted or had a slow disk';
+  }
+}
+
+function describeState({ pid, from, to }: ClusterEvent & { readonly kind: 'nodeState' }): string {
+  if (to !== 'running') return `node ${pid} is ${to}`;
+  return from === 'paused' ? `node ${pid} resumed` : `node ${pid} is back`;
+}
+
+/** What the nodes have logged. */
+export function describePastEvent(event: PastEvent): string {
+  switch (event.kind) {
+    case 'started':
+    case 'stopped':
+    case 'crashed':
+    case 'paused':
+    case 'resumed':
+      return `${nodeList(event.pids)} ${event.kind}`;
+    case 'membersChanged':
+      return describeMembers(event.members);
+    case 'linksCut':
+    case 'linksHealed':
+    case 'linkFault':
+      return describeEvent({ ...event, links: linkNames(event.links) });
+    case 'quorumLost':
+      return `node ${event.pid}, the leader, lost its quorum`;
+    case 'quorumBack':
+      return `node ${event.pid} has its quorum again${withGap(event.gapMs)}`;
+    case 'leads': {
+      const { pid, n, before, wasPaused, gapMs } = event;
+      const which = wasPaused ? ', which was paused' : '';
+      const after = before === undefined || before === pid ? '' : ` after node ${before}${which}`;
+      return `node ${pid} leads${inBallot(n)}${after}${withGap(gapMs)}`;
+    }
+  }
+}
+
+function describeMembers(members: readonly number[]): string {
+  return members.length === 1
+    ? `node ${members[0]} is the only member now`
+    : `the members are ${members.join(', ')} now`;
+}
+
+function withGap(gapMs: number | undefined): string {
+  return gapMs === undefined ? '' : `; no writes for ${formatDuration(gapMs)}`;
+}
+
+function linkList(links: readonly string[]): string {
+  return links.length === 1 ? `link ${links[0]}` : `links ${links.join(', ')}`;
+}
+
+export function pastEventToJson(event: PastEvent): Json {
+  const { atEpochMs, ...facts } = event;
+  return { time: new Date(atEpochMs).toISOString(), ...facts, text: describePastEvent(event) };
+}

@@ -1,0 +1,65 @@
+/**
+ * `leader>followers`, `2-others`, `1,2/3` → the directed links that they mean at this moment.
+ */
+
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import {
+  linksOfSpec,
+  linksOfSplit,
+  parseGroups,
+  parseLinkSpecs,
+  uniqueLinks,
+  type DirectedLink,
+  type LinkSpec,
+} from './link-spec.js';
+import { resolveSelectors } from '../nodes/selectors.js';
+
+/** All nodes that are not on the other side of the link. */
+export const OTHERS = 'others';
+
+/** Throws `OMNIKV_USAGE`, `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
+export async function resolveLinks(
+  cluster: Cluster,
+  texts: readonly string[],
+): Promise<readonly DirectedLink[]> {
+  if (texts.some((text) => text.includes('/'))) return await resolveSplit(cluster, texts);
+  // What is written wrongly is refused before any node is asked.
+  const specs = parseLinkSpecs(texts);
+  const links: DirectedLink[] = [];
+  for (const spec of specs) links.push(...(await resolveSpec(cluster, spec)));
+  return uniqueLinks(links);
+}
+
+async function resolveSpec(cluster: Cluster, spec: LinkSpec): Promise<readonly DirectedLink[]> {
+  if (spec.left === OTHERS) {
+    const right = await resolveSide(cluster, spec.right);
+    return linksOfSpec(spec, without(cluster, right), right);
+  }
+  const left = await resolveSide(cluster, spec.left);
+  const rest = without(cluster, left);
+  if (spec.right === OTHERS) return linksOfSpec(spec, left, rest);
+  // `1-random` is a link of node 1 with any other.
+  const isRandom = spec.right === 'random' && rest.length > 0;
+  const others = isRandom ? { ...cluster, pids: rest } : cluster;
+  return linksOfSpec(spec, left, await resolveSide(others, spec.right));
+}
+
+function without({ pids }: Cluster, named: readonly number[]): readonly number[] {
+  return pids.filter((pid) => !named.includes(pid));
+}
+
+async function resolveSide(cluster: Cluster, side: string): Promise<readonly number[]> {
+  return await resolveSelectors(cluster, { selectors: [side], fallback: 'all' });
+}
+
+/** A split is written with or without blanks around its `/`. */
+async function resolveSplit(
+  cluster: Cluster,
+  texts: readonly string[],
+): Promise<readonly DirectedLink[]> {
+  const groups: (readonly number[])[] = [];
+  for (const group of parseGroups(texts.join(' '))) {
+    groups.push(await resolveSide(cluster, group));
+  }
+  return linksOfSplit(groups);
+}

@@ -1,0 +1,54 @@
+/**
+ * Moves the lead to another node while the cluster works on (E8).
+ *
+ * Takes no lock: nothing in the directory changes, and a hand-over that meets another command is an
+ * election like any other.
+ */
+
+import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import { askUntil } from '../nodes/node-contact.js';
+import { downError, inspectNode } from '../../cluster/processes/node-process.js';
+import { findLeader } from '../nodes/selectors.js';
+
+export interface MoveLeaderOptions {
+  /** Default: the node that can lead soonest. */
+  readonly to?: number | undefined;
+  readonly timeoutMs: number;
+}
+
+export interface MoveLeaderReport {
+  readonly outcome: 'moved' | 'ledAlready';
+  readonly from: number;
+  readonly leader: number;
+}
+
+/** OMNIKV_NO_QUORUM: nobody leads. OMNIKV_NODE_DOWN, OMNIKV_NOT_HANDED_OVER: the leader leads on. */
+export async function moveLeader(
+  cluster: Cluster,
+  { to, timeoutMs }: MoveLeaderOptions,
+): Promise<MoveLeaderReport> {
+  const deadlineMs = performance.now() + timeoutMs;
+  const leftMs = () => Math.max(1, deadlineMs - performance.now());
+  const client = await connectToCluster(cluster);
+  try {
+    const { leader: from } = await findLeader(cluster, timeoutMs);
+    if (from === to) return { outcome: 'ledAlready', from, leader: from };
+    if (to !== undefined) await mustRun(cluster, to);
+    const leader = await client.moveLeader({ to, deadlineMs: leftMs() });
+    // So that the next command finds it ready; it leads whether or not it says so in time.
+    await askUntil(cluster, leftMs(), (answers, isOver) => {
+      const isServing = answers.some(({ pid, status }) => pid === leader && status?.isServing);
+      return isServing || isOver ? true : undefined;
+    });
+    return { outcome: 'moved', from, leader };
+  } finally {
+    client.close();
+  }
+}
+
+async function mustRun(cluster: Cluster, pid: number): Promise<void> {
+  const process = await inspectNode(cluster, pid);
+  if (process.kind === 'running' || process.kind === 'starting') return;
+  throw downError(pid, process, `node ${pid} cannot lead: it is ${process.kind}`);
+}

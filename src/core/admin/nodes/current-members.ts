@@ -1,0 +1,101 @@
+/**
+ * Who takes part in the cluster, and how many of them it needs to work.
+ *
+ * The nodes say so: files only tell who began (M12), and count where no node answers. For messages, and for deciding
+ * whether waiting makes sense; the protocol judges for itself.
+ */
+
+import {
+  membershipOf,
+  type Configuration,
+  type FlexibleQuorum,
+  type Membership,
+} from '../../membership.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import { nodeConfigOf, untilChanged } from '../../cluster/directory/file-cache.js';
+import { NodeContact, type NodeAnswer } from './node-contact.js';
+
+const ASK_MS = 500;
+
+/** `joining`: it learns, and does not vote yet. `removed`: it runs on, and is not needed any more. */
+export type Standing = 'member' | 'joining' | 'removed';
+
+/** Of several, the newest: whoever names an older one has not heard yet. */
+export function newestConfiguration(
+  answers: readonly Pick<NodeAnswer, 'status'>[],
+): Configuration | undefined {
+  return answers
+    .map(({ status }) => status?.configuration ?? undefined)
+    .filter((configuration) => configuration !== undefined)
+    .sort((a, b) => b.configurationId - a.configurationId)[0];
+}
+
+export async function membersInForce(
+  cluster: Cluster,
+  answers: readonly Pick<NodeAnswer, 'status'>[],
+): Promise<Membership> {
+  return newestConfiguration(answers) ?? (await membersByFiles(cluster));
+}
+
+export function standingOf(pid: number, { members, lastPid }: Configuration): Standing {
+  if (members.includes(pid)) return 'member';
+  return pid > lastPid ? 'joining' : 'removed';
+}
+
+/** To elect and to decide: the larger of both quorums. */
+export function quorumSizeOf({ readQuorumSize, writeQuorumSize }: FlexibleQuorum): number {
+  return Math.max(readQuorumSize, writeQuorumSize);
+}
+
+/** Which members are missing, and how many a leader needs. */
+export async function whoRuns(cluster: Cluster) {
+  const contact = new NodeContact(cluster);
+  const answers = await contact.ask(cluster.pids, ASK_MS).finally(() => contact.close());
+  const membership = await membersInForce(cluster, answers);
+  const members = answers.filter(({ pid }) => membership.members.includes(pid));
+  const pidsOf = (isWanted: (kind: string) => boolean) => {
+    return members.filter(({ process }) => isWanted(process.kind)).map(({ pid }) => pid);
+  };
+  const down = pidsOf((kind) => kind === 'down' || kind === 'stale');
+  const paused = pidsOf((kind) => kind === 'paused');
+  const running = members.length - down.length - paused.length;
+  return { down, paused, running, of: members.length, needed: quorumSizeOf(membership) };
+}
+
+/**
+ * All nodes that have a file. Quorum sizes are those that the data was written with, unless the number of nodes has
+ * changed since; majorities if no file can be read: start will say so.
+ */
+export async function membersByFiles(cluster: Cluster): Promise<Membership> {
+  const { fileSystem, layout, pids } = cluster;
+  const { readMembershipFile } = await import('../../storage/index.js');
+  const attempts = [
+    ...pids.map((pid) => () => {
+      const data = layout.nodeDataDirectory(pid);
+      const stored = untilChanged(cluster, `${data}/members.json`, () => {
+        return readMembershipFile(fileSystem, data);
+      });
+      const { readQuorumSize, writeQuorumSize, peers = [] } = stored ?? {};
+      if (readQuorumSize === undefined || writeQuorumSize === undefined) return undefined;
+      return { readQuorumSize, writeQuorumSize, nodeCount: peers.length + 1 };
+    }),
+    ...pids.map((pid) => async () => {
+      const { membership } = (await nodeConfigOf(cluster, pid)).omniPaxos;
+      return { ...membership, nodeCount: membership.members.length };
+    }),
+  ];
+  const [pid = 1, ...peers] = pids;
+  const byDefault = membershipOf({ configurationId: 1, pid, peers });
+  for (const attempt of attempts) {
+    try {
+      const found = await attempt();
+      if (found === undefined) continue;
+      const { readQuorumSize, writeQuorumSize, nodeCount } = found;
+      const isOfToday = nodeCount === pids.length;
+      return isOfToday ? { ...byDefault, readQuorumSize, writeQuorumSize } : byDefault;
+    } catch {
+      continue;
+    }
+  }
+  return byDefault;
+}

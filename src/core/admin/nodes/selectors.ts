@@ -1,0 +1,125 @@
+/**
+ * `2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down` → pids.
+ *
+ * The nodes are asked only for the words that need it.
+ */
+
+import { nearestKey } from '../../config/nearest-key.js';
+import { OmnikvError } from '../../errors.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import { askUntil, servingLeader } from './node-contact.js';
+import { inspectNodes } from '../../cluster/processes/node-process.js';
+
+export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
+type Word = (typeof NODE_WORDS)[number];
+
+const LEADER_PATIENCE_MS = 1_000;
+
+export interface ResolveSelectorsOptions {
+  /** As typed: one word an argument, commas inside allowed. */
+  readonly selectors: readonly string[];
+  /** What no selector at all means. */
+  readonly fallback: 'all' | 'down' | 'paused';
+}
+
+/** Ascending, each once. Throws `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
+export async function resolveSelectors(
+  cluster: Cluster,
+  options: ResolveSelectorsOptions,
+): Promise<readonly number[]> {
+  const typed = options.selectors.flatMap((argument) => argument.split(/[\s,]+/));
+  const words = typed.filter((word) => word !== '');
+  if (words.length === 0 && options.selectors.length > 0) {
+    throw unknown(cluster, `${JSON.stringify(options.selectors.join(' '))} names no node`);
+  }
+  const parsed =
+    words.length === 0 ? [options.fallback] : words.map((word) => parse(cluster, word));
+  const resolved = new Set<number>();
+  for (const item of parsed) {
+    const pids = typeof item === 'number' ? [item] : await resolveWord(cluster, item);
+    for (const pid of pids) resolved.add(pid);
+  }
+  return [...resolved].sort((a, b) => a - b);
+}
+
+function parse(cluster: Cluster, word: string): number | Word {
+  // `node1`, as logs and configuration files have it.
+  const digits = /^(?:node)?([0-9]+)$/.exec(word)?.[1];
+  if (digits !== undefined) {
+    const pid = Number(digits);
+    if (cluster.pids.includes(pid)) return pid;
+    throw unknown(cluster, `there is no node ${digits} in this cluster`);
+  }
+  const known = NODE_WORDS.find((candidate) => candidate === word);
+  if (known !== undefined) return known;
+  const nearest = nearestKey(word, NODE_WORDS);
+  const guess = nearest === undefined ? '' : `; did you mean ${nearest}?`;
+  throw unknown(
+    cluster,
+    `${JSON.stringify(word)} is neither a node nor one of ${NODE_WORDS.join(', ')}${guess}`,
+  );
+}
+
+async function resolveWord(cluster: Cluster, word: Word | 'paused'): Promise<readonly number[]> {
+  switch (word) {
+    case 'all':
+      return cluster.pids;
+    case 'down':
+      // Also if another process is in the node's way: starting it then reports that.
+      return await withProcess(cluster, (kind) => kind === 'down' || kind === 'stale');
+    case 'paused':
+      return await withProcess(cluster, (kind) => kind === 'paused');
+    case 'leader':
+      return [(await findLeader(cluster, LEADER_PATIENCE_MS)).leader];
+    case 'followers': {
+      const { leader, running } = await findLeader(cluster, LEADER_PATIENCE_MS);
+      return running.filter((pid) => pid !== leader);
+    }
+    case 'random':
+      return pick(await withProcess(cluster, (kind) => kind === 'running'), 1, word);
+    case 'minority': {
+      const count = Math.floor((cluster.pids.length - 1) / 2);
+      return pick(await withProcess(cluster, (kind) => kind === 'running'), count, word);
+    }
+  }
+}
+
+async function withProcess(
+  cluster: Cluster,
+  isWanted: (kind: string) => boolean,
+): Promise<readonly number[]> {
+  const found = await inspectNodes(cluster);
+  return found.filter(({ process }) => isWanted(process.kind)).map(({ pid }) => pid);
+}
+
+/** An election is short: a cluster that just lost its leader is given a moment. */
+export async function findLeader(
+  cluster: Cluster,
+  timeoutMs: number,
+): Promise<{ readonly leader: number; readonly running: readonly number[] }> {
+  return await askUntil(cluster, timeoutMs, (answers, isOver) => {
+    const running = answers.filter(({ process }) => process.kind === 'running');
+    const leader = servingLeader(answers)?.pid;
+    if (leader !== undefined) return { leader, running: running.map(({ pid }) => pid) };
+    if (running.length > 0 && !isOver) return undefined;
+    const message = `no node leads: ${running.length} of ${answers.length} nodes running`;
+    throw new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: ['omnikv status'] });
+  });
+}
+
+function pick(pids: readonly number[], count: number, word: Word): readonly number[] {
+  if (count === 0 || pids.length === 0) {
+    const why = count === 0 ? 'the cluster is too small to have one' : 'no node runs';
+    throw new OmnikvError('OMNIKV_UNKNOWN_NODE', `${word} names no node: ${why}`);
+  }
+  const rest = [...pids];
+  const picked: number[] = [];
+  while (picked.length < count && rest.length > 0) {
+    picked.push(...rest.splice(Math.floor(Math.random() * rest.length), 1));
+  }
+  return picked;
+}
+
+function unknown(cluster: Cluster, reason: string): OmnikvError {
+  return new OmnikvError('OMNIKV_UNKNOWN_NODE', `${reason} (nodes ${cluster.pids.join(', ')})`);
+}

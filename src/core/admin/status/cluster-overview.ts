@@ -1,0 +1,244 @@
+/**
+ * From what the nodes say to what is true of the cluster: who leads, who reaches a quorum, which
+ * links work. Pure: the same status gives the same picture.
+ *
+ * Nodes are asked one beside the other and know of a fault only a heartbeat round later, so what
+ * they say is taken together: a set cut or a node that stands still counts at once.
+ */
+
+import {
+  compareBallots,
+  parseBallot,
+  ZERO_BALLOT,
+  type Ballot,
+} from '../../omnipaxos/model/ballot.js';
+import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
+import type { Standing } from '../nodes/current-members.js';
+import { lacksRoom, type ClusterStatus, type NodeState, type NodeView } from './cluster-status.js';
+import type { Difference } from './compare-states.js';
+import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
+import type { FlexibleQuorum } from '../../membership.js';
+
+/** Three election timeouts as they are by default: heartbeats come back once in one of them. */
+export const NEW_FOR_MS = 1_000;
+
+/** What a peer last answered to this node's heartbeat. */
+export interface HeartbeatOverview {
+  readonly pid: number;
+  readonly isHeard: boolean;
+  readonly follows: Ballot | undefined;
+  readonly isHappy: boolean | undefined;
+}
+
+export interface NodeOverview {
+  readonly pid: number;
+  readonly state: NodeState;
+  /** False: its disk is lost, or not mounted. */
+  readonly hasData: boolean;
+  /** It runs and says how it is; what follows is only known of such a node. */
+  readonly isAnswering: boolean;
+  readonly isLeader: boolean;
+  readonly isServing: boolean;
+  readonly isPreparing: boolean;
+  readonly follows: number | undefined;
+  /** The ballot that it follows or leads. */
+  readonly ballot: Ballot | undefined;
+  readonly isHappy: boolean | undefined;
+  /** Nodes whose heartbeats come back, itself not among them. */
+  readonly reaches: readonly number[];
+  /** A majority, itself included; a leader: as many as it needs to decide. */
+  readonly isQuorumConnected: boolean;
+  /** It runs, others run, and it reaches none of them, although it has had the time to. */
+  readonly isCutOff: boolean;
+  /** A follower that takes what the leader says over a link of its own. */
+  readonly hearsLeader: boolean;
+  readonly relaysThrough: number | undefined;
+  readonly heartbeats: readonly HeartbeatOverview[];
+  readonly decidedIdx: number | undefined;
+  readonly acceptedIdx: number | undefined;
+  /** Decided entries that it lacks. */
+  readonly lag: number | undefined;
+  readonly isDiskFull: boolean;
+  readonly disk: DiskSpace | undefined;
+}
+
+/** A node that has no vote. */
+export interface NonMemberOverview {
+  readonly pid: number;
+  readonly state: NodeState;
+  readonly standing: Exclude<Standing, 'member'>;
+  readonly decidedIdx: number | undefined;
+  readonly lag: number | undefined;
+  /** How much of the log it has, from 0 to 1; undefined if it does not say. */
+  readonly learned: number | undefined;
+}
+
+/** A node on its way to the state of a snapshot, member or not. */
+export type SnapshotStep =
+  | { readonly kind: 'noRoom'; readonly pid: number; readonly sizeBytes: number }
+  /** `learned`: how much of the log that has brought, from 0 to 1. */
+  | { readonly kind: 'fetches'; readonly pid: number; readonly learned: number }
+  | { readonly kind: 'loads'; readonly pid: number };
+
+export interface ClusterOverview {
+  /** The node that serves as leader, as far as the nodes know. */
+  readonly leader: number | undefined;
+  readonly quorum: FlexibleQuorum;
+  /** Undefined if no node says who takes part. */
+  readonly configurationId: number | undefined;
+  readonly decidedIdx: number;
+  /** The members: who joins or was removed counts for nothing that is said of the cluster. */
+  readonly nodes: readonly NodeOverview[];
+  readonly outsiders: readonly NonMemberOverview[];
+  readonly snapshotSteps: readonly SnapshotStep[];
+  readonly difference: Difference | undefined;
+  readonly links: readonly LinkOverview[];
+}
+
+export function overviewOf(status: ClusterStatus): ClusterOverview {
+  const { leader, quorum, difference } = status;
+  const views = status.nodes.filter(({ standing }) => standing === 'member');
+  const links = linksBetween(views, status.faults);
+  const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
+  const facts = { views, quorum, links, decidedIdx };
+  const nodes = views.map((view) => nodeOf(view, facts));
+  const outsiders = status.nodes.flatMap((view) => outsiderOf(view, decidedIdx));
+  const configurationId = status.configuration?.configurationId;
+  const states = {
+    difference,
+    snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
+  };
+  return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
+}
+
+export function snapshotStepOf(status: NodeStatus | undefined): SnapshotStep | undefined {
+  if (status === undefined) return undefined;
+  const { pid, noRoomForBytes, fetched, isLoading } = status;
+  if (noRoomForBytes !== undefined) return { kind: 'noRoom', pid, sizeBytes: noRoomForBytes };
+  if (typeof fetched === 'number') return { kind: 'fetches', pid, learned: fetched };
+  return isLoading === true ? { kind: 'loads', pid } : undefined;
+}
+
+function outsiderOf(view: NodeView, highestIdx: number): readonly NonMemberOverview[] {
+  const { pid, state, standing, status } = view;
+  if (standing === 'member') return [];
+  const decidedIdx = status?.decidedIdx;
+  const lag = decidedIdx === undefined ? undefined : highestIdx - decidedIdx;
+  return [{ pid, state, standing, decidedIdx, lag, learned: learnedOf(status, highestIdx) }];
+}
+
+/** What a joining node has of the log, from 0 to 1. */
+export function learnedOf(status: NodeStatus | undefined, highestIdx: number): number | undefined {
+  if (status === undefined) return undefined;
+  return status.fetched ?? (highestIdx === 0 ? 1 : status.decidedIdx / highestIdx);
+}
+
+/** Nodes needed to elect and to decide. */
+export function quorumSize(picture: ClusterOverview): number {
+  return Math.max(picture.quorum.readQuorumSize, picture.quorum.writeQuorumSize);
+}
+
+/** Of those that say they lead, the one of the highest ballot. */
+export function claimantOf(picture: ClusterOverview): NodeOverview | undefined {
+  const leaders = picture.nodes.filter((node) => node.isLeader);
+  return leaders.sort((a, b) => compareShown(b.ballot, a.ballot))[0];
+}
+
+/** Nodes that could lead: they run, answer and reach a quorum. */
+export function candidatesOf(picture: ClusterOverview): readonly NodeOverview[] {
+  return picture.nodes.filter((node) => node.isAnswering && node.isQuorumConnected);
+}
+
+/** Of ballots; an unknown one is the lowest. */
+export function compareShown(a: Ballot | undefined, b: Ballot | undefined): number {
+  return compareBallots(a ?? ZERO_BALLOT, b ?? ZERO_BALLOT);
+}
+
+export function nodeIn(
+  picture: ClusterOverview,
+  pid: number | undefined,
+): NodeOverview | undefined {
+  return picture.nodes.find((node) => node.pid === pid);
+}
+
+interface Facts {
+  readonly views: readonly NodeView[];
+  readonly quorum: FlexibleQuorum;
+  readonly links: readonly LinkOverview[];
+  readonly decidedIdx: number;
+}
+
+function nodeOf(view: NodeView, facts: Facts): NodeOverview {
+  const { status } = view;
+  const others = facts.views.filter((other) => other.pid !== view.pid);
+  const heard = others.map((other) => ({ other, ...isHeard(view, other, facts.links) }));
+  const reaches = heard.filter((peer) => peer.isHeard).map(({ other }) => other.pid);
+  const couldReach = heard.filter((peer) => peer.couldBeHeard).length;
+  const isLeader = status?.role === 'leader';
+  const follows = status?.leader ?? undefined;
+  const link = heard.find(({ other }) => other.pid === follows);
+  const isHappy = status?.election?.isHappy;
+  const isRunning = view.state === 'running';
+  const isNew = status !== undefined && status.uptimeMs < NEW_FOR_MS;
+  return {
+    pid: view.pid,
+    state: view.state,
+    hasData: view.hasData,
+    isAnswering: status !== undefined,
+    isLeader,
+    isServing: status?.isServing ?? false,
+    isPreparing: isLeader && status.phase === 'prepare',
+    follows,
+    ballot: ballotOf(view),
+    isHappy,
+    reaches,
+    isQuorumConnected:
+      isRunning && isConnected(view, { reached: reaches.length, couldReach }, facts.quorum),
+    isCutOff:
+      isRunning &&
+      reaches.length === 0 &&
+      others.some(({ state }) => state === 'running') &&
+      !(isNew && couldReach > 0),
+    hearsLeader:
+      link?.isHeard === true || (link?.couldBeHeard === true && (isHappy === true || isNew)),
+    // Through a paused node no request gets anywhere; this node has just not noticed yet.
+    relaysThrough:
+      (link?.other.state === 'running' ? status?.relaysThrough : undefined) ?? undefined,
+    heartbeats: heard.map((peer) => heartbeatOf(view, peer.other.pid, peer.isHeard)),
+    decidedIdx: status?.decidedIdx,
+    acceptedIdx: status?.acceptedIdx,
+    lag: status === undefined ? undefined : facts.decidedIdx - status.decidedIdx,
+    isDiskFull: lacksRoom(status),
+    disk: status?.disk,
+  };
+}
+
+function isConnected(
+  view: NodeView,
+  count: { readonly reached: number; readonly couldReach: number },
+  quorum: FlexibleQuorum,
+): boolean {
+  if (view.status?.role !== 'leader') {
+    return count.reached + 1 >= Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
+  }
+  const needed = quorum.writeQuorumSize - 1;
+  // Its last round may be older than its leadership. Then its own word counts, if no fault is set.
+  const hasQuorum = view.status.election?.hasQuorum ?? view.status.isServing;
+  return count.reached >= needed || (hasQuorum && count.couldReach >= needed);
+}
+
+function ballotOf({ status }: NodeView): Ballot | undefined {
+  if (status === undefined) return undefined;
+  if (status.role === 'leader') return parseBallot(status.ballot) ?? parseBallot(status.promise);
+  return parseBallot(status.election?.leader) ?? parseBallot(status.promise);
+}
+
+function heartbeatOf(view: NodeView, pid: number, isHeardNow: boolean): HeartbeatOverview {
+  const heartbeat: HeartbeatStatus | undefined = view.status?.links[String(pid)]?.heartbeat;
+  return {
+    pid,
+    isHeard: isHeardNow,
+    follows: parseBallot(heartbeat?.leader),
+    isHappy: heartbeat?.isHappy,
+  };
+}

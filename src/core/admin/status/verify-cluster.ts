@@ -1,0 +1,128 @@
+/**
+ * Do all running nodes hold the same state? Their digests are compared at one applied index.
+ *
+ * Two nodes that applied equally much and differ are a verdict; that they are equal needs an answer
+ * of every running node. Reads only, and what is not compared is named. A small state has its digest
+ * in every answer. Otherwise all nodes are asked for one at the same index, while writes go on (D38).
+ */
+
+import { OmnikvError } from '../../errors.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import { askUntil, type NodeAnswer } from '../nodes/node-contact.js';
+import {
+  describeDifference,
+  differenceOf,
+  DigestBook,
+  nextDigestIdx,
+  type Comparison,
+} from './compare-states.js';
+
+export interface VerifiedNode {
+  readonly pid: number;
+  readonly state: NodeAnswer['process']['kind'];
+  readonly appliedIdx: number | undefined;
+  readonly digest: string | undefined;
+  /** Why there is no answer. */
+  readonly problem: string | undefined;
+}
+
+export interface VerifyReport {
+  readonly verdict: 'equal' | 'different' | 'undecided';
+  /** Where the digests were compared; undefined if they could not be. */
+  readonly appliedIdx: number | undefined;
+  readonly nodes: readonly VerifiedNode[];
+  /** Why they are not called equal. */
+  readonly reason: string | undefined;
+}
+
+/**
+ * Waits up to `timeoutMs` for digests of one index, with all that was applied when it began. Throws
+ * `OMNIKV_UNREACHABLE` if fewer than two nodes run.
+ */
+export async function verifyCluster(
+  cluster: Cluster,
+  options: { readonly timeoutMs: number },
+): Promise<VerifyReport> {
+  const book = new DigestBook();
+  let fromIdx: number | undefined;
+  let lastIdx: number | undefined;
+  return await askUntil(cluster, options.timeoutMs, async (answers, isOver, contact) => {
+    const nodes = answers.map(describe);
+    const running = answers.filter(({ process }) => ['running', 'starting'].includes(process.kind));
+    if (running.length < Math.min(2, nodes.length)) throw tooFew(nodes);
+    const pids = running.map(({ pid }) => pid);
+    const statuses = running.flatMap(({ status }) => status ?? []);
+    const highestIdx = Math.max(0, ...statuses.map(({ appliedIdx }) => appliedIdx));
+    const growth = Math.max(0, highestIdx - (lastIdx ?? highestIdx));
+    lastIdx = highestIdx;
+    const { differing } = book.note(statuses);
+    if (statuses.length === running.length) fromIdx ??= highestIdx;
+    const shared = book.sharedBy(pids, fromIdx ?? Infinity);
+    // Who is the odd one out, only all of them can tell.
+    if (differing !== undefined && (shared !== undefined || isOver)) {
+      const reason = describeDifference(differenceOf(differing));
+      return { verdict: 'different', reason, ...compared(nodes, differing) };
+    }
+    if (shared !== undefined)
+      return { verdict: 'equal', reason: undefined, ...compared(nodes, shared) };
+    if (isOver)
+      return { verdict: 'undecided', appliedIdx: undefined, nodes, reason: whyUndecided(running) };
+    const able = statuses.filter(({ snapshotDigests }) => snapshotDigests !== undefined);
+    if (fromIdx !== undefined && able.length === running.length) {
+      await contact.requestDigests(pids, nextDigestIdx(able, { fromIdx, growth }));
+    }
+    return undefined;
+  });
+}
+
+function describe({ pid, process, status, problem }: NodeAnswer): VerifiedNode {
+  return {
+    pid,
+    state: process.kind,
+    appliedIdx: status?.appliedIdx,
+    digest: status?.digest,
+    problem,
+  };
+}
+
+function compared(nodes: readonly VerifiedNode[], { appliedIdx, digests }: Comparison) {
+  const atIdx = (node: VerifiedNode): VerifiedNode => {
+    const digest = digests.get(node.pid);
+    return digest === undefined ? { ...node, digest } : { ...node, digest, appliedIdx };
+  };
+  return { appliedIdx, nodes: nodes.map(atIdx) };
+}
+
+function whyUndecided(running: readonly NodeAnswer[]): string {
+  const silent = running.find(({ status }) => status === undefined);
+  if (silent !== undefined) {
+    const why = silent.problem === undefined ? '' : `: ${silent.problem}`;
+    return `node ${silent.pid} does not answer${why}`;
+  }
+  const statuses = running.flatMap(({ status }) => status ?? []);
+  const formats = new Set(statuses.map(({ snapshotDigests }) => snapshotDigests?.format));
+  if (formats.size > 1 || formats.has(undefined)) {
+    return 'nodes of an earlier version compare only a small state at rest; omnikv restart --rolling brings all to this one';
+  }
+  const busy = statuses.find(({ appliedIdx, snapshotDigests }) => {
+    return appliedIdx >= (snapshotDigests?.comingIdx ?? Infinity);
+  });
+  const indices = statuses.map(({ appliedIdx }) => appliedIdx);
+  const [lowestIdx, highestIdx] = [Math.min(...indices), Math.max(...indices)];
+  if (busy !== undefined || lowestIdx === highestIdx) return 'the digests are not made yet';
+  return `the nodes have applied 0..${lowestIdx} to 0..${highestIdx}`;
+}
+
+function tooFew(nodes: readonly VerifiedNode[]): OmnikvError {
+  const count = (state: VerifiedNode['state']) =>
+    nodes.filter((node) => node.state === state).length;
+  const running = count('running') + count('starting');
+  const runs = `${running} of ${nodes.length} nodes ${running === 1 ? 'runs' : 'run'}`;
+  return new OmnikvError('OMNIKV_UNREACHABLE', `nothing to compare: ${runs}`, {
+    suggestions: [
+      ...(count('paused') > 0 ? ['omnikv resume'] : []),
+      ...(count('down') > 0 ? ['omnikv recover'] : []),
+      'omnikv status',
+    ],
+  });
+}

@@ -1,0 +1,167 @@
+/**
+ * One command at a time changes a cluster: a lock on `run/cli.lock` (S8).
+ *
+ * Held around spawn, kill and changes of run files, never while waiting for readiness. It only
+ * keeps commands from each other's feet: data is guarded by the kernel (D29), and a signal is only
+ * sent after the process was identified (S5), so a lock that is lost costs nothing.
+ */
+
+import { statSync, utimesSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { encodeRunDirectoryFile, parseSpawnFile } from '../../config/run-file.js';
+import { OmnikvError } from '../../errors.js';
+import { machine } from '../../platform/machine.js';
+import { isOutOfSpace, systemError } from '../../system-error.js';
+import {
+  ensureDirectory,
+  hasCode,
+  readIfThere,
+  removeIfThere,
+  writeFileAtomically,
+} from './cluster-files.js';
+import type { Cluster } from './find-cluster.js';
+
+/** A holder that does not renew its lock loses it, whatever became of it. */
+export const LOCK_STALE_MS = 10_000;
+const LOCK_UPDATE_MS = 2_000;
+const LOCK_WAIT_MS = 5_000;
+const LOCK_POLL_MS = 25;
+const SHOW_WAIT_AFTER_MS = 300;
+
+/** Told what a long command is doing: one line, without a full stop. */
+export type OnStep = (step: string) => void;
+
+type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
+
+export interface CliLockOptions {
+  /** How long to wait for a holder that lives. */
+  readonly lockWaitMs?: number | undefined;
+  /** For work that starts nodes: on a full disk it is refused before a node was stopped for it. */
+  readonly needsSpace?: boolean | undefined;
+  readonly onStep?: OnStep | undefined;
+}
+
+/** Throws `OMNIKV_CLUSTER_BUSY`. */
+export async function withCliLock<Result>(
+  cluster: LockedCluster,
+  options: CliLockOptions,
+  work: () => Promise<Result> | Result,
+): Promise<Result> {
+  ensureDirectory(cluster.fileSystem, cluster.layout.runDirectory);
+  const release = await acquire(cluster, options);
+  try {
+    writeHolder(cluster, options);
+    return await work();
+  } finally {
+    removeIfThere(cluster.fileSystem, holderFile(cluster));
+    await release();
+  }
+}
+
+async function acquire(
+  cluster: LockedCluster,
+  options: CliLockOptions,
+): Promise<() => Promise<void>> {
+  const startedMs = performance.now();
+  let isShown = false;
+  for (;;) {
+    const release = await tryLock(cluster, options);
+    if (release !== undefined) return release;
+    const waitedMs = performance.now() - startedMs;
+    const holder = readHolder(cluster);
+    // One that does not say who it is was killed before it could.
+    const isDead = holder === undefined || (await machine.processes.look(holder)) === undefined;
+    if (isDead) expireLockOfDead(cluster);
+    const waitMs = options.lockWaitMs ?? LOCK_WAIT_MS;
+    const limitMs = isDead ? LOCK_STALE_MS + LOCK_UPDATE_MS : waitMs;
+    if (waitedMs > limitMs) throw busy(cluster, holder?.osPid, waitMs);
+    if (!isShown && waitedMs > SHOW_WAIT_AFTER_MS) {
+      isShown = true;
+      options.onStep?.(`waiting for ${nameHolder(holder?.osPid, isDead)}`);
+    }
+    await sleep(LOCK_POLL_MS);
+  }
+}
+
+async function tryLock(
+  cluster: LockedCluster,
+  options: CliLockOptions,
+): Promise<(() => Promise<void>) | undefined> {
+  const { default: lockfile } = await import('proper-lockfile');
+  const { layout } = cluster;
+  try {
+    const release = await lockfile.lock(layout.runDirectory, {
+      lockfilePath: layout.cliLockFile,
+      stale: LOCK_STALE_MS,
+      update: LOCK_UPDATE_MS,
+      // A command that was stopped for long loses the lock; see the head of this file.
+      onCompromised: () => undefined,
+    });
+    return async () => {
+      try {
+        await release();
+      } catch (error) {
+        if (!hasCode(error, 'ERELEASED') && !hasCode(error, 'ENOTACQUIRED')) throw error;
+      }
+    };
+  } catch (error) {
+    if (hasCode(error, 'ELOCKED')) return undefined;
+    if (canDoWithout(error, options)) return () => Promise.resolve();
+    throw systemError(error, `${layout.cliLockFile} cannot be made`);
+  }
+}
+
+/**
+ * Makes the lock stale, unless somebody renews it: on a full disk a living holder cannot say who it
+ * is. The last renewal lies in the future where the wall clock was set back since.
+ */
+function expireLockOfDead({ layout }: LockedCluster): void {
+  try {
+    const nowMs = Date.now();
+    const ageMs = nowMs - statSync(layout.cliLockFile).mtimeMs;
+    if (-LOCK_UPDATE_MS < ageMs && ageMs < 2 * LOCK_UPDATE_MS) return;
+    const longAgo = new Date(nowMs - 2 * LOCK_STALE_MS);
+    utimesSync(layout.cliLockFile, longAgo, longAgo);
+  } catch (error) {
+    // Given back or taken over meanwhile.
+    if (!hasCode(error, 'ENOENT'))
+      throw systemError(error, `${layout.cliLockFile} cannot be renewed`);
+  }
+}
+
+/** For the message of those who wait, and for knowing that a holder died. */
+function writeHolder(cluster: LockedCluster, options: CliLockOptions): void {
+  const bytes = encodeRunDirectoryFile({ pid: 1, ...machine.processes.current() });
+  try {
+    writeFileAtomically(cluster.fileSystem, holderFile(cluster), bytes);
+  } catch (error) {
+    if (!canDoWithout((error as Error).cause, options)) throw error;
+  }
+}
+
+/** A full disk must not keep anyone from stopping nodes, or from destroying a cluster to free it. */
+function canDoWithout(error: unknown, { needsSpace = false }: CliLockOptions): boolean {
+  return !needsSpace && isOutOfSpace(error);
+}
+
+function readHolder(cluster: LockedCluster) {
+  return readIfThere(cluster.fileSystem, holderFile(cluster), parseSpawnFile);
+}
+
+function holderFile(cluster: LockedCluster): string {
+  return `${cluster.layout.cliLockFile}.json`;
+}
+
+function nameHolder(osPid: number | undefined, isDead: boolean): string {
+  if (osPid === undefined) return 'another omnikv command';
+  return isDead ? `the lock of a command that was killed` : `another omnikv command (${osPid})`;
+}
+
+function busy(cluster: LockedCluster, osPid: number | undefined, waitMs: number): OmnikvError {
+  const who = osPid === undefined ? 'another omnikv command' : `process ${osPid}`;
+  return new OmnikvError(
+    'OMNIKV_CLUSTER_BUSY',
+    `${who} is changing ${cluster.layout.directory} and did not finish in ${waitMs / 1000} s`,
+  );
+}

@@ -1,0 +1,140 @@
+/**
+ * Writing files of a cluster directory: whole or not at all, and with an error that names the path.
+ *
+ * Everything is 0600 and 0700 (D1). Nothing here decides what to write.
+ */
+
+import { existsSync, lstatSync, realpathSync, rmdirSync, unlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+import { OmnikvError } from '../../errors.js';
+import type { FileSystem } from '../../platform/ports/index.js';
+import { systemError } from '../../system-error.js';
+
+/** Turns an errno of `action` into `OMNIKV_IO`; our own errors pass. */
+export function reading<Result>(path: string, action: () => Result): Result {
+  return guarded(`${path} cannot be read`, action);
+}
+
+export function writing<Result>(path: string, action: () => Result): Result {
+  return guarded(`${path} cannot be written`, action);
+}
+
+function guarded<Result>(what: string, action: () => Result): Result {
+  try {
+    return action();
+  } catch (error) {
+    if (error instanceof OmnikvError) throw error;
+    throw systemError(error, what);
+  }
+}
+
+/** Makes the directory and what is missing above it, and their names durable. */
+export function ensureDirectory(fileSystem: FileSystem, path: string): void {
+  writing(path, () => {
+    const status = fileSystem.status(path);
+    if (status?.kind === 'directory') return;
+    if (status !== undefined) {
+      throw new OmnikvError('OMNIKV_IO', `${path} is in the way: it is not a directory`);
+    }
+    if (dirname(path) !== path) ensureDirectory(fileSystem, dirname(path));
+    try {
+      fileSystem.makeDirectory(path);
+    } catch (error) {
+      if (!hasCode(error, 'EEXIST')) throw error;
+      // Else another command made it meanwhile.
+      if (fileSystem.status(path) === undefined) throw lostLink(path);
+    }
+    syncNames(fileSystem, dirname(path));
+  });
+}
+
+/** What lies on a disk that is not mounted must not be taken for what is not there. */
+export function refuseLostLink(path: string): void {
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  if (isLink && !existsSync(path)) throw lostLink(path);
+}
+
+function lostLink(path: string): OmnikvError {
+  return new OmnikvError('OMNIKV_IO', `${path} is a link to a place that is not there`, {
+    suggestions: ['Mount the disk that holds it, or remove the link; then try again.'],
+  });
+}
+
+function syncNames(fileSystem: FileSystem, directory: string): void {
+  try {
+    fileSystem.syncDirectory(directory);
+  } catch (error) {
+    // One may be allowed to make names in a directory, and not to open it.
+    if (!hasCode(error, 'EACCES')) throw error;
+  }
+}
+
+/** Readers see the old content or the new. */
+export function writeFileAtomically(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
+  writing(path, () => {
+    const temporary = `${path}.${process.pid}.tmp`;
+    removeIfThere(fileSystem, temporary);
+    const file = fileSystem.open(temporary, 'create');
+    try {
+      file.writeSync(bytes, 0);
+      file.syncNow();
+    } catch (error) {
+      removeIfThere(fileSystem, temporary);
+      throw error;
+    } finally {
+      file.close();
+    }
+    fileSystem.rename(temporary, path);
+    fileSystem.syncDirectory(dirname(path));
+  });
+}
+
+export function removeIfThere(fileSystem: FileSystem, path: string): void {
+  try {
+    fileSystem.remove(path);
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT')) throw systemError(error, `${path} cannot be removed`);
+  }
+}
+
+/**
+ * A link goes with the directory that it leads to. What cannot be removed (a mount point, a name in a
+ * place of somebody else) stays, empty, and does no harm.
+ */
+export function removeIfEmpty(directory: string): void {
+  try {
+    rmdirSync(realpathSync(directory));
+    if (lstatSync(directory, { throwIfNoEntry: false })?.isSymbolicLink() === true)
+      unlinkSync(directory);
+  } catch {
+    // See above.
+  }
+}
+
+/** Undefined if there is no such file. */
+export function readIfThere<Content>(
+  fileSystem: FileSystem,
+  path: string,
+  parse: (bytes: Uint8Array) => Content,
+): Content | undefined {
+  try {
+    return parse(fileSystem.readFile(path));
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    throw systemError(error, `${path} cannot be read`);
+  }
+}
+
+export function listIfThere(fileSystem: FileSystem, path: string): readonly string[] {
+  try {
+    return fileSystem.list(path);
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return [];
+    throw systemError(error, `${path} cannot be read`);
+  }
+}
+
+export function hasCode(error: unknown, code: string): boolean {
+  return (error as NodeJS.ErrnoException).code === code;
+}

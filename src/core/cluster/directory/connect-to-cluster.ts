@@ -1,0 +1,14 @@
+/** A client of the cluster in this directory: its sockets, its id. Light: put and get start here. */
+
+import type { CallOptions, Client } from '../../client/index.js';
+import type { Cluster } from './find-cluster.js';
+
+export async function connectToCluster(
+  cluster: Cluster,
+  options: CallOptions = {},
+): Promise<Client> {
+  const { openHandle } = await import('../../client/index.js');
+  const { clusterId, layout } = cluster;
+  const { deadlineMs, signal } = options;
+  return openHandle({ clusterId, nodes: layout.endpoints(), deadlineMs, signal });
+}

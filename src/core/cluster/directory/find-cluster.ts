@@ -1,0 +1,121 @@
+/**
+ * Finds the cluster directory as git finds a repository: upwards, or where it is told.
+ *
+ * Light on purpose: every put and get comes through here. It reads `config/` and changes nothing.
+ */
+
+import { dirname, join, resolve } from 'node:path';
+
+import { readClusterConfig } from '../../config/cluster-config.js';
+import { ClusterLayout } from '../../config/cluster-layout.js';
+import { OmnikvError } from '../../errors.js';
+import { nodeFileSystem } from '../../platform/node/node-file-system.js';
+import type { FileSystem } from '../../platform/ports/index.js';
+import { socketSurroundings, workingDirectory } from '../../platform/surroundings.js';
+import { requireSystem } from '../../platform/system.js';
+import { hasCode, reading } from './cluster-files.js';
+
+/** What surrounds the process of a command. */
+export interface ClusterEnvironment {
+  /** `$XDG_RUNTIME_DIR`, if it is set. */
+  readonly runtimeDirectory?: string | undefined;
+  /** `os.tmpdir()`. */
+  readonly temporaryDirectory: string;
+  /** The program that a node runs; default: the server of this package. */
+  readonly serverEntry?: string | undefined;
+  /** Default: that of the process. */
+  readonly platform?: string | undefined;
+}
+
+export interface Cluster {
+  readonly layout: ClusterLayout;
+  /** 32 hex digits. */
+  readonly clusterId: string;
+  /** Every node that has a configuration file now, ascending. */
+  readonly pids: readonly number[];
+  readonly environment: ClusterEnvironment;
+  readonly fileSystem: FileSystem;
+}
+
+export interface FindClusterOptions {
+  /** Default: that of the process, as is `environment`. */
+  readonly workingDirectory?: string;
+  /** `--dir` or `OMNIKV_DIR`: no walk-up then. */
+  readonly directory?: string | undefined;
+  readonly environment?: ClusterEnvironment;
+}
+
+/** Throws `OMNIKV_NOT_A_CLUSTER`, `OMNIKV_INVALID_CONFIG`, `OMNIKV_UNSUPPORTED_PLATFORM`. */
+export function findCluster(options: FindClusterOptions): Cluster {
+  const environment: ClusterEnvironment = options.environment ?? socketSurroundings();
+  requireSystem(environment.platform);
+  const fileSystem = nodeFileSystem;
+  const directory = findDirectory(options, fileSystem);
+  const layout = new ClusterLayout({ directory, fileSystem });
+  const { clusterId } = reading(layout.clusterFile, () =>
+    readClusterConfig({ fileSystem, path: layout.clusterFile }),
+  );
+  const pids = reading(layout.configDirectory, () => layout.pids());
+  if (pids.length === 0) {
+    const message = `${layout.configDirectory} holds no node's configuration (node1.toml …)`;
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+      suggestions: ['Put the files back, or: omnikv init --nodes 3 --force'],
+    });
+  }
+  return withNodesOfNow({ layout, clusterId, pids, environment, fileSystem });
+}
+
+/** Nodes are added and removed while a command watches. */
+function withNodesOfNow(cluster: Cluster): Cluster {
+  let { pids } = cluster;
+  return {
+    ...cluster,
+    get pids() {
+      try {
+        const now = cluster.layout.pids();
+        if (now.length > 0) pids = now;
+      } catch {
+        // Of a directory that has gone, those are told that were there.
+      }
+      return pids;
+    },
+  };
+}
+
+function findDirectory(options: FindClusterOptions, fileSystem: FileSystem): string {
+  const from = resolve(options.workingDirectory ?? workingDirectory());
+  if (options.directory !== undefined) {
+    const directory = resolve(from, options.directory);
+    if (isCluster(directory, { from: directory, fileSystem })) return directory;
+    throw new OmnikvError(
+      'OMNIKV_NOT_A_CLUSTER',
+      `${directory} is not a cluster: it has no config/cluster.toml`,
+    );
+  }
+  for (let directory = from; ; directory = dirname(directory)) {
+    if (isCluster(directory, { from, fileSystem })) return directory;
+    if (directory === dirname(directory)) break;
+  }
+  throw new OmnikvError(
+    'OMNIKV_NOT_A_CLUSTER',
+    `neither ${from} nor a directory above it is a cluster (config/cluster.toml)`,
+  );
+}
+
+/** Throws `OMNIKV_IO` if `directory` is `from`, and may not be searched: it may be the cluster of another user. */
+function isCluster(
+  directory: string,
+  { from, fileSystem }: { readonly from: string; readonly fileSystem: FileSystem },
+): boolean {
+  const path = join(directory, 'config', 'cluster.toml');
+  return reading(path, () => {
+    try {
+      return fileSystem.status(path)?.kind === 'file';
+    } catch (error) {
+      // One above that may not be searched holds no cluster of ours.
+      const isHidden = hasCode(error, 'EACCES') && directory !== from;
+      if (isHidden || hasCode(error, 'ENOTDIR') || hasCode(error, 'ELOOP')) return false;
+      throw error;
+    }
+  });
+}

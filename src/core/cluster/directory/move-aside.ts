@@ -1,0 +1,149 @@
+/**
+ * Moves data in a cluster directory aside, of all nodes or of some: all that was asked for, or nothing (P10).
+ *
+ * The marker goes first, so that a half-moved directory does not count as a cluster. If a step
+ * fails, the steps before it are undone. Data behind a link stays on its disk, since it cannot be
+ * renamed to another.
+ */
+
+import {
+  lstatSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+} from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+
+import { OmnikvError, reasonOf } from '../../errors.js';
+import { nodeFileSystem } from '../../platform/node/node-file-system.js';
+import {
+  ensureDirectory,
+  hasCode,
+  listIfThere,
+  reading,
+  writeFileAtomically,
+  writing,
+} from './cluster-files.js';
+import type { Cluster } from './find-cluster.js';
+
+interface Move {
+  readonly from: string;
+  readonly to: string;
+}
+
+/**
+ * `configNames`: the files in `config/` that go, for `init --force` the marker among them. `isData`: which names in
+ * `data/` go. Gives where all is now.
+ */
+export function moveAside(
+  cluster: Cluster,
+  configNames: readonly string[],
+  isData: (name: string) => boolean = () => true,
+): string {
+  const { layout, fileSystem } = cluster;
+  const target = freeName(cluster);
+  const configTarget = join(target, 'config');
+  const isMarker = (name: string) => (name === basename(layout.clusterFile) ? 0 : 1);
+  const names = [...configNames].sort((a, b) => isMarker(a) - isMarker(b));
+  const data = listIfThere(fileSystem, layout.dataDirectory).filter(
+    (name) => !isSetAside(name) && isData(name),
+  );
+  const moves: Move[] = [
+    ...names.map((name) => ({
+      from: join(layout.configDirectory, name),
+      to: join(configTarget, name),
+    })),
+    ...data.map((name) => ({ from: join(layout.dataDirectory, name), to: join(target, name) })),
+  ];
+  for (const directory of [target, configTarget]) ensureDirectory(fileSystem, directory);
+  moveAll(moves, [configTarget, target]);
+  writing(target, () => {
+    const { configDirectory, dataDirectory, directory } = layout;
+    const changed = [configTarget, target, configDirectory, dataDirectory, directory];
+    for (const path of changed) if (fileSystem.status(path)) fileSystem.syncDirectory(path);
+  });
+  return target;
+}
+
+/** By its name, in a data directory that is a disk of its own. */
+export function isSetAside(path: string): boolean {
+  return /^old-\d{8}T\d{6}/.test(basename(path));
+}
+
+/** Data that was moved aside, whenever that was: nothing removes it but a person. */
+export function listSetAside({ layout, fileSystem }: Cluster): readonly string[] {
+  const data = placeOf(layout.dataDirectory);
+  const prefix = `${basename(data)}.`;
+  const beside = listIfThere(fileSystem, dirname(data)).filter(
+    (name) => name.startsWith(prefix) && isSetAside(name.slice(prefix.length)),
+  );
+  const inside = listIfThere(fileSystem, data).filter(isSetAside);
+  return [
+    ...beside.map((name) => join(dirname(data), name)),
+    ...inside.map((name) => join(data, name)),
+  ];
+}
+
+function moveAll(moves: readonly Move[], made: readonly string[]): void {
+  const done: Move[] = [];
+  for (const step of moves) {
+    try {
+      move(step);
+      done.push(step);
+    } catch (error) {
+      for (const { from, to } of done.reverse()) move({ from: to, to: from });
+      for (const directory of made) rmdirSync(directory);
+      throw new OmnikvError(
+        'OMNIKV_IO',
+        `${step.from} cannot be moved aside: ${reasonOf(error)}; nothing was changed`,
+        {
+          suggestions: [`See what it is: ls -ld ${step.from}; findmnt ${step.from}`],
+          cause: error,
+        },
+      );
+    }
+  }
+}
+
+function move({ from, to }: Move): void {
+  if (lstatSync(from).isSymbolicLink()) {
+    // It leads to the same place from wherever it lies then.
+    symlinkSync(resolve(realpathSync(dirname(from)), readlinkSync(from)), to);
+    unlinkSync(from);
+    return;
+  }
+  try {
+    renameSync(from, to);
+  } catch (error) {
+    // The configuration goes to the disk of the data.
+    if (!hasCode(error, 'EXDEV') || !lstatSync(from).isFile()) throw error;
+    writeFileAtomically(nodeFileSystem, to, readFileSync(from));
+    unlinkSync(from);
+  }
+}
+
+function placeOf(path: string): string {
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  return isLink ? realpathSync(path) : path;
+}
+
+/** On the same disk as the data: next to it, or inside it if it is a mount point. */
+function freeName({ layout, fileSystem }: Cluster): string {
+  const { dataDirectory } = layout;
+  const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '');
+  const base = reading(dataDirectory, () => {
+    const path = placeOf(dataDirectory);
+    const status = statSync(path, { throwIfNoEntry: false });
+    const isOwnDisk = status !== undefined && status.dev !== statSync(dirname(path)).dev;
+    return isOwnDisk ? join(path, `old-${time}`) : `${path}.old-${time}`;
+  });
+  for (let attempt = 1; ; attempt += 1) {
+    const name = attempt === 1 ? base : `${base}-${attempt}`;
+    if (fileSystem.status(name) === undefined) return name;
+  }
+}

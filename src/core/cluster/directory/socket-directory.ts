@@ -1,0 +1,109 @@
+/**
+ * The short directory for the sockets of a cluster whose `run/` cannot hold them (N2): it lies too
+ * deep, or on a file system without sockets.
+ *
+ * Named after device and inode of the cluster directory, so that no two clusters ever share one, not
+ * even a copy and its original. It may lie in a place where others can write: it is ours, 0700 and no
+ * symbolic link, or it is refused (N1).
+ */
+
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+
+import { socketName } from '../../config/cluster-layout.js';
+import { encodeSocketPointer, readSocketPointer } from '../../config/socket-pointer.js';
+import { OmnikvError } from '../../errors.js';
+import { MAX_PID } from '../../limits.js';
+import { machine } from '../../platform/machine.js';
+import { refusalOf, tryPrivateDirectory } from '../../platform/node/private-directory.js';
+import { socketRefusal } from '../../platform/node/socket-probe.js';
+import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.js';
+import type { Cluster } from './find-cluster.js';
+
+type PlacedCluster = Pick<Cluster, 'layout' | 'environment' | 'fileSystem'>;
+
+/**
+ * Makes sure that the sockets have a directory, and that `run/sockets` names it if it is not
+ * `run/`. Running nodes keep their sockets if possible, and otherwise follow the file.
+ */
+export async function prepareSocketDirectory(
+  cluster: PlacedCluster,
+  options: { readonly isAnyNodeRunning: boolean },
+): Promise<void> {
+  const { layout } = cluster;
+  const before = layout.pointedDirectory;
+  if (options.isAnyNodeRunning && before !== undefined) {
+    if (tryPrivateDirectory(before) === undefined) {
+      writePointer(cluster, before);
+      return;
+    }
+  }
+  const problem = await problemOfRunDirectory(cluster);
+  const chosen = problem === undefined ? undefined : chooseDirectory(cluster, problem);
+  if (before !== chosen) removeSocketDirectory(cluster);
+  if (chosen === undefined) removeIfThere(cluster.fileSystem, layout.socketPointerFile);
+  else writePointer(cluster, chosen);
+}
+
+/** After destroy: the short directory goes with the cluster, unless it is that of the original. */
+export function removeSocketDirectory({
+  layout,
+  fileSystem,
+}: Pick<Cluster, 'layout' | 'fileSystem'>): void {
+  const pointer = readSocketPointer({ fileSystem, path: layout.socketPointerFile });
+  if (pointer?.owner === undefined || pointer.owner !== layout.identity) return;
+  const { directory } = pointer;
+  if (refusalOf(directory) !== undefined) return;
+  // By their names: whatever else the file may lead to is not ours.
+  const sockets = listIfThere(fileSystem, directory).filter((name) => /^node\d+\.sock$/.test(name));
+  for (const name of sockets) removeIfThere(fileSystem, join(directory, name));
+  removeIfEmpty(directory);
+}
+
+/** Why sockets cannot lie in `run/`; undefined if they can. */
+async function problemOfRunDirectory({ layout }: PlacedCluster): Promise<string | undefined> {
+  const { runDirectory } = layout;
+  if (!takesSockets(runDirectory)) {
+    const { maxSocketPathBytes } = machine;
+    return `sockets in ${runDirectory} would have names of more than ${maxSocketPathBytes} bytes`;
+  }
+  const refusal = await socketRefusal(runDirectory);
+  return refusal && `${runDirectory} lies on a file system that takes no sockets (${refusal})`;
+}
+
+function chooseDirectory(cluster: PlacedCluster, problem: string): string {
+  const refusals: string[] = [];
+  for (const candidate of candidatesOf(cluster)) {
+    const refusal = tryPrivateDirectory(candidate);
+    if (refusal === undefined) return candidate;
+    refusals.push(`${candidate}: ${refusal}`);
+  }
+  throw new OmnikvError(
+    'OMNIKV_PATH_TOO_LONG',
+    `${problem}, and no short directory can be used (${refusals.join('; ')})`,
+  );
+}
+
+function writePointer({ layout, fileSystem }: PlacedCluster, directory: string): void {
+  const bytes = encodeSocketPointer({ directory, owner: layout.identity });
+  writeFileAtomically(fileSystem, layout.socketPointerFile, bytes);
+}
+
+/**
+ * Nodes outlive the login that started them, and XDG_RUNTIME_DIR does not; TMPDIR may belong to one
+ * shell. So /tmp comes first.
+ */
+function candidatesOf({ environment, layout }: PlacedCluster): readonly string[] {
+  const hash = createHash('sha256').update(`${layout.identity}`).digest('hex').slice(0, 16);
+  const bases = ['/tmp', environment.temporaryDirectory, environment.runtimeDirectory];
+  const paths = bases
+    .filter((base): base is string => base?.startsWith('/') === true)
+    .map((base) => join(base, `omnikv-${hash}`))
+    .filter(takesSockets);
+  return [...new Set(paths)];
+}
+
+/** For any pid. */
+function takesSockets(directory: string): boolean {
+  return Buffer.byteLength(join(directory, socketName(MAX_PID))) <= machine.maxSocketPathBytes;
+}

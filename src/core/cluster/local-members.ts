@@ -1,0 +1,72 @@
+/**
+ * Makes and unmakes nodes of a cluster that runs.
+ *
+ * A new node gets an id that nobody ever had (M5), and data that says from its first moment that it joins. The data of
+ * a removed node is moved aside and never removed (P10). The caller holds the cluster's lock.
+ */
+
+import { loadNodeConfig } from '../config/node-config.js';
+import { renderNodeFile } from '../config/templates.js';
+import { membershipOf, type Configuration } from '../membership.js';
+import { nodeRandom } from '../platform/node/node-random.js';
+import { createJoiningDirectory, readMembershipFile } from '../storage/index.js';
+import {
+  listIfThere,
+  removeIfThere,
+  writeFileAtomically,
+  writing,
+} from './directory/cluster-files.js';
+import type { Cluster } from './directory/find-cluster.js';
+import { moveAside } from './directory/move-aside.js';
+import { forgetRunFile } from './processes/node-process.js';
+import { standingOf } from '../admin/nodes/current-members.js';
+
+export interface NewNode {
+  readonly pid: number;
+  /** Whom it asks first. */
+  readonly members: readonly number[];
+}
+
+/** Makes what is missing of it: a command may have died in the middle. */
+export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
+  const { fileSystem, layout, clusterId } = cluster;
+  const path = layout.nodeDataDirectory(pid);
+  writing(path, () => {
+    if (fileSystem.status(path) !== undefined) return;
+    createJoiningDirectory(
+      { fileSystem, random: nodeRandom, path, identity: { clusterId, pid } },
+      membershipOf({ configurationId: 1, pid, peers: members }),
+    );
+  });
+  const hasFile = (node: number): boolean =>
+    fileSystem.status(layout.nodeConfigFile(node)) !== undefined;
+  if (hasFile(pid)) return;
+  // What the data was made with counts (M12): the members may have changed since.
+  const peers = readMembershipFile(fileSystem, path)?.peers ?? members;
+  const like = members.find(hasFile) ?? members[0]!;
+  const text = renderNodeFile({
+    ...{ fileSystem, pid, pids: [...peers, pid] },
+    like: loadNodeConfig({ fileSystem, layout, pid: like }),
+  });
+  writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
+}
+
+/** Gives where its data is now. The node must not run. */
+export function retireNode(cluster: Cluster, pid: number): string {
+  const { fileSystem, layout } = cluster;
+  forgetRunFile(cluster, pid);
+  removeIfThere(fileSystem, layout.spawnFile(pid));
+  removeIfThere(fileSystem, layout.failureFile(pid));
+  const isOwn = (name: string): boolean => name === `node${pid}` || name.startsWith(`node${pid}.`);
+  const configNames = listIfThere(fileSystem, layout.configDirectory).filter(isOwn);
+  return moveAside(cluster, configNames, isOwn);
+}
+
+/** Nodes that were made and never let in, ascending: of some only the data may be there. */
+export function joiningPids(cluster: Cluster, inForce: Configuration): readonly number[] {
+  const { layout, fileSystem, pids } = cluster;
+  const names = listIfThere(fileSystem, layout.dataDirectory);
+  const made = names.map((name) => Number(/^node(\d+)$/.exec(name)?.[1] ?? 0));
+  const joining = [...pids, ...made].filter((pid) => standingOf(pid, inForce) === 'joining');
+  return [...new Set(joining)].sort((a, b) => a - b);
+}

@@ -1,0 +1,96 @@
+/**
+ * May a copy of a cluster start? It was made node by node, and what ran meanwhile went on.
+ *
+ * Each node's copy is a state that it once had, but not all of one moment. Where a node knows as
+ * decided what a quorum of the copies would not bring back, they would decide something else. So the
+ * logs are compared before the first start. Run files tell a copy: they name the data of the original.
+ */
+
+import { OmnikvError } from '../../errors.js';
+import type { Configuration } from '../../membership.js';
+import { compareBallots, compareLogs, FIRST_N, type Ballot } from '../../omnipaxos/model/ballot.js';
+import type { LogVerification } from '../../storage/index.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { forgetRunFile, readRunFile } from './node-process.js';
+import { membersByFiles } from '../../admin/nodes/current-members.js';
+
+type StoredState = LogVerification['state'];
+
+/** No node may run. Throws `OMNIKV_INCONSISTENT_COPY`; what has been judged is not judged again. */
+export async function checkCopy(cluster: Cluster): Promise<void> {
+  const copied = cluster.pids.filter((pid) => isCopied(cluster, pid));
+  if (copied.length === 0) return;
+  const { verifyLog } = await import('../../storage/index.js');
+  const { fileSystem, layout } = cluster;
+  const states = new Map<number, StoredState>();
+  for (const pid of cluster.pids) {
+    const path = layout.nodeDataDirectory(pid);
+    // A node without data is refused by itself (P10).
+    if (fileSystem.status(`${path}/IDENTITY`) === undefined) continue;
+    const { verdict, problems, state } = verifyLog({ fileSystem, path });
+    if (verdict === 'corrupt') throw inconsistent(cluster, problems[0]?.what ?? 'a log is damaged');
+    states.set(pid, state);
+  }
+  const problem = findMisfit(membersOnly(states), await readQuorumSizeOf(cluster, states));
+  if (problem !== undefined) throw inconsistent(cluster, problem);
+  for (const pid of copied) forgetRunFile(cluster, pid);
+}
+
+type States = ReadonlyMap<number, StoredState>;
+
+/** Who takes part, as the newest of the logs has it; undefined: nobody has met a change of members. */
+function newestIn(states: States): Configuration | undefined {
+  const found = [...states.values()].map(({ configuration }) => configuration);
+  const changes = found.filter((configuration) => configuration !== undefined);
+  return changes.sort((a, b) => b.configurationId - a.configurationId)[0];
+}
+
+function membersOnly(states: States): States {
+  const members = newestIn(states)?.members;
+  return new Map([...states].filter(([pid]) => members?.includes(pid) !== false));
+}
+
+async function readQuorumSizeOf(cluster: Cluster, states: States): Promise<number> {
+  return (newestIn(states) ?? (await membersByFiles(cluster))).readQuorumSize;
+}
+
+/** What keeps these states from being those of one cluster; undefined: nothing. */
+export function findMisfit(
+  states: ReadonlyMap<number, StoredState>,
+  readQuorumSize: number,
+): string | undefined {
+  const all = [...states.values()];
+  const decidedIdx = Math.max(0, ...all.map((state) => state.decidedIdx));
+  for (const [pid, state] of states) {
+    // A quorum takes the log of the highest round, and of these the longest.
+    const outdone = all.filter((other) => compareLogs(other, state) <= 0);
+    if (state.acceptedIdx < decidedIdx && outdone.length >= readQuorumSize) {
+      return `node ${pid} could lead with ${state.acceptedIdx} of ${decidedIdx} decided entries`;
+    }
+    const ballots = all.flatMap((other) => [other.promise, other.acceptedRound]);
+    const isAhead = ballots
+      .filter((ballot) => ballot.pid === pid && !mayForget(state, ballot))
+      .some((ballot) => compareBallots(ballot, state.promise) > 0);
+    // It would lead again in a ballot that others know already.
+    if (isAhead) return `node ${pid} has forgotten a ballot in which it led`;
+  }
+  return undefined;
+}
+
+/** The first ballot of a configuration that it has not stored: it cannot lead with that again (M13). */
+function mayForget({ promise }: StoredState, { n, configurationId }: Ballot): boolean {
+  return n === FIRST_N && configurationId > Math.max(1, promise.configurationId);
+}
+
+function isCopied(cluster: Cluster, pid: number): boolean {
+  const named = readRunFile(cluster, pid)?.dataIdentity ?? '';
+  const data = cluster.fileSystem.status(cluster.layout.nodeDataDirectory(pid))?.identity;
+  return named !== '' && data !== undefined && named !== data;
+}
+
+function inconsistent({ layout }: Cluster, problem: string): OmnikvError {
+  return new OmnikvError(
+    'OMNIKV_INCONSISTENT_COPY',
+    `${layout.directory} was copied while its nodes ran, and the copies do not fit together: ${problem}`,
+  );
+}

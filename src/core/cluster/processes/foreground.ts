@@ -1,0 +1,93 @@
+/**
+ * Nodes that live as long as the command that shows them (S4).
+ *
+ * They are children on an IPC channel and end when it does, so that not even a killed command leaves
+ * one behind. Ctrl-C reaches this process alone (the nodes have groups of their own), and becomes one
+ * polite stop.
+ */
+
+import { once } from 'node:events';
+
+import { OmnikvError } from '../../errors.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { launchNodes, type LaunchedNode } from './launch-nodes.js';
+import { forgetProcess } from './node-process.js';
+import { awaitReadiness } from './readiness.js';
+import {
+  refuseRunning,
+  reportReadiness,
+  type StartOptions,
+  type StartReport,
+} from './start-nodes.js';
+import { stopNodes } from './stop-nodes.js';
+
+export interface ForegroundOptions extends StartOptions {
+  /** Aborted on Ctrl-C: the nodes are stopped then. */
+  readonly signal: AbortSignal;
+  /** Called once all is up. */
+  readonly onReady?: ((report: StartReport) => void) | undefined;
+}
+
+/** Resolves when all nodes were stopped, by `signal` or `omnikv stop`. Throws `OMNIKV_NODE_EXITED` if the last one failed. */
+export async function runInForeground(cluster: Cluster, options: ForegroundOptions): Promise<void> {
+  const { onStep, signal } = options;
+  const launched = await launchNodes(cluster, { ...options, purpose: 'start', channel: 'ipc' });
+  const spawned = launched.filter((node) => node.kind === 'spawned').map((node) => node.pid);
+  try {
+    refuseRunning(launched);
+    const ended = allEnded(cluster, launched, options);
+    const isOver = await Promise.race([
+      awaitUp(cluster, launched, options).then(() => signal.aborted),
+      aborted(signal).then(() => true),
+    ]);
+    if (isOver) return;
+    const failed = await Promise.race([ended, aborted(signal).then(() => undefined)]);
+    if (failed !== undefined) throw failedError(failed);
+  } finally {
+    await stopNodes(cluster, { pids: spawned, onStep });
+  }
+}
+
+async function awaitUp(
+  cluster: Cluster,
+  launched: readonly LaunchedNode[],
+  options: ForegroundOptions,
+): Promise<void> {
+  try {
+    const readiness = await awaitReadiness(cluster, launched, { ...options, goal: 'leader' });
+    if (!options.signal.aborted) options.onReady?.(reportReadiness(launched, readiness));
+  } catch (error) {
+    // Interrupted while starting: then it is no surprise that the nodes did not come up.
+    if (!options.signal.aborted) throw error;
+  }
+}
+
+/** Whoever keeps the command running must learn of it. */
+function failedError(pid: number): OmnikvError {
+  return new OmnikvError('OMNIKV_NODE_EXITED', `no node is left: node ${pid} failed`, {
+    suggestions: [`omnikv logs ${pid}`],
+  });
+}
+
+/** Gives the last one, if it did not end well: others may have failed long before, and been recovered. */
+async function allEnded(
+  cluster: Cluster,
+  launched: readonly LaunchedNode[],
+  options: ForegroundOptions,
+): Promise<number | undefined> {
+  let failed: number | undefined;
+  await Promise.all(
+    launched.map(async (node) => {
+      if (node.kind !== 'spawned' || node.spawned === undefined) return;
+      const how = await node.spawned.ended;
+      forgetProcess(cluster, node.pid, node.identity.osPid);
+      options.onStep?.(`node ${node.pid} ended (${how})`);
+      failed = how === 'exit status 0' ? undefined : node.pid;
+    }),
+  );
+  return failed;
+}
+
+async function aborted(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await once(signal, 'abort');
+}

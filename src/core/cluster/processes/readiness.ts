@@ -1,0 +1,211 @@
+/**
+ * Waits until launched nodes are up, a leader serves, and (for recover) they have caught up.
+ *
+ * If a node ends in the meantime, its error is the answer, at once. Without a quorum there is no
+ * leader to wait for, so nodes only need to be up.
+ */
+
+import { OmnikvError } from '../../errors.js';
+import { DEFAULT_START_TIMEOUT_MS } from '../../limits.js';
+import type { Membership } from '../../membership.js';
+import type { NodeStatus } from '../../wire/node-status.js';
+import type { OnStep } from '../directory/cli-lock.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { endedError, type LaunchedNode } from './launch-nodes.js';
+import { askUntil, servingLeader, type NodeAnswer } from '../../admin/nodes/node-contact.js';
+import { waitUntilGone } from './node-process.js';
+import { membersInForce, quorumSizeOf } from '../../admin/nodes/current-members.js';
+
+export interface ReadinessOptions {
+  readonly goal: 'leader' | 'caughtUp';
+  /** Default: DEFAULT_START_TIMEOUT_MS. */
+  readonly timeoutMs?: number | undefined;
+  readonly onStep?: OnStep | undefined;
+  /** Ends the wait: what is known by then is the answer. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Readiness {
+  /** Undefined: too few nodes run. */
+  readonly leader: number | undefined;
+  /** Of the members. */
+  readonly runningCount: number;
+  readonly memberCount: number;
+  readonly quorumSize: number;
+  /** Each launched node when it first answered, and now. */
+  readonly first: ReadonlyMap<number, NodeStatus>;
+  readonly last: ReadonlyMap<number, NodeStatus>;
+  readonly downPids: readonly number[];
+  readonly pausedPids: readonly number[];
+}
+
+type LiveNode = Exclude<LaunchedNode, { kind: 'refused' }>;
+
+export async function awaitReadiness(
+  cluster: Cluster,
+  launched: readonly LaunchedNode[],
+  options: ReadinessOptions,
+): Promise<Readiness> {
+  return await new ReadinessWaiter(cluster, launched, options).run();
+}
+
+class ReadinessWaiter {
+  readonly #cluster: Cluster;
+  readonly #launched: readonly LaunchedNode[];
+  readonly #awaited: readonly LiveNode[];
+  readonly #options: ReadinessOptions;
+  readonly #timeoutMs: number;
+  /** As far as the nodes have said who takes part. */
+  #membership: Membership | undefined;
+  readonly #first = new Map<number, NodeStatus>();
+  readonly #last = new Map<number, NodeStatus>();
+  #targetIdx: number | undefined;
+  #leader: number | undefined;
+  #isWaitShown = false;
+
+  constructor(cluster: Cluster, launched: readonly LaunchedNode[], options: ReadinessOptions) {
+    this.#cluster = cluster;
+    this.#launched = launched;
+    this.#awaited = launched.filter(
+      (node): node is LiveNode => node.kind === 'spawned' || node.kind === 'alreadyRunning',
+    );
+    this.#options = options;
+    this.#timeoutMs = options.timeoutMs ?? DEFAULT_START_TIMEOUT_MS;
+  }
+
+  async run(): Promise<Readiness> {
+    return await askUntil(this.#cluster, this.#timeoutMs, async (answers, isOver) => {
+      await this.#throwIfEnded();
+      this.#membership = await membersInForce(this.#cluster, answers);
+      this.#note(answers);
+      const isEnough = this.#isReady(answers) || this.#options.signal?.aborted === true;
+      if (isEnough) return this.#result(answers);
+      if (isOver) throw this.#timedOut(answers);
+      return undefined;
+    });
+  }
+
+  async #throwIfEnded(): Promise<void> {
+    for (const node of this.#awaited) {
+      if (!(await waitUntilGone(node.identity, 0))) continue;
+      throw this.#withOthers(node.pid, await endedError(this.#cluster, node));
+    }
+    const refused = this.#launched.find((node) => node.kind === 'refused');
+    const isRestUp = this.#awaited.every((node) => this.#first.has(node.pid));
+    // The others get the time to come up, so that what the message says of them is true.
+    if (refused?.kind === 'refused' && isRestUp) throw this.#withOthers(refused.pid, refused.error);
+  }
+
+  #withOthers(pid: number, error: OmnikvError): OmnikvError {
+    const others = this.#awaited.filter((node) => node.pid !== pid).map((node) => node.pid);
+    if (others.length === 0) return error;
+    const message = `${error.message} (node ${others.join(', ')} runs on)`;
+    return new OmnikvError(error.code, message, { suggestions: error.suggestions, cause: error });
+  }
+
+  #note(answers: readonly NodeAnswer[]): void {
+    const { onStep } = this.#options;
+    for (const { pid } of this.#awaited) {
+      const status = answers.find((answer) => answer.pid === pid)?.status;
+      if (status === undefined) continue;
+      if (!this.#first.has(pid)) {
+        this.#first.set(pid, status);
+        onStep?.(`node ${pid} is up, decided entries: ${status.decidedIdx}`);
+      }
+      this.#last.set(pid, status);
+    }
+    const leader = servingLeader(answers);
+    if (leader?.pid !== this.#leader && leader !== undefined) {
+      onStep?.(`node ${leader.pid} leads`);
+    }
+    this.#leader = leader?.pid;
+    // Fixed once: under load, the newcomer would never catch up with a moving leader.
+    this.#targetIdx ??= leader?.status?.decidedIdx;
+  }
+
+  #isReady(answers: readonly NodeAnswer[]): boolean {
+    const isUp = this.#awaited.every(({ pid }) => {
+      return answers.find((answer) => answer.pid === pid)?.status !== undefined;
+    });
+    if (!isUp) return false;
+    if (this.#leader === undefined) {
+      const hasQuorum = this.#liveCount(answers) >= this.#quorumSize;
+      if (hasQuorum && !this.#isWaitShown) {
+        this.#isWaitShown = true;
+        this.#options.onStep?.('waiting for a leader');
+      }
+      return !hasQuorum;
+    }
+    return this.#options.goal === 'leader' || this.#laggard() === undefined;
+  }
+
+  #laggard(): { readonly pid: number; readonly decidedIdx: number } | undefined {
+    const targetIdx = this.#targetIdx ?? 0;
+    for (const [pid, { decidedIdx }] of this.#last) {
+      if (decidedIdx >= targetIdx) continue;
+      this.#options.onStep?.(`node ${pid} catches up: ${decidedIdx} of ${targetIdx}`);
+      return { pid, decidedIdx };
+    }
+    return undefined;
+  }
+
+  #result(answers: readonly NodeAnswer[]): Readiness {
+    const pidsThatAre = (kind: 'down' | 'paused') =>
+      answers.filter((answer) => answer.process.kind === kind).map((answer) => answer.pid);
+    return {
+      leader: this.#leader,
+      runningCount: this.#liveCount(answers),
+      memberCount: this.#membership?.members.length ?? answers.length,
+      quorumSize: this.#quorumSize,
+      first: this.#first,
+      last: this.#last,
+      downPids: pidsThatAre('down'),
+      pausedPids: pidsThatAre('paused'),
+    };
+  }
+
+  get #quorumSize(): number {
+    return this.#membership === undefined ? 1 : quorumSizeOf(this.#membership);
+  }
+
+  #liveCount(answers: readonly NodeAnswer[]): number {
+    const members = answers.filter(({ pid }) => this.#membership?.members.includes(pid) !== false);
+    return members.filter(({ process }) => ['running', 'starting'].includes(process.kind)).length;
+  }
+
+  #timedOut(answers: readonly NodeAnswer[]): OmnikvError {
+    const seconds = this.#timeoutMs / 1000;
+    const silent = this.#awaited.filter((node) => !this.#first.has(node.pid));
+    const facts: string[] = [];
+    for (const { pid } of silent) {
+      const problem = answers.find((answer) => answer.pid === pid)?.problem;
+      facts.push(`node ${pid} does not answer${problem === undefined ? '' : `: ${problem}`}`);
+    }
+    const laggard = this.#laggard();
+    if (this.#leader === undefined) facts.push('no leader serves');
+    else if (laggard !== undefined) {
+      facts.push(`node ${laggard.pid} is at ${laggard.decidedIdx} of ${this.#targetIdx ?? 0}`);
+    }
+    const message = `after ${seconds} s ${facts.join('; ')}`;
+    const suggestions = ['omnikv status', `omnikv logs ${this.#awaited[0]?.pid ?? ''}`.trim()];
+    return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions });
+  }
+}
+
+/** "waiting for a quorum (1 of 3 runs); next: omnikv recover 2"; undefined if there is one. */
+export function quorumNote(readiness: Readiness): string | undefined {
+  const { leader, runningCount, memberCount, quorumSize, downPids, pausedPids } = readiness;
+  if (leader !== undefined) return undefined;
+  const runs = `${runningCount} of ${memberCount} ${runningCount === 1 ? 'runs' : 'run'}`;
+  if (downPids.length + pausedPids.length === 0) {
+    return `waiting for a quorum (${runs}); next: omnikv status`;
+  }
+  const missingCount = Math.max(quorumSize - runningCount, 1);
+  // A paused node needs no recovery: it comes back at once.
+  const [verb, pids] =
+    pausedPids.length >= missingCount || downPids.length === 0
+      ? ['resume', pausedPids]
+      : ['recover', downPids];
+  const next = pids.slice(0, missingCount).join(' ');
+  return `waiting for a quorum (${runs}); next: omnikv ${verb} ${next}`.trimEnd();
+}

@@ -1,0 +1,75 @@
+/**
+ * Stops and starts nodes, all at once or one after the other.
+ *
+ * A rolling restart keeps the quorum, if there is one: what is down comes first and the leader last, and each node
+ * catches up before the next one stops. An interrupted one leaves nothing down that ran.
+ */
+
+import { OmnikvError } from '../../errors.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { collectStatus } from '../../admin/status/cluster-status.js';
+import {
+  startNodes,
+  type StartedNode,
+  type StartOptions,
+  type StartReport,
+} from './start-nodes.js';
+import { stopNodes } from './stop-nodes.js';
+import { requireValid } from '../directory/validate-cluster.js';
+
+export interface RestartOptions extends StartOptions {
+  /** `rolling`: one after the other, the leader last, each caught up before the next. */
+  readonly mode: 'atOnce' | 'rolling';
+  /** Aborted: what was stopped still starts, and no other node is stopped. */
+  readonly signal?: AbortSignal | undefined;
+  /** From now on an end of the command would leave nodes down. */
+  readonly onStopping?: (() => void) | undefined;
+}
+
+const ASK_MS = 1_000;
+
+export async function restartNodes(
+  cluster: Cluster,
+  options: RestartOptions,
+): Promise<StartReport> {
+  const { pids, onStep, onStopping } = options;
+  // A typing error must not cost a node that runs.
+  await requireValid(cluster, pids);
+  if (options.mode === 'atOnce' || pids.length < 2) {
+    await stopNodes(cluster, { pids, onStep, onStopping, needsSpace: true });
+    return await startNodes(cluster, options);
+  }
+  const nodes: StartedNode[] = [];
+  let report: StartReport | undefined;
+  for (const pid of await rollingOrder(cluster, pids)) {
+    if (options.signal?.aborted === true) break;
+    await requireSpare(cluster, pid);
+    await stopNodes(cluster, { pids: [pid], onStep, onStopping, needsSpace: true });
+    report = await startNodes(cluster, { ...options, pids: [pid], readiness: 'caughtUp' });
+    nodes.push(...report.nodes);
+  }
+  return { ...report!, nodes: nodes.sort((a, b) => a.pid - b.pid) };
+}
+
+async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<readonly number[]> {
+  const { leader, nodes } = await collectStatus(cluster, { timeoutMs: ASK_MS });
+  const isRunning = (pid: number) => nodes.find((node) => node.pid === pid)?.state === 'running';
+  const rank = (pid: number) => (pid === leader ? 2 : isRunning(pid) ? 1 : 0);
+  return [...pids].sort((a, b) => rank(a) - rank(b) || a - b);
+}
+
+/** Throws `OMNIKV_DEGRADED` where the others could go on without this node, but for those that are down. */
+async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
+  const { quorum, nodes } = await collectStatus(cluster, { timeoutMs: ASK_MS });
+  const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
+  const members = nodes.filter(({ standing }) => standing === 'member');
+  // Else it counts for no quorum, and costs nothing to stop.
+  if (members.find((node) => node.pid === pid)?.state !== 'running') return;
+  const others = members.filter((node) => node.pid !== pid);
+  const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);
+  if (others.length < needed || others.length - missing.length >= needed) return;
+  const message = `without node ${pid} there would be no quorum: node ${missing.join(', ')} is not running`;
+  throw new OmnikvError('OMNIKV_DEGRADED', message, {
+    suggestions: ['omnikv restart --rolling begins with what is not running', 'omnikv status'],
+  });
+}

@@ -1,0 +1,153 @@
+/**
+ * Keeps the node where others look for it (S12).
+ *
+ * Files in `run/` can vanish while a node runs: removed by hand, by a job that tidies /tmp, or at
+ * the end of a login. Twice a second the keeper looks, and makes again what has gone: the run file,
+ * the socket, the file that names the sockets' directory. If a command has moved the sockets, it
+ * follows that file.
+ *
+ * Data cannot be made again. If the data directory has gone or was exchanged, the node ends, or it
+ * would acknowledge writes that nobody finds later.
+ */
+
+import { stat } from 'node:fs/promises';
+import { join, relative } from 'node:path';
+
+import { type ClusterLayout, socketName } from '../config/cluster-layout.js';
+import { unixEndpoint, type Endpoint } from '../endpoint.js';
+import { OmnikvError } from '../errors.js';
+import { PLACE_LOOK_MS } from '../limits.js';
+import { tryPrivateDirectory } from '../platform/node/private-directory.js';
+import type { FileSystem, Logger, Scheduler, Timer } from '../platform/ports/index.js';
+import type { SocketServer } from '../transport/socket-server.js';
+import type { RunDirectory } from './run-directory.js';
+
+export interface RunFileWatchdogOptions {
+  readonly layout: ClusterLayout;
+  readonly pid: number;
+  readonly fileSystem: FileSystem;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  readonly runDirectory: RunDirectory;
+  readonly socketServer: Pick<SocketServer, 'isAt' | 'moveTo'>;
+  readonly onDataGone: (error: OmnikvError) => void;
+}
+
+export class RunFileWatchdog {
+  readonly #options: RunFileWatchdogOptions;
+  readonly #dataPath: string;
+  readonly #clusterIdentity: string | undefined;
+  readonly #dataIdentity: string | undefined;
+  #socketDirectory: string;
+  /** What was missing at the last look. It gets a second chance, as a rename takes a moment. */
+  #missed: { readonly data: boolean; readonly socket: boolean } = { data: false, socket: false };
+  /** Logged once, not at each look. */
+  #lastProblem = '';
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(options: RunFileWatchdogOptions) {
+    const { layout, pid, fileSystem } = options;
+    this.#options = options;
+    this.#dataPath = layout.nodeDataDirectory(pid);
+    this.#clusterIdentity = layout.identity;
+    this.#dataIdentity = fileSystem.status(this.#dataPath)?.identity;
+    this.#socketDirectory = layout.socketDirectory;
+  }
+
+  /** Where a node listens now: its socket may have been moved. */
+  endpointOf(pid: number): Endpoint {
+    return unixEndpoint(join(this.#socketDirectory, socketName(pid)));
+  }
+
+  start(): void {
+    if (this.#isStopped) return;
+    this.#timer = this.#options.scheduler.after(PLACE_LOOK_MS, () => {
+      void this.look().then(() => this.start());
+    });
+  }
+
+  /** From now on nothing is made again. The server itself waits for a socket that is being made. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Never rejects: what cannot be made now is tried again. */
+  async look(): Promise<void> {
+    const { layout, logger } = this.#options;
+    // If the disk hangs, these calls wait on a thread and not in the event loop (R8). The
+    // synchronous ones below then find everything in memory.
+    const paths = [`${this.#dataPath}/IDENTITY`, layout.socketPointerFile, layout.clusterFile];
+    await Promise.allSettled(paths.map((path) => stat(path)));
+    if (this.#isStopped) return;
+    try {
+      this.#lookAtData();
+      // Moved or removed as a whole: nothing is made again under its old name.
+      if (layout.identity !== this.#clusterIdentity) return;
+      if (this.#options.runDirectory.restoreRunFile()) logger.warn('run-file-restored');
+      await this.#lookAtSocket();
+      this.#lastProblem = '';
+    } catch (error) {
+      const problem = String(error);
+      if (problem !== this.#lastProblem) logger.warn('place-not-restored', { error: problem });
+      this.#lastProblem = problem;
+    }
+  }
+
+  #lookAtData(): void {
+    const problem = this.#dataProblem();
+    const wasMissed = this.#missed.data;
+    this.#missed = { ...this.#missed, data: problem !== undefined };
+    if (problem === undefined || !wasMissed) return;
+    this.#options.onDataGone(
+      new OmnikvError('OMNIKV_DATA_MISSING', `${problem} while node ${this.#options.pid} ran`),
+    );
+  }
+
+  #dataProblem(): string | undefined {
+    const { fileSystem, layout } = this.#options;
+    const path = this.#dataPath;
+    const identity = fileSystem.status(path)?.identity;
+    if (identity === undefined) {
+      // The working directory of a node moves with its cluster.
+      const moved = fileSystem.status(relative(layout.directory, path))?.identity;
+      return moved === this.#dataIdentity ? undefined : `${path} was removed`;
+    }
+    if (identity !== this.#dataIdentity) return `${path} was exchanged`;
+    const isKnown = fileSystem.status(`${path}/IDENTITY`) !== undefined;
+    return isKnown ? undefined : `${path} was emptied`;
+  }
+
+  async #lookAtSocket(): Promise<void> {
+    const { layout, pid, logger, socketServer } = this.#options;
+    const directory = this.#findSocketDirectory();
+    this.#socketDirectory = directory;
+    const { path } = this.endpointOf(pid);
+    const wasMissed = this.#missed.socket;
+    const isMissed = !socketServer.isAt(path);
+    this.#missed = { ...this.#missed, socket: isMissed };
+    if (!isMissed || !wasMissed) return;
+    if (directory !== layout.runDirectory) {
+      const refusal = tryPrivateDirectory(directory);
+      if (refusal !== undefined) throw new Error(`${directory}: ${refusal}`);
+    }
+    await socketServer.moveTo(path);
+    logger.warn('socket-restored', { path });
+  }
+
+  /**
+   * The directory where commands look for sockets. The file that names it is written again if it
+   * has gone.
+   */
+  #findSocketDirectory(): string {
+    const { layout, runDirectory } = this.#options;
+    const pointed = layout.pointedDirectory;
+    if (pointed !== undefined || this.#socketDirectory === layout.runDirectory) {
+      return pointed ?? layout.runDirectory;
+    }
+    const directory = this.#socketDirectory;
+    runDirectory.writeSocketPointer({ directory, owner: layout.identity });
+    return directory;
+  }
+}

@@ -1,0 +1,22 @@
+/**
+ * When a new node has applied enough to be let in (M2).
+ */
+
+import { expect, it } from 'vitest';
+
+import { ApplyWatch } from '../../src/core/admin/members/apply-watch.js';
+
+it('a new node is behind until it has applied what it had at the last look, although writes go on', () => {
+  const watch = new ApplyWatch();
+  watch.isBehind(4, { appliedIdx: 0, decidedIdx: 0 });
+  expect(watch.isBehind(4, { appliedIdx: 100, decidedIdx: 900 })).toBe(true);
+  expect(watch.isBehind(5, { appliedIdx: 7, decidedIdx: 7 })).toBe(false);
+  expect(watch.isBehind(4, { appliedIdx: 899, decidedIdx: 950 })).toBe(true);
+  expect(watch.isBehind(4, { appliedIdx: 950, decidedIdx: 1_000 })).toBe(false);
+});
+
+it('so is one that loads its snapshot, although no log follows that', () => {
+  expect(new ApplyWatch().isBehind(4, { appliedIdx: 9, decidedIdx: 9, isLoading: true })).toBe(
+    true,
+  );
+});

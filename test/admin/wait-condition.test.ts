@@ -1,0 +1,29 @@
+/** The words behind `wait --for`. */
+
+import { describe, expect, it } from 'vitest';
+
+import { parseWaitCondition } from '../../src/core/admin/diagnosis/wait-condition.js';
+
+describe('what wait can wait for', () => {
+  it('reads every form, and names the forms for anything else', () => {
+    const parse = (text: string) => parseWaitCondition(text, [1, 2, 3]);
+    expect(parse('leader')).toEqual({ kind: 'leader' });
+    expect(parse('quorum')).toEqual({ kind: 'quorum' });
+    expect(parse('synced')).toEqual({ kind: 'synced' });
+    expect(parse('decided=842')).toEqual({ kind: 'decided', idx: 842 });
+    expect(parse('node=2:down')).toEqual({ kind: 'node', pid: 2, state: 'down' });
+    expect(parse('node=3:up')).toEqual({ kind: 'node', pid: 3, state: 'up' });
+    for (const text of [
+      '',
+      'Leader',
+      'decided',
+      'decided=-1',
+      'decided=1e3',
+      'node=2',
+      'node=2:x',
+    ]) {
+      expect(() => parse(text)).toThrow(/allowed: leader, quorum, synced, decided=N/);
+    }
+    expect(() => parse('node=9:down')).toThrow(/there is no node 9/);
+  });
+});

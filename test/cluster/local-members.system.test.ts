@@ -1,0 +1,108 @@
+/**
+ * Nodes that are made for a cluster that runs, and nodes that have left it: their files.
+ */
+
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, it } from 'vitest';
+import { findCluster, validateCluster } from '../../src/core/cluster/index.js';
+import { joiningPids, makeNode, retireNode } from '../../src/core/cluster/local-members.js';
+import { loadNodeConfig } from '../../src/core/config/node-config.js';
+import type { Configuration } from '../../src/core/membership.js';
+import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { readIdentity, readMembershipFile } from '../../src/core/storage/index.js';
+import { FakeCluster } from '../support/fake-cluster.js';
+
+const IN_FORCE: Configuration = {
+  ...{ configurationId: 1, members: [1, 2, 3], sinceIdx: 0, lastPid: 3 },
+  ...{ readQuorumSize: 2, writeQuorumSize: 2 },
+};
+
+let fake: FakeCluster | undefined;
+afterEach(async () => {
+  await fake?.remove();
+});
+
+async function create() {
+  fake = await FakeCluster.create();
+  const { layout } = fake.cluster;
+  return { cluster: fake.cluster, layout };
+}
+
+async function problems(): Promise<readonly (string | undefined)[]> {
+  return (await validateCluster(fake!.cluster)).map(({ error }) => error?.message);
+}
+
+describe('a node that is made for a running cluster', () => {
+  it('says from its first moment that it joins, and has an identity of its own (M7)', async () => {
+    const { cluster, layout } = await create();
+    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    const path = layout.nodeDataDirectory(4);
+    expect(readMembershipFile(fileSystem, path)).toMatchObject({ pid: 4, isJoining: true });
+    expect(readIdentity({ fileSystem, path })).toMatchObject({
+      clusterId: cluster.clusterId,
+      pid: 4,
+    });
+    expect(cluster.pids).toEqual([1, 2, 3, 4]);
+    expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
+  });
+
+  it('has the timing and the storage of the others', async () => {
+    const { cluster, layout } = await create();
+    for (const pid of cluster.pids) {
+      const file = layout.nodeConfigFile(pid);
+      const text = readFileSync(file, 'utf8')
+        .replace('# tick_ms = 10', 'tick_ms = 20')
+        .replace('# sync = "always"', 'sync = "never"');
+      writeFileSync(file, text);
+    }
+    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    const made = loadNodeConfig({ fileSystem, layout, pid: 4 });
+    expect(made).toMatchObject({ tickMs: 20, sync: 'never' });
+    expect(made.omniPaxos.peers).toEqual([1, 2, 3]);
+  });
+
+  it('is finished by the next command where one died in the middle', async () => {
+    const { cluster, layout } = await create();
+    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    const { dirId } = readIdentity({ fileSystem, path: layout.nodeDataDirectory(4) });
+    rmSync(layout.nodeConfigFile(4));
+    expect(joiningPids(cluster, IN_FORCE)).toEqual([4]);
+    // Node 3 has left meanwhile.
+    makeNode(cluster, { pid: 4, members: [1, 2] });
+    expect(readIdentity({ fileSystem, path: layout.nodeDataDirectory(4) }).dirId).toBe(dirId);
+    expect(cluster.pids).toEqual([1, 2, 3, 4]);
+    expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
+  });
+});
+
+describe('a node that was removed', () => {
+  it('has its files moved aside, those of the others stay, and all of them fit together', async () => {
+    const { cluster, layout } = await create();
+    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    const movedTo = retireNode(cluster, 2);
+    expect(existsSync(join(movedTo, 'node2', 'IDENTITY'))).toBe(true);
+    expect(existsSync(join(movedTo, 'config', 'node2.toml'))).toBe(true);
+    expect(cluster.pids).toEqual([1, 3, 4]);
+    expect(existsSync(layout.nodeDataDirectory(2))).toBe(false);
+    // The files of 1 and 3 name node 2 for ever: they say what the nodes began with.
+    for (const pid of [1, 3]) {
+      writeFileSync(
+        join(layout.nodeDataDirectory(pid), 'members.json'),
+        JSON.stringify({
+          ...{ configurationId: 1, pid, peers: [1, 2, 3].filter((peer) => peer !== pid) },
+          ...{ readQuorumSize: 2, writeQuorumSize: 2 },
+        }),
+      );
+    }
+    expect(await problems()).toEqual([undefined, undefined, undefined]);
+    expect(findCluster({ directory: cluster.layout.directory }).pids).toEqual([1, 3, 4]);
+  });
+
+  it('leaves its configuration where its disk is lost', async () => {
+    const { cluster, layout } = await create();
+    rmSync(layout.nodeDataDirectory(2), { recursive: true });
+    const movedTo = retireNode(cluster, 2);
+    expect(existsSync(join(movedTo, 'config', 'node2.toml'))).toBe(true);
+  });
+});

@@ -1,0 +1,47 @@
+/** Who takes part: what the nodes say, and what the files say where none answers. */
+
+import { afterEach, expect, it } from 'vitest';
+import {
+  membersByFiles,
+  newestConfiguration,
+  standingOf,
+} from '../../src/core/admin/nodes/current-members.js';
+import { makeNode, retireNode } from '../../src/core/cluster/local-members.js';
+import type { Configuration } from '../../src/core/membership.js';
+import type { NodeStatus } from '../../src/core/wire/node-status.js';
+import { FakeCluster } from '../support/fake-cluster.js';
+
+let fake: FakeCluster | undefined;
+afterEach(async () => {
+  await fake?.remove();
+});
+
+function said(
+  configurationId: number,
+  members: readonly number[],
+): { readonly status: NodeStatus } {
+  const configuration: Configuration = {
+    ...{ configurationId, members, sinceIdx: 5, lastPid: Math.max(...members) },
+    ...{ readQuorumSize: 2, writeQuorumSize: 2 },
+  };
+  return { status: { configuration } as unknown as NodeStatus };
+}
+
+it('believes the node that has heard of the latest change', () => {
+  const answers = [said(1, [1, 2, 3]), said(2, [1, 3, 4]), { status: undefined }];
+  const configuration = newestConfiguration(answers)!;
+  expect(configuration.members).toEqual([1, 3, 4]);
+  expect([1, 2, 4, 5].map((pid) => standingOf(pid, configuration))).toEqual([
+    ...['member', 'removed', 'member', 'joining'],
+  ]);
+});
+
+it('counts the files where no node answers, and never more than are there (M12)', async () => {
+  fake = await FakeCluster.create({ nodeCount: 1 });
+  const { cluster } = fake;
+  expect(await membersByFiles(cluster)).toMatchObject({ members: [1], writeQuorumSize: 1 });
+  for (const pid of [2, 3]) makeNode(cluster, { pid, members: [1] });
+  expect(await membersByFiles(cluster)).toMatchObject({ members: [1, 2, 3], writeQuorumSize: 2 });
+  retireNode(cluster, 1);
+  expect(await membersByFiles(cluster)).toMatchObject({ members: [2, 3], writeQuorumSize: 2 });
+});

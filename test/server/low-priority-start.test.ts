@@ -1,0 +1,60 @@
+/** S13: how long a node that joins lets others go first. */
+
+import { beforeEach, describe, expect, it } from 'vitest';
+
+import { MODEST_MS, MODEST_RETRY_MS } from '../../src/core/limits.js';
+import { LowPriorityStart } from '../../src/core/server/low-priority-start.js';
+import { ManualScheduler } from '../support/manual-scheduler.js';
+
+let scheduler: ManualScheduler;
+let isModest: boolean;
+let isTaken: boolean;
+let start: LowPriorityStart;
+
+beforeEach(() => {
+  scheduler = new ManualScheduler();
+  isModest = false;
+  isTaken = true;
+  const setModest = (wanted: boolean): boolean => {
+    if (isTaken) isModest = wanted;
+    return isTaken;
+  };
+  start = new LowPriorityStart({ machine: { setModest }, scheduler });
+});
+
+describe('a node that joins', () => {
+  it('gives way until it has learned', () => {
+    start.begin();
+    expect(isModest).toBe(true);
+    start.end();
+    expect(isModest).toBe(false);
+  });
+
+  it('gives way for a moment only, however much there is to learn', () => {
+    start.begin();
+    scheduler.advance(MODEST_MS - 1);
+    expect(isModest).toBe(true);
+    scheduler.advance(1);
+    expect(isModest).toBe(false);
+  });
+
+  it('tries again until the system lets it go on as others do', () => {
+    start.begin();
+    isTaken = false;
+    start.end();
+    scheduler.advance(3 * MODEST_RETRY_MS);
+    expect(isModest).toBe(true);
+    isTaken = true;
+    scheduler.advance(MODEST_RETRY_MS);
+    expect(isModest).toBe(false);
+  });
+
+  it('leaves a priority alone that somebody has set later', () => {
+    start.begin();
+    start.end();
+    isModest = true;
+    start.end();
+    scheduler.advance(MODEST_MS);
+    expect(isModest).toBe(true);
+  });
+});
