@@ -7,7 +7,7 @@
 
 import { readFileSync } from 'node:fs';
 import { connectToCluster, findCluster, typedNames, type Cluster } from '../core/cluster/index.js';
-import { splitLine } from './operations/line-syntax.js';
+import { splitLine } from './verbs/line-syntax.js';
 
 const MANIFEST = new URL('../../oclif.manifest.json', import.meta.url);
 const MAX_KEYS = 100;

@@ -13,10 +13,10 @@ import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
 import { AnsweredError } from './terminal/answered-error.js';
 import { givenDirectory } from './base/arguments.js';
 import { commandBegins, endProcess, watchStreams } from './terminal/end-process.js';
-import { GivenWords, argument } from './operations/given-words.js';
+import { GivenWords, argument } from './verbs/fields.js';
 import { answerOf, writeAnswer, type Answer } from './operations/operation-outcome.js';
 import { Output } from './terminal/output.js';
-import { VERBS, type KeyOperation } from './operations/verbs.js';
+import { VERBS, type KeyOperation } from './verbs/index.js';
 
 /** The answers that are errors of a command. */
 const ANSWERS: readonly number[] = [EXIT.notFound, EXIT.conditionFailed];

@@ -6,7 +6,7 @@ import { string } from '@oclif/core/args';
 import { boolean, string as text } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { changeFlags, nullFlag } from '../cli/base/flags.js';
-import { argument } from '../cli/operations/given-words.js';
+import { argument } from '../cli/verbs/fields.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import type { Client } from '../core/client/index.js';

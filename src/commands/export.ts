@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
-import { valueToJson } from '../cli/operations/render-value.js';
+import { valueToJson } from '../cli/terminal/render-value.js';
 import { toJson } from '../cli/terminal/output.js';
 import {
   openNewSnapshot,

@@ -7,7 +7,7 @@ import { boolean, string as text } from '@oclif/core/flags';
 import { readFlags } from '../cli/base/flags.js';
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import { renderTable } from '../cli/terminal/output.js';
-import { valueToLine, versionedToJson } from '../cli/operations/render-value.js';
+import { valueToLine, versionedToJson } from '../cli/terminal/render-value.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import type { VersionedValue } from '../core/client/index.js';
 import { collectStatus } from '../core/cluster/index.js';

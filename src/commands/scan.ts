@@ -6,10 +6,10 @@ import { string } from '@oclif/core/args';
 import { boolean, string as text } from '@oclif/core/flags';
 import { indexFlag, nullFlag, readFlags } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
-import { itemToJson, scanLine } from '../cli/operations/render-value.js';
+import { itemToJson, scanLine } from '../cli/terminal/render-value.js';
 import { commandLine } from '../core/text.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
-import type { KeyOperation, ScanRequest } from '../cli/operations/verbs.js';
+import type { KeyOperation, ScanRequest } from '../cli/verbs/index.js';
 
 export default class Scan extends StoreCommand {
   static override readonly effect = 'reads';

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
 import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
 import { OTHER_WORDS } from '../../src/cli/base/other-words.js';
-import { parseOperation } from '../../src/cli/operations/operation-line.js';
+import { parseOperation } from '../../src/cli/verbs/operation-line.js';
 
 const commands = COMMAND_GROUPS.flatMap((group) => group.commands);
 

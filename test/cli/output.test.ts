@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
 import { quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
 import { printable, shellQuote } from '../../src/core/text.js';
-import { writeValue, valueToJson } from '../../src/cli/operations/render-value.js';
+import { writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { memoryOutput } from '../support/memory-output.js';
 

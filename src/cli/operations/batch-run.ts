@@ -9,13 +9,13 @@
 
 import { EXIT, OmnikvError } from '../../core/errors.js';
 import { MAX_VALUE_BYTES } from '../../core/limits.js';
-import type { ParsedOperation } from './operation-line.js';
+import type { ParsedOperation } from '../verbs/operation-line.js';
 import { outcomeToJson } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
-import { keysOf, print, type KeyOperation } from './verbs.js';
+import { keysOf, print, type KeyOperation } from '../verbs/index.js';
 
 export interface BatchLine {
   readonly line: number;

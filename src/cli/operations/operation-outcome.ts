@@ -14,13 +14,19 @@ import type {
   VersionedValue,
 } from '../../core/client/index.js';
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../core/errors.js';
-import type { Said } from './verbs.js';
+import type { Said } from '../verbs/index.js';
 import { AnsweredError } from '../terminal/answered-error.js';
-import { formatOperation } from './format-operation.js';
+import { formatOperation } from '../verbs/format-operation.js';
 import type { JsonObject, Output } from '../terminal/output.js';
-import { itemToJson, scanLine, valueToLine, versionedToJson, writeValue } from './render-value.js';
+import {
+  itemToJson,
+  scanLine,
+  valueToLine,
+  versionedToJson,
+  writeValue,
+} from '../terminal/render-value.js';
 import { commandLine } from '../../core/text.js';
-import { keysOf, print, verbOf, type KeyOperation, type ScanRequest } from './verbs.js';
+import { keysOf, print, verbOf, type KeyOperation, type ScanRequest } from '../verbs/index.js';
 
 export type Answer =
   | { readonly kind: 'stored'; readonly version: number }

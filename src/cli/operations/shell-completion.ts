@@ -2,8 +2,8 @@
  * What the tab key offers: verbs, the flags of a verb, and keys of the cluster.
  */
 
-import { splitLine } from './line-syntax.js';
-import { VERBS, VERB_NAMES, toFlag } from './verbs.js';
+import { splitLine } from '../verbs/line-syntax.js';
+import { VERBS, VERB_NAMES, toFlag } from '../verbs/index.js';
 
 export const SHELL_WORDS = ['help', 'exit', 'quit'] as const;
 

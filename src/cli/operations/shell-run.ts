@@ -7,13 +7,13 @@
 
 import type { Client } from '../../core/client/index.js';
 import { EXIT, OmnikvError } from '../../core/errors.js';
-import { parseOperation, splitOperations } from './operation-line.js';
-import type { Statement } from './line-syntax.js';
+import { parseOperation, splitOperations } from '../verbs/operation-line.js';
+import type { Statement } from '../verbs/line-syntax.js';
 import { outcomeToJson, printAnswer, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
 import type { Output } from '../terminal/output.js';
-import { VERBS, VERB_NAMES, type KeyOperation } from './verbs.js';
+import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.js';
 
 const HANDLE_AGE_MS = 5_000;
 const COMPLETED_KEYS = 50;

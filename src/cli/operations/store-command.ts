@@ -11,11 +11,11 @@ import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { ClusterCommand } from '../base/cluster-command.js';
 import type { DirectoryFlags } from '../base/cluster-command.js';
-import { GivenWords, argument } from './given-words.js';
+import { GivenWords, argument } from '../verbs/fields.js';
 import { answerOf, writeAnswer, type Answer } from './operation-outcome.js';
 import { commandLine } from '../../core/text.js';
 import { withNextStep } from '../base/unavailable-error.js';
-import { VERBS, toFlag, type KeyOperation } from './verbs.js';
+import { VERBS, toFlag, type KeyOperation } from '../verbs/index.js';
 
 export interface StoreFlags extends DirectoryFlags {
   readonly timeout: number;

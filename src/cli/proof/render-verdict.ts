@@ -13,7 +13,7 @@ import type { Value } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import { printable } from '../../core/text.js';
 import { quoteForMessage, renderTable, type JsonObject } from '../terminal/output.js';
-import { isValue } from '../operations/render-value.js';
+import { isValue } from '../terminal/render-value.js';
 
 export function describeVerdict(verdict: Verdict, entries: readonly HistoryEntry[]): string[] {
   const { operations, keys, unknown } = countsOf(entries);

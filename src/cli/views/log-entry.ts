@@ -8,9 +8,9 @@
 import type { Command } from '../../core/kv/operations/command.js';
 import type { Operation } from '../../core/kv/operations/index.js';
 import { decodeCommand } from '../../core/wire/index.js';
-import { formatOperation } from '../operations/format-operation.js';
+import { formatOperation } from '../verbs/format-operation.js';
 import type { JsonObject } from '../terminal/output.js';
-import { isValue, valueToJson } from '../operations/render-value.js';
+import { isValue, valueToJson } from '../terminal/render-value.js';
 
 export interface LogEntry {
   readonly index: number;

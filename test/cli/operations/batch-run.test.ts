@@ -7,9 +7,9 @@ import { describe, expect, it } from 'vitest';
 import { BatchRun } from '../../../src/cli/operations/batch-run.js';
 import type { BatchLine } from '../../../src/cli/operations/batch-run.js';
 import { readLines } from '../../../src/cli/operations/line-reader.js';
-import { keysOf } from '../../../src/cli/operations/verbs.js';
-import type { KeyOperation } from '../../../src/cli/operations/verbs.js';
-import { parseOperationLine } from '../../../src/cli/operations/operation-line.js';
+import { keysOf } from '../../../src/cli/verbs/index.js';
+import type { KeyOperation } from '../../../src/cli/verbs/index.js';
+import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Outcome } from '../../../src/cli/operations/operation-outcome.js';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
 

@@ -4,8 +4,8 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { columnOf, quoteWord, splitLine } from '../../../src/cli/operations/line-syntax.js';
-import { splitOperations } from '../../../src/cli/operations/operation-line.js';
+import { columnOf, quoteWord, splitLine } from '../../../src/cli/verbs/line-syntax.js';
+import { splitOperations } from '../../../src/cli/verbs/operation-line.js';
 
 function wordsOf(line: string): readonly (readonly string[])[] {
   return splitLine(line).map((statement) => statement.map(({ text }) => text));

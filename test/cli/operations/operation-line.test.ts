@@ -4,9 +4,9 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatOperation } from '../../../src/cli/operations/format-operation.js';
-import type { KeyOperation } from '../../../src/cli/operations/verbs.js';
-import { parseOperationLine } from '../../../src/cli/operations/operation-line.js';
+import { formatOperation } from '../../../src/cli/verbs/format-operation.js';
+import type { KeyOperation } from '../../../src/cli/verbs/index.js';
+import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Operation, Value } from '../../../src/core/client/index.js';
 import { MAX_U64 } from '../../../src/core/client/index.js';
 

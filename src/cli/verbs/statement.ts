@@ -4,12 +4,12 @@
 
 import { COMMAND_GROUPS } from '../base/command-groups.js';
 import { nearest } from '../terminal/edit-distance.js';
-import { GivenWords } from './given-words.js';
+import { GivenWords } from './fields.js';
 import { LineError } from './line-error.js';
 import type { Statement, Word } from './line-syntax.js';
 import { OTHER_WORDS } from '../base/other-words.js';
 import { quoteForMessage } from '../terminal/output.js';
-import { VERBS, VERB_NAMES, toCamel, toFlag, type KeyOperation, type Verb } from './verbs.js';
+import { VERBS, VERB_NAMES, toCamel, toFlag, type KeyOperation, type Verb } from './index.js';
 
 /** `omnikv put …` is `put …`: what a message tells people to type can be pasted. LineError. */
 export function parseStatement(statement: Statement): KeyOperation {

@@ -8,7 +8,7 @@ import { columnOf, splitLine } from './line-syntax.js';
 import type { Statement } from './line-syntax.js';
 import { parseObject } from './operation-object.js';
 import { parseStatement } from './statement.js';
-import type { KeyOperation } from './verbs.js';
+import type { KeyOperation } from './index.js';
 
 export interface BadLine {
   readonly kind: 'bad';

@@ -3,11 +3,11 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Said } from './verbs.js';
+import type { Said } from './index.js';
 import { quoteWord } from './line-syntax.js';
 import { toJson } from '../terminal/output.js';
-import { isValue, valueToJson } from './render-value.js';
-import { VERBS, print, toFlag, verbOf, type KeyOperation } from './verbs.js';
+import { isValue, valueToJson } from '../terminal/render-value.js';
+import { VERBS, print, toFlag, verbOf, type KeyOperation } from './index.js';
 
 const KIND_FLAGS = { u64: [], text: ['--text'], bytes: ['--base64'] } as const;
 

@@ -7,7 +7,7 @@
 
 import type { VersionedValue, Value } from '../../core/kv/model/value.js';
 import { printable } from '../../core/text.js';
-import type { JsonObject, Output } from '../terminal/output.js';
+import type { JsonObject, Output } from './output.js';
 
 /** Among the fields of an operation; a condition has a kind, too. */
 export function isValue(field: unknown): field is Value {

@@ -6,7 +6,7 @@
 
 import { checkKey, type Value } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import type { Arguments } from './verbs.js';
+import type { Arguments } from './index.js';
 import { LineError } from './line-error.js';
 import type { Word } from './line-syntax.js';
 import { quoteForMessage } from '../terminal/output.js';
@@ -17,7 +17,7 @@ import {
   parseWholeNumber,
   typedValue,
 } from '../base/value-argument.js';
-import { toFlag, type Verb } from './verbs.js';
+import { toFlag, type Verb } from './index.js';
 
 export interface GivenFlags {
   /** Flags with the words behind them, by name. */

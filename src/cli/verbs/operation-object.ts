@@ -7,13 +7,13 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Arguments } from './verbs.js';
+import type { Arguments } from './index.js';
 import { nearest } from '../terminal/edit-distance.js';
-import { decodeBase64, parseKey } from './given-words.js';
+import { decodeBase64, parseKey } from './fields.js';
 import { LineError } from './line-error.js';
 import { quoteForMessage, toJson } from '../terminal/output.js';
 import { checked, numberArgument, parsePid } from '../base/value-argument.js';
-import { VERBS, VERB_NAMES, type KeyOperation } from './verbs.js';
+import { VERBS, VERB_NAMES, type KeyOperation } from './index.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
