@@ -71,6 +71,14 @@ describe('a follower that hears the leader', () => {
     );
   });
 
+  it('redirects a request that is not relayable, even if the client allows a relay', () => {
+    const { world, leader, cutOff } = setUp();
+    const id = relayed(cutOff, { kind: 'snapshot' });
+    world.settle();
+    expect(cutOff.replies.get(id)).toMatchObject({ kind: 'refused', leader: leader.pid });
+    expect(world.relayed).toEqual([]);
+  });
+
   it('that stops waits for what it has passed on (S1)', () => {
     const { world, cutOff } = setUp();
     const write = relayed(cutOff, execute(1, 'key', 5n));
@@ -205,7 +213,7 @@ describe('a way that gives no answer', () => {
     const id = relayed(cutOff, get('key'));
     const [sent] = world.relayed;
     if (sent?.message.kind !== 'request') throw new Error('nothing was passed on');
-    cutOff.replica.handleRelay(leader.pid, {
+    cutOff.replica.handleSideMessage(leader.pid, {
       kind: 'reply',
       reply: {
         id: sent.message.request.id,
@@ -266,7 +274,7 @@ describe('what cannot be settled', () => {
     const { world, leader, neighbour, cutOff } = setting;
     world.ticks(1);
     const request = { id: 9, deadlineMs: 1_000, body: get('key'), isRelayable: true } as const;
-    neighbour.replica.handleRelay(cutOff.pid, {
+    neighbour.replica.handleSideMessage(cutOff.pid, {
       kind: 'request',
       hopsLeft: 0,
       request: { ...request, commandBytes: undefined },
@@ -297,7 +305,7 @@ describe('what cannot be settled', () => {
     const [sent] = world.relayed;
     if (sent?.message.kind !== 'request') throw new Error('nothing was passed on');
     const reply = { kind: 'executed', reply: { kind: 'requestExpired' } } as const;
-    cutOff.replica.handleRelay(leader.pid, {
+    cutOff.replica.handleSideMessage(leader.pid, {
       kind: 'reply',
       reply: { id: sent.message.request.id, body: reply },
     });
@@ -320,7 +328,7 @@ describe('what cannot be settled', () => {
     const again = world.node(cutOff.pid);
     const read = relayed(again, get('key'));
     const late = { kind: 'unknown', message: 'of the last life' } as const;
-    again.replica.handleRelay(leader.pid, { kind: 'reply', reply: { id, body: late } });
+    again.replica.handleSideMessage(leader.pid, { kind: 'reply', reply: { id, body: late } });
     world.settle();
     expect(again.replies.get(read)).toMatchObject({ kind: 'value' });
   });

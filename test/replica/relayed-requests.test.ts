@@ -22,7 +22,7 @@ function fields(sizeBytes: number): Omit<Relayed, 'id' | 'asked'> {
     isOwn: true,
     via: 2,
     sentAtMs: 0,
-    patienceMs: 100,
+    timeoutMs: 100,
   };
 }
 

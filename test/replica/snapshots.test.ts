@@ -9,7 +9,7 @@ import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { SERVED_PATIENCE_MS, TICK_MS } from '../../src/core/limits.js';
 import { SERVE } from '../../src/core/replica/requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, Proposer } from '../../src/core/replica/requests/proposer.js';
-import type { ClientCommand } from '../../src/core/replica/requests/request.js';
+import type { ClientCommand } from '../../src/core/wire/client-messages.js';
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
 import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';

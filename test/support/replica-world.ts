@@ -13,6 +13,7 @@ import { silentLogger } from '../../src/core/platform/node/file-logger.js';
 import { Replica } from '../../src/core/replica/replica.js';
 import type { ReplySink } from '../../src/core/replica/requests/request.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
+import { isReplicaRequest } from '../../src/core/wire/client-request-codec.js';
 import {
   commandStopSigns,
   decodePeerMessage,
@@ -86,7 +87,9 @@ export class ReplicaNode implements ReplySink {
     { isRelayable = false }: { readonly isRelayable?: boolean } = {},
   ): number {
     const id = ++this.#lastRequest;
-    this.replica.submit(this, { id, deadlineMs, body, isRelayable, commandBytes: undefined });
+    const request = { id, deadlineMs, body, isRelayable, commandBytes: undefined };
+    if (!isReplicaRequest(request)) throw new Error(`a replica does not serve ${body.kind}`);
+    this.replica.submit(this, request);
     return id;
   }
 
@@ -182,7 +185,7 @@ export class ReplicaWorld {
     const decoded = decodeRelay(frame.frameKind, frame.body);
     if (!decoded.ok) throw new Error(decoded.error.reason);
     const deliver = (): void => {
-      if (!this.node(to).isDown) this.node(to).replica.handleRelay(from, decoded.value);
+      if (!this.node(to).isDown) this.node(to).replica.handleSideMessage(from, decoded.value);
     };
     const delayMs = message.kind === 'chunk' ? this.chunkMs : 0;
     if (delayMs > 0) this.scheduler.after(delayMs, deliver);

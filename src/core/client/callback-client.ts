@@ -13,13 +13,14 @@ import { checkKey, type Violation } from '../kv/model/validate.js';
 import { checkOperation, type Operation } from '../kv/operations/index.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_WAITING_CALLS } from '../limits.js';
 import type { ClientRequestBody } from '../wire/client-messages.js';
+import { isForLeader, type AnswerTo, type RequestKind } from '../wire/requests.js';
 import type { CallLimits, CallRoute } from './call.js';
 import { closedError, Dispatcher, type DispatcherOptions } from './dispatcher.js';
-import type { AnswerBody, Exchange, Settle } from './exchange.js';
+import type { Exchange, Settle } from './exchange.js';
 import { OneShotExchange } from './one-shot-exchange.js';
 import type { CallOptions, ExecuteOptions, ReadOptions } from './options.js';
 import { abortedError } from './outcome.js';
-import { isForLeader, ReadExchange } from './read-exchange.js';
+import { ReadExchange } from './read-exchange.js';
 import { parseRequestId } from './request-id.js';
 import { SessionExchange } from './session-exchange.js';
 import { SessionPool } from './session-pool.js';
@@ -81,20 +82,20 @@ export class CallbackClient {
   }
 
   /** A question that changes no data. */
-  ask<K extends AnswerBody['kind']>(
-    question: ClientRequestBody,
-    answerKind: K,
+  ask<Kind extends Exclude<RequestKind, 'execute'>>(
+    question: ClientRequestBody & { readonly kind: Kind },
     options: ReadOptions,
-    settle: Settle<Extract<AnswerBody, { kind: K }>>,
+    settle: Settle<AnswerTo<Kind>>,
   ): void {
     const { node } = options;
-    const named = question.kind === 'handOver' && question.to !== 0 ? question.to : node;
-    const violation = question.kind === 'get' ? checkKey(question.key) : undefined;
+    const body: ClientRequestBody = question;
+    const named = body.kind === 'handOver' && body.to !== 0 ? body.to : node;
+    const violation = body.kind === 'get' ? checkKey(body.key) : undefined;
     const error = violation ? errorOfViolation(violation) : this.#unknownNode(named);
     if (error !== undefined) settle.reject(error);
     else {
       const route = isForLeader(question) ? { first: node } : { only: node };
-      this.#begin(new ReadExchange(question, answerKind, settle), route, options);
+      this.#begin(new ReadExchange(question, settle), route, options);
     }
   }
 

@@ -12,9 +12,10 @@ import type { Value } from '../kv/model/value.js';
 import type { Clock } from '../platform/ports/index.js';
 import type { ClientRequestBody, Reconfiguration, ScanRange } from '../wire/client-messages.js';
 import type { NodeStatus } from '../wire/node-status.js';
+import type { AnswerTo, RequestKind } from '../wire/requests.js';
 import type { Calls } from './callback-client.js';
 import type { Client, MadeSnapshot } from './client.js';
-import type { AnswerBody, Settle } from './exchange.js';
+import type { Settle } from './exchange.js';
 import type {
   CallOptions,
   ExecuteOptions,
@@ -52,14 +53,8 @@ export class ClusterClient implements Client {
 
   get(key: string, options: ReadOptions = {}): Promise<Found | undefined> {
     const consistency = options.consistency ?? 'linearizable';
-    return this.#ask(
-      { kind: 'get', key, consistency },
-      'value',
-      options,
-      ({ found, appliedIdx }) =>
-        found === undefined
-          ? undefined
-          : { value: found.value, version: found.version, appliedIdx },
+    return this.#ask({ kind: 'get', key, consistency }, options, ({ found, appliedIdx }) =>
+      found === undefined ? undefined : { value: found.value, version: found.version, appliedIdx },
     );
   }
 
@@ -88,7 +83,7 @@ export class ClusterClient implements Client {
   scanPages(options: ScanOptions = {}): AsyncGenerator<ScanPage, void> {
     const consistency = options.consistency ?? 'linearizable';
     return readPages(options, (range: ScanRange) =>
-      this.#ask({ kind: 'scan', range, consistency }, 'items', options, (answer) => answer),
+      this.#ask({ kind: 'scan', range, consistency }, options, (answer) => answer),
     );
   }
 
@@ -103,7 +98,7 @@ export class ClusterClient implements Client {
   }
 
   status(pid: number, options: CallOptions = {}): Promise<NodeStatus> {
-    return this.#ask({ kind: 'status' }, 'status', { ...options, node: pid }, ({ json }) =>
+    return this.#ask({ kind: 'status' }, { ...options, node: pid }, ({ json }) =>
       parseNodeStatus(json, pid),
     );
   }
@@ -112,37 +107,31 @@ export class ClusterClient implements Client {
     const startedAtMs = this.#clock.nowMs();
     return this.#ask(
       { kind: 'ping' },
-      'pong',
       { ...options, node: pid },
       () => this.#clock.nowMs() - startedAtMs,
     );
   }
 
   reloadFaults(pid: number, options: CallOptions = {}): Promise<void> {
-    return this.#ask(
-      { kind: 'reloadFaults' },
-      'faultsReloaded',
-      { ...options, node: pid },
-      () => undefined,
-    );
+    return this.#ask({ kind: 'reloadFaults' }, { ...options, node: pid }, () => undefined);
   }
 
   requestDigest(pid: number, atIdx: number, options: CallOptions = {}): Promise<void> {
-    return this.#ask({ kind: 'digest', atIdx }, 'pong', { ...options, node: pid }, () => undefined);
+    return this.#ask({ kind: 'digest', atIdx }, { ...options, node: pid }, () => undefined);
   }
 
   reconfigure(change: Reconfiguration, options: CallOptions = {}): Promise<void> {
     const question = { kind: 'reconfigure', ...change } as const;
-    return this.#ask(question, 'reconfiguring', options, () => undefined);
+    return this.#ask(question, options, () => undefined);
   }
 
   moveLeader(options: MoveLeaderOptions = {}): Promise<number> {
     const { to = 0 } = options;
-    return this.#ask({ kind: 'handOver', to }, 'handedOver', options, ({ leader }) => leader);
+    return this.#ask({ kind: 'handOver', to }, options, ({ leader }) => leader);
   }
 
   snapshot(options: CallOptions = {}): Promise<MadeSnapshot> {
-    return this.#ask({ kind: 'snapshot' }, 'snapshotMade', options, (answer) => answer);
+    return this.#ask({ kind: 'snapshot' }, options, (answer) => answer);
   }
 
   close(): void {
@@ -159,14 +148,13 @@ export class ClusterClient implements Client {
     });
   }
 
-  #ask<K extends AnswerBody['kind'], T>(
-    question: ClientRequestBody,
-    answerKind: K,
+  #ask<Kind extends Exclude<RequestKind, 'execute'>, T>(
+    question: ClientRequestBody & { readonly kind: Kind },
     options: ReadOptions,
-    convert: (answer: Extract<AnswerBody, { kind: K }>) => T,
+    convert: (answer: AnswerTo<Kind>) => T,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      this.#calls.ask(question, answerKind, options, settleWith(resolve, reject, convert));
+      this.#calls.ask(question, options, settleWith(resolve, reject, convert));
     });
   }
 }

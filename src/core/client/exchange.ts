@@ -6,10 +6,7 @@
  */
 
 import type { OmnikvError } from '../errors.js';
-import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
-
-/** An answer: neither a refusal nor "unknown", which mean the same to every exchange. */
-export type AnswerBody = Exclude<ServerReplyBody, { kind: 'refused' | 'unknown' }>;
+import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
 
 export type ExchangeStep =
   /** The caller has its answer. */

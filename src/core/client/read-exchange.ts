@@ -3,24 +3,22 @@
  */
 
 import type { OmnikvError } from '../errors.js';
-import type { ClientRequestBody } from '../wire/client-messages.js';
-import type { AnswerBody, Exchange, ExchangeStep, Settle } from './exchange.js';
+import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
+import { isForLeader, REQUESTS, type AnswerTo, type RequestKind } from '../wire/requests.js';
+import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 
-export class ReadExchange<K extends AnswerBody['kind']> implements Exchange {
+export class ReadExchange<Kind extends RequestKind> implements Exchange {
   readonly isInDoubt = false;
   readonly requestId = undefined;
   readonly isForLeader: boolean;
   readonly #question: ClientRequestBody;
-  readonly #answerKind: K;
-  readonly #settle: Settle<Extract<AnswerBody, { kind: K }>>;
+  readonly #settle: Settle<AnswerTo<Kind>>;
 
   constructor(
-    question: ClientRequestBody,
-    answerKind: K,
-    settle: Settle<Extract<AnswerBody, { kind: K }>>,
+    question: ClientRequestBody & { readonly kind: Kind },
+    settle: Settle<AnswerTo<Kind>>,
   ) {
     this.#question = question;
-    this.#answerKind = answerKind;
     this.#settle = settle;
     this.isForLeader = isForLeader(question);
   }
@@ -42,24 +40,12 @@ export class ReadExchange<K extends AnswerBody['kind']> implements Exchange {
   }
 
   answered(answer: AnswerBody): ExchangeStep {
-    if (answer.kind !== this.#answerKind) return 'broken';
-    this.#settle.resolve(answer as Extract<AnswerBody, { kind: K }>);
+    if (answer.kind !== REQUESTS[this.#question.kind].reply) return 'broken';
+    this.#settle.resolve(answer as AnswerTo<Kind>);
     return 'settled';
   }
 
   end(error: OmnikvError): void {
     this.#settle.reject(error);
-  }
-}
-
-/** Only the leader can answer; any other node names it. */
-export function isForLeader(question: ClientRequestBody): boolean {
-  switch (question.kind) {
-    case 'handOver':
-    case 'snapshot':
-    case 'reconfigure':
-      return true;
-    default:
-      return 'consistency' in question && question.consistency === 'linearizable';
   }
 }

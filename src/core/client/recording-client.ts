@@ -23,7 +23,8 @@ import type { Clock } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
 import type { Calls } from './callback-client.js';
 import type { Client } from './client.js';
-import type { AnswerBody, Settle } from './exchange.js';
+import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
+import type { Settle } from './exchange.js';
 
 export interface RecordHistoryOptions {
   /**
@@ -73,13 +74,14 @@ function recorded(calls: Calls, callers: Callers): Calls {
       const isRepeat = options.requestId !== undefined;
       calls.execute(operation, options, isRepeat ? settle : callers.beginChange(operation, settle));
     },
-    ask: (question, answerKind, options, settle) => {
-      if (question.kind !== 'get' || question.consistency === 'local') {
-        calls.ask(question, answerKind, options, settle);
+    ask: (question, options, settle) => {
+      const body: ClientRequestBody = question;
+      if (body.kind !== 'get' || body.consistency === 'local') {
+        calls.ask(question, options, settle);
         return;
       }
-      const read = { kind: 'get', key: question.key } as const;
-      calls.ask(question, answerKind, options, callers.begin([read], settle, resultOfRead));
+      const read = { kind: 'get', key: body.key } as const;
+      calls.ask(question, options, callers.begin([read], settle, resultOfRead));
     },
     close: () => calls.close(),
   };

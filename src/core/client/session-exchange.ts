@@ -5,8 +5,8 @@
 import type { OmnikvError } from '../errors.js';
 import type { OperationReply } from '../kv/operations/command.js';
 import type { Operation } from '../kv/operations/index.js';
-import type { ClientRequestBody } from '../wire/client-messages.js';
-import type { AnswerBody, Exchange, ExchangeStep, Settle } from './exchange.js';
+import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
+import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import type { Session } from './session.js';
 import type { SessionPool, SessionUser } from './session-pool.js';
 

@@ -7,14 +7,8 @@ import type { Endpoint, Endpoints } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import type { Scheduler } from '../platform/ports/index.js';
 import { ClientConnection } from '../transport/client-connection.js';
-import type { ClientRequestBody } from '../wire/index.js';
-import {
-  DIGEST_VERSION,
-  HAND_OVER_VERSION,
-  MEMBERS_VERSION,
-  RELAY_VERSION,
-  SNAPSHOT_VERSION,
-} from '../wire/index.js';
+import { RELAY_VERSION } from '../wire/handshake-codec.js';
+import { REQUESTS } from '../wire/requests.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
 
 export interface SocketConnectorOptions {
@@ -39,7 +33,7 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
       send: (request) => {
         const { version } = connection;
         // An older node would close the connection over what it does not know (N5).
-        if (isUnderstood(request.body, version)) {
+        if (version >= REQUESTS[request.body.kind].sinceVersion) {
           const isRelayable = request.isRelayable === true && version >= RELAY_VERSION;
           return connection.send(
             isRelayable === request.isRelayable ? request : { ...request, isRelayable },
@@ -65,14 +59,6 @@ function neverOpened(
 ): NodeConnection {
   scheduler.defer(() => handlers.closed(cause));
   return { send: () => false, close: () => undefined };
-}
-
-function isUnderstood({ kind }: ClientRequestBody, version: number): boolean {
-  if (kind === 'handOver') return version >= HAND_OVER_VERSION;
-  if (kind === 'snapshot') return version >= SNAPSHOT_VERSION;
-  if (kind === 'digest') return version >= DIGEST_VERSION;
-  if (kind === 'reconfigure') return version >= MEMBERS_VERSION;
-  return kind !== 'reloadFaults' || version >= RELAY_VERSION;
 }
 
 function bytesOfClusterId(text: string): Uint8Array {

@@ -36,6 +36,11 @@ export const bool: Field<boolean> = {
 
 export const pid = uintUpTo(MAX_PID, 'pid');
 
+/** Writes a message that consists of its code alone. */
+export function noFields(): void {
+  // There is nothing to write.
+}
+
 /** `what` names it in the error. */
 export function uintUpTo(max: number, what: string): Field<number> {
   return {

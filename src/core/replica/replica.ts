@@ -9,29 +9,33 @@
  * takes nothing and sends nothing (D17).
  */
 
-import { DEADLINE_CHECK_TICKS, KEY_SORT_SLICE, SHUTDOWN_HAND_OVER_MS } from '../limits.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
+import {
+  DEADLINE_CHECK_TICKS,
+  KEY_SORT_SLICE,
+  REST_TICKS,
+  SHUTDOWN_HAND_OVER_MS,
+} from '../limits.js';
 import type { Configuration } from '../membership.js';
 import type { StoragePosition } from '../omnipaxos/model/ballot.js';
 import type { Message } from '../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
 import type { DiskRoom } from '../storage/directory/disk-reserve.js';
-import type { ReceivedRequest } from '../wire/client-request-codec.js';
+import { systemError } from '../system-error.js';
+import type { ReplicaRequest } from '../wire/client-request-codec.js';
 import type { ReceivedSideMessage } from '../wire/relay-codec.js';
 import { encodeCommand } from '../kv/operations/command-codec.js';
 import { Applier } from './applier.js';
-import { asFatal } from './as-fatal.js';
 import type { Consensus, OmniPaxosStatus } from './ports/consensus.js';
 import { DecideDelay } from './decide-delay.js';
 import { HandOver, type HandOverRequest, type OnHandOver } from './requests/hand-over.js';
 import { dispositionOf, isAdopted, SERVE } from './requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './requests/proposer.js';
 import { MessageGate } from './message-gate.js';
-import { proposeMembers } from './requests/propose-members.js';
 import { ProtocolLog } from './protocol-log.js';
 import { Reader } from './requests/reader.js';
 import { Relay } from './requests/relay.js';
 import type { ReplicaOptions } from './replica-options.js';
-import { Rest } from './rest.js';
 import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
 import {
   refuse,
@@ -65,7 +69,9 @@ export class Replica {
   #isLeaving = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
   #ticksSinceCheck = 0;
-  readonly #rest = new Rest();
+  /** The applied index at the last tick, and the number of ticks since it last changed. */
+  #idleAtIdx = 0;
+  #idleTicks = 0;
   /** When the first request of this turn arrived; they arrive together. */
   #arrivedAtMs: number | undefined;
 
@@ -83,13 +89,17 @@ export class Replica {
       tableLimits: options.tableLimits ?? DEFAULT_TABLE_LIMITS,
     });
     this.#reader = new Reader({
-      ...{ consensus, stateMachine },
+      consensus,
+      stateMachine,
       isLoading: () => this.#snapshots?.isLoading === true,
       makeSnapshot: (read) => this.#makeSnapshot(read),
     });
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
     this.#applier = new Applier({
-      ...{ consensus, stateMachine, clock: options.ports.clock, listener: this.#proposer },
+      consensus,
+      stateMachine,
+      clock: options.ports.clock,
+      listener: this.#proposer,
       snapshots: this.#snapshots,
     });
     this.#handOver = new HandOver({ pid, consensus, connected: this.#connected });
@@ -154,13 +164,13 @@ export class Replica {
 
   /** Nothing is under way, and nothing has been applied since the last tick. */
   get isIdle(): boolean {
-    if (this.#proposer.pendingCount > 0 || !this.#rest.isStill(this.appliedIdx)) return false;
+    if (this.#proposer.pendingCount > 0 || this.appliedIdx !== this.#idleAtIdx) return false;
     return this.appliedIdx >= this.#consensus.getDecidedIdx();
   }
 
-  /** It has been idle for some time. */
+  /** Work that would delay clients waits for this, because short idle moments also occur under load (R8). */
   get isAtRest(): boolean {
-    return this.#rest.isLong && this.isIdle;
+    return this.#idleTicks >= REST_TICKS && this.isIdle;
   }
 
   /** How many of the next ticks have nothing to do: the owner may sleep, and gives them when `onInput` is called. */
@@ -188,8 +198,8 @@ export class Replica {
     this.#scheduleTurn();
   }
 
-  /** A request of a client: get, scan or execute. It is answered once, in this turn or later. */
-  submit(sink: ReplySink, request: ReceivedRequest): void {
+  /** Answers a client's request exactly once, in this turn or later. */
+  submit(sink: ReplySink, request: ReplicaRequest): void {
     if (this.#state === 'stopped') return;
     const arrivedAtMs = (this.#arrivedAtMs ??= this.#options.ports.clock.nowMs());
     const deadlineAtMs = arrivedAtMs + request.deadlineMs;
@@ -205,7 +215,7 @@ export class Replica {
       if (body.kind === 'execute') {
         const entry = request.commandBytes ?? encodeCommand(body.command);
         this.#proposer.submit(waiter, body.command, entry);
-      } else if (body.kind === 'get' || body.kind === 'scan' || body.kind === 'snapshot') {
+      } else {
         this.#reader.submit({ sink, requestId: request.id, arrivedAtMs, deadlineAtMs, body });
       }
     } catch (error) {
@@ -213,8 +223,8 @@ export class Replica {
     }
   }
 
-  /** Takes a relayed request, or the answer to one, from another node (X7). */
-  handleRelay(from: number, message: ReceivedSideMessage): void {
+  /** Handles a peer's message that is not part of the protocol: a relay (X7) or a snapshot transfer (X9). */
+  handleSideMessage(from: number, message: ReceivedSideMessage): void {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
         this.#relay.handle(from, message, this.#options.ports.clock.nowMs());
@@ -235,7 +245,8 @@ export class Replica {
       this.#consensus.tick();
       const held = this.#decideDelay.takeHeld();
       if (held.length > 0) this.#options.handlers.onMessages(held);
-      this.#rest.tick(this.appliedIdx);
+      this.#idleTicks = this.appliedIdx === this.#idleAtIdx ? this.#idleTicks + 1 : 0;
+      this.#idleAtIdx = this.appliedIdx;
       // Sorting at rest spares the first scan of a large store the wait. A node that is no member only seems to rest.
       const maySort = this.isAtRest && this.isMember;
       this.#isSorted = maySort && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
@@ -246,7 +257,7 @@ export class Replica {
       const nowMs = this.#options.ports.clock.nowMs();
       this.#proposer.expire(nowMs);
       this.#reader.expire(nowMs);
-      this.#relay.look(nowMs);
+      this.#relay.onTick(nowMs);
     });
   }
 
@@ -277,7 +288,7 @@ export class Replica {
     this.#beginHandOver(request, done);
   }
 
-  /** See `proposeMembers`. */
+  /** Proposes new members (M6), or returns why not. The current configuration shows whether they were decided. */
   reconfigure(change: Reconfiguration): Refusal | undefined {
     let refusal: Refusal | undefined = { ...SHUTTING_DOWN, leader: this.leaderHint };
     if (this.#state !== 'running' || this.#isLeaving) return refusal;
@@ -334,7 +345,12 @@ export class Replica {
   #buildSnapshots(settings: SnapshotSettings): Snapshots {
     const { pid, consensus, stateMachine, ports, handlers, canSendChunkTo } = this.#options;
     return new Snapshots({
-      ...{ pid, settings, consensus, stateMachine, ports, connected: this.#connected },
+      pid,
+      settings,
+      consensus,
+      stateMachine,
+      ports,
+      connected: this.#connected,
       canSendTo: (to) => this.#connected.has(to) && (canSendChunkTo?.(to) ?? true),
       send: (to, message) => handlers.onRelay(to, message),
       onFailure: (error) => this.#fail(error),
@@ -370,7 +386,7 @@ export class Replica {
     this.#arrivedAtMs = undefined;
     this.#handleEvents();
     this.#admit();
-    this.#handOver.look(this.#options.ports.clock.nowMs());
+    this.#handOver.poll(this.#options.ports.clock.nowMs());
     // AcceptDecide leaves before this node's own disk starts, so that the disks work side by side
     // (P5).
     this.#sendMessages();
@@ -493,6 +509,50 @@ export class Replica {
   #fail(error: unknown): void {
     if (this.#state === 'stopped') return;
     this.#state = 'stopped';
-    this.#options.handlers.onFatal(asFatal(error, this.#options.storage.failure));
+    this.#options.handlers.onFatal(rootCause(error, this.#options.storage.failure));
+  }
+}
+
+/** A disk error explains more than the first failure that it caused. */
+function rootCause(error: unknown, storageFailure: Error | undefined): unknown {
+  if (storageFailure === undefined) return error;
+  return storageFailure instanceof OmnikvError ? storageFailure : systemError(storageFailure);
+}
+
+/** The protocol throws these errors before it proposes anything. Any other error is fatal. */
+const MEMBER_REFUSALS: ReadonlySet<ErrorId> = new Set([
+  'OMNIKV_NOT_LEADER',
+  'OMNIKV_RECONFIGURING',
+  'OMNIKV_MEMBER_ID_USED',
+  'OMNIKV_MEMBERS_BEHIND',
+  'OMNIKV_INVALID_INPUT',
+]);
+
+function proposeMembers(
+  consensus: Consensus,
+  { ends, ...next }: Reconfiguration,
+): Refusal | undefined {
+  const leader = consensus.getCurrentLeader()?.pid ?? 0;
+  const inForce = consensus.getConfiguration();
+  const known = inForce?.configurationId ?? 0;
+  // A node that joins, or has not heard of the last change: the caller looks for the leader elsewhere.
+  if (inForce === undefined || known < ends) {
+    return {
+      code: 'OMNIKV_NOT_LEADER',
+      message: 'this node does not know the members yet',
+      leader,
+    };
+  }
+  if (known > ends) {
+    const message = `the members have changed meanwhile: ${inForce.members.join(', ')}`;
+    return { code: 'OMNIKV_RECONFIGURING', message, leader };
+  }
+  try {
+    consensus.reconfigure(next);
+    return undefined;
+  } catch (error) {
+    const code = errorIdOf(error);
+    if (code === undefined || !MEMBER_REFUSALS.has(code)) throw error;
+    return { code, message: reasonOf(error), leader };
   }
 }

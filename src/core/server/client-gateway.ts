@@ -5,13 +5,15 @@
  * of consensus. Every request gets exactly one answer; the connection counts on it.
  */
 
+import { unreachable } from '../assert.js';
 import { valueSizeBytes } from '../kv/model/value.js';
 import { HAND_OVER_PATIENCE_MS } from '../limits.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
-import type { Reconfiguration } from '../wire/client-messages.js';
-import type { ReceivedRequest, ServerReplyBody } from '../wire/index.js';
+import type { Reconfiguration, ServerReplyBody } from '../wire/client-messages.js';
+import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
+import { isHandledBy, type RequestFor } from '../wire/requests.js';
 
 export interface ClientGatewayOptions {
   readonly replica: Pick<Replica, 'submit' | 'handOver'>;
@@ -71,48 +73,51 @@ export class ClientGateway {
     sink: ReplySink,
     request: ReceivedRequest,
   ): void {
-    const { id, body } = request;
-    switch (body.kind) {
-      case 'ping':
-        connection.reply({ id, body: { kind: 'pong' } });
-        break;
-      case 'status':
-        connection.reply({ id, body: { kind: 'status', json: this.#options.describeStatus() } });
-        break;
-      case 'reloadFaults':
-        this.#options.reloadFaults();
-        connection.reply({ id, body: { kind: 'faultsReloaded' } });
-        break;
-      case 'digest':
-        this.#options.requestDigest(body.atIdx);
-        connection.reply({ id, body: { kind: 'pong' } });
-        break;
-      case 'handOver':
-        this.#handOver(sink, request, body.to);
-        break;
-      case 'reconfigure': {
-        const refusal = this.#options.reconfigure(body);
-        connection.reply({
-          id,
-          body: refusal === undefined ? { kind: 'reconfiguring' } : { kind: 'refused', ...refusal },
-        });
-        break;
-      }
-      case 'get':
-      case 'scan':
-      case 'execute':
-      case 'snapshot':
-        this.#options.replica.submit(sink, request);
-        break;
-    }
+    const { body } = request;
+    if (isReplicaRequest(request)) this.#options.replica.submit(sink, request);
+    else if (isHandledBy(body, 'gateway')) this.#serve(connection, sink, { ...request, body });
   }
 
-  #handOver(sink: ReplySink, { id, deadlineMs }: ReceivedRequest, to: number): void {
-    const timeoutMs = Math.min(deadlineMs, HAND_OVER_PATIENCE_MS);
-    this.#options.replica.handOver({ to, timeoutMs }, (outcome) => {
-      if (outcome.kind === 'handedOver') sink.reply(id, outcome);
-      else sink.reply(id, { kind: 'refused', ...outcome.refusal });
-    });
+  #serve(
+    connection: ClientGatewayConnection,
+    sink: ReplySink,
+    { id, body, deadlineMs }: ReceivedRequest<RequestFor<'gateway'>>,
+  ): void {
+    const reply = (answer: ServerReplyBody): void => connection.reply({ id, body: answer });
+    const options = this.#options;
+    switch (body.kind) {
+      case 'ping':
+        reply({ kind: 'pong' });
+        return;
+      case 'status':
+        reply({ kind: 'status', json: options.describeStatus() });
+        return;
+      case 'reloadFaults':
+        options.reloadFaults();
+        reply({ kind: 'faultsReloaded' });
+        return;
+      case 'digest':
+        options.requestDigest(body.atIdx);
+        reply({ kind: 'pong' });
+        return;
+      case 'handOver': {
+        const timeoutMs = Math.min(deadlineMs, HAND_OVER_PATIENCE_MS);
+        options.replica.handOver({ to: body.to, timeoutMs }, (outcome) => {
+          sink.reply(
+            id,
+            outcome.kind === 'handedOver' ? outcome : { kind: 'refused', ...outcome.refusal },
+          );
+        });
+        return;
+      }
+      case 'reconfigure': {
+        const refusal = options.reconfigure(body);
+        reply(refusal === undefined ? { kind: 'reconfiguring' } : { kind: 'refused', ...refusal });
+        return;
+      }
+      default:
+        unreachable(body);
+    }
   }
 
   /** An answer of the replica: it leaves at the end of its turn. */

@@ -86,12 +86,15 @@ export function canSendChunkTo(links: Links, to: number): boolean {
 }
 
 export function receiveRelay(
-  { links, replica }: { readonly links: Links; readonly replica: Pick<Replica, 'handleRelay'> },
+  {
+    links,
+    replica,
+  }: { readonly links: Links; readonly replica: Pick<Replica, 'handleSideMessage'> },
   from: number,
   { kind, body }: { readonly kind: RelayFrameKind; readonly body: Uint8Array },
 ): void {
   const message = decodeRelay(kind, body);
-  if (message.ok) replica.handleRelay(from, message.value);
+  if (message.ok) replica.handleSideMessage(from, message.value);
   else links.rejectFrame(from, message.error.reason);
 }
 

@@ -382,7 +382,7 @@ export class World {
       const received = this.#receivers.get(to)?.receive(from, connection, bytes) ?? [];
       for (const each of received) {
         if (each.kind === 'relay') {
-          replica.handleRelay(from, each.relay);
+          replica.handleSideMessage(from, each.relay);
           continue;
         }
         const { message } = each;

@@ -23,24 +23,25 @@ export interface ScanRange {
   readonly isKeysOnly: boolean;
 }
 
+/** The commands that a client may propose. */
+export type ClientCommand = Extract<Command, { kind: 'register' | 'request' | 'oneShot' }>;
+
+/** Each kind has a row in requests.ts. */
 export type ClientRequestBody =
-  | {
-      readonly kind: 'execute';
-      readonly command: Exclude<Command, { kind: 'configure' | 'stopSign' }>;
-    }
+  | { readonly kind: 'execute'; readonly command: ClientCommand }
   | { readonly kind: 'get'; readonly key: string; readonly consistency: Consistency }
   | { readonly kind: 'scan'; readonly range: ScanRange; readonly consistency: Consistency }
-  /** Hand over the lead (E8). `to` 0: to the node that can take it soonest. Since version 3. */
+  /** Hand over the lead (E8). `to` 0: to the node that can take it soonest. */
   | { readonly kind: 'handOver'; readonly to: number }
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
-  /** Read `run/links.json` anew. Since version 4. */
+  /** Read `run/links.json` again. */
   | { readonly kind: 'reloadFaults' }
-  /** Have a snapshot of everything that was acknowledged before. Since version 6. */
+  /** Have a snapshot of everything that was acknowledged before. */
   | { readonly kind: 'snapshot' }
-  /** Make a digest when so many entries are applied; `status` will show it. The answer is `pong`. Since version 7. */
+  /** Make a digest when so many entries are applied; `status` will show it. */
   | { readonly kind: 'digest'; readonly atIdx: number }
-  /** Propose other members (M6). Since version 6. */
+  /** Propose other members (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 
 /** Other members, in place of those of one configuration: if that has ended meanwhile, nothing is proposed. */
@@ -83,13 +84,12 @@ export type ServerReplyBody =
   /** UTF-8 JSON of `NodeStatus` (node-status.ts): for people, off the hot path. */
   | { readonly kind: 'status'; readonly json: string }
   | { readonly kind: 'pong' }
-  /** Another node leads, this one is in step with it. Since version 3. */
+  /** Another node leads, this one is in step with it. */
   | { readonly kind: 'handedOver'; readonly leader: number }
-  /** Since version 4. */
   | { readonly kind: 'faultsReloaded' }
-  /** It is whole, on the disk of this node. Since version 6. */
+  /** It is whole, on the disk of this node. */
   | { readonly kind: 'snapshotMade'; readonly node: number; readonly snapshotIdx: number }
-  /** It was proposed: the configuration in force tells whether it was decided. Since version 6. */
+  /** It was proposed: the configuration in force tells whether it was decided. */
   | { readonly kind: 'reconfiguring' }
   /** Certainly not applied by this request. `leader`: where to go (0: not known). */
   | {
@@ -100,6 +100,9 @@ export type ServerReplyBody =
     }
   /** Proposed, and the server cannot say what became of it. */
   | { readonly kind: 'unknown'; readonly message: string };
+
+/** A successful response. `refused` and `unknown` can follow any request. */
+export type AnswerBody = Exclude<ServerReplyBody, { kind: 'refused' | 'unknown' }>;
 
 export interface ServerReply {
   readonly id: number;

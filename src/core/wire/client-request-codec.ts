@@ -1,106 +1,30 @@
 /**
- * Requests of a client as frames, and their limits. A frame holds one or more requests in a row.
+ * Encodes and decodes frames of client requests. A frame holds one or more requests in a row.
  *
- *     request: id | deadline in ms | (8, if it may be relayed) | kind | …
- *     kind:    1 execute, command | 2 get, consistency, key | 3 scan, consistency, range
- *              4 status | 5 ping | 6 hand over, to (0: anybody) | 7 reload faults | 9 snapshot
- *              13 reconfigure, configuration that ends, members, (read quorum, write quorum)?
- *              14 digest, index
- *     range:   prefix | from? | to? | limit | isReverse | isKeysOnly
+ *     request: id | deadline in ms | (8, if it may be relayed) | code | fields
  *
- * The command comes last in its request, so that its bytes, which are canonical, can go to the log as they are:
- * an entry is encoded once, by the client. A client may not configure the cluster (C3).
+ * requests.ts defines the code and the fields of each kind. The bytes of a command are canonical
+ * and go into the log unchanged, so an entry is encoded only once, by the client.
  */
 
-import { assert } from '../assert.js';
-import { OmnikvError } from '../errors.js';
-import { MAX_CLIENT_FRAME_BYTES, MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../limits.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
-import type {
-  ClientRequest,
-  ClientRequestBody,
-  Consistency,
-  Reconfiguration,
-  ScanRange,
-} from './client-messages.js';
-import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
-import type { Decoded } from '../codec/decoded.js';
-import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
-import { bool, oneOf, optional, record, uint, type Field } from '../codec/fields.js';
+import { decodeAll, decodeEach, type Decoded, type ProtocolError } from '../codec/decoded.js';
+import { SlabCopies } from '../codec/slab-copies.js';
+import { OmnikvError } from '../errors.js';
+import { MAX_CLIENT_FRAME_BYTES } from '../limits.js';
+import type { ClientRequest, ClientRequestBody } from './client-messages.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
-import { SlabCopies } from '../codec/slab-copies.js';
-import type { FlexibleQuorum } from '../membership.js';
-import { utf8ByteLength } from '../text.js';
-import { readKey, writeKey } from '../kv/model/value-codec.js';
+import { isHandledBy, REQUESTS, type RequestFor, type RequestSpec } from './requests.js';
 
-const REQUEST_KIND = {
-  execute: 1,
-  get: 2,
-  scan: 3,
-  status: 4,
-  ping: 5,
-  handOver: 6,
-  reloadFaults: 7,
-  // 8 is RELAYABLE.
-  snapshot: 9,
-  reconfigure: 13,
-  digest: 14,
-} as const satisfies Record<ClientRequestBody['kind'], number>;
-
-/** Comes before the kind if the request may be relayed (X7). */
+/** Precedes the code if the request may be relayed (X7). */
 const RELAYABLE = 8;
-
-const consistency = oneOf<Consistency>({ linearizable: 1, local: 2 }, 'consistency');
-
-/**
- * A bound may be a little longer than a key: the one after the longest key is that key and a zero
- * byte.
- */
-const MAX_BOUND_BYTES = MAX_KEY_BYTES + 4;
 const TYPICAL_REQUEST_BYTES = 112;
 
-/** It may be empty, and longer than a key by a character. */
-function bound(what: string): Field<string> {
-  return {
-    write: (writer, text) => {
-      const sizeBytes = text.length > MAX_BOUND_BYTES ? text.length : utf8ByteLength(text);
-      if (sizeBytes < 0 || sizeBytes > MAX_BOUND_BYTES) {
-        throw new OmnikvError(
-          'OMNIKV_INVALID_KEY',
-          'A bound of a scan is well-formed text of at most the length of a key.',
-        );
-      }
-      writer.text(text);
-    },
-    read: (reader) => reader.text(MAX_BOUND_BYTES, what),
-  };
-}
-
-const limit: Field<number> = {
-  write: (writer, count) => {
-    assert(count <= MAX_SCAN_LIMIT, `a scan of ${count}, ${MAX_SCAN_LIMIT} allowed`);
-    writer.uint(count);
-  },
-  read: (reader) => reader.uintUpTo(MAX_SCAN_LIMIT, 'scan limit'),
-};
-
-const range = record<ScanRange>({
-  prefix: bound('prefix'),
-  from: optional(bound('bound')),
-  to: optional(bound('bound')),
-  limit,
-  isReverse: bool,
-  isKeysOnly: bool,
-});
-
-const reconfiguration = record<Reconfiguration>({
-  ends: uint,
-  members,
-  flexibleQuorum: optional(record<FlexibleQuorum>({ readQuorumSize: uint, writeQuorumSize: uint })),
-});
+const SPECS_BY_CODE: (RequestSpec<ClientRequestBody> | undefined)[] = [];
+for (const spec of Object.values(REQUESTS)) SPECS_BY_CODE[spec.code] = spec;
 
 /**
  * Copies of commands that arrive together share a buffer, as they are also released at about the
@@ -109,9 +33,19 @@ const reconfiguration = record<Reconfiguration>({
 const copies = new SlabCopies();
 
 /** A request as a server got it. */
-export interface ReceivedRequest extends ClientRequest {
+export interface ReceivedRequest<
+  Body extends ClientRequestBody = ClientRequestBody,
+> extends ClientRequest {
+  readonly body: Body;
   /** For `execute` only: the same bytes as from `encodeCommand`. A copy that may be kept. */
   readonly commandBytes: Uint8Array | undefined;
+}
+
+/** A request that the replica serves. The gateway serves all others. */
+export type ReplicaRequest = ReceivedRequest<RequestFor<'proposer' | 'reader'>>;
+
+export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRequest {
+  return !isHandledBy(request.body, 'gateway');
 }
 
 /** One request as a frame of its own. Throws what the batch throws. */
@@ -152,7 +86,9 @@ export function writeRequest(
   writer.uint(request.id);
   writer.uint(Math.min(Math.max(0, Math.ceil(request.deadlineMs)), Number.MAX_SAFE_INTEGER));
   if (request.isRelayable === true) writer.u8(RELAYABLE);
-  writeBody(writer, request.body);
+  const spec: RequestSpec<ClientRequestBody> = REQUESTS[request.body.kind];
+  writer.u8(spec.code);
+  spec.write(writer, request.body);
   const sizeBytes = writer.sizeBytes - from;
   if (sizeBytes <= maxBytes) return;
   // An operation may carry two values, or many keys.
@@ -162,78 +98,18 @@ export function writeRequest(
   );
 }
 
-function writeBody(writer: ByteWriter, body: ClientRequestBody): void {
-  writer.u8(REQUEST_KIND[body.kind]);
-  switch (body.kind) {
-    case 'execute':
-      writeCommand(writer, body.command);
-      return;
-    case 'get':
-      consistency.write(writer, body.consistency);
-      writeKey(writer, body.key);
-      return;
-    case 'scan':
-      consistency.write(writer, body.consistency);
-      range.write(writer, body.range);
-      return;
-    case 'handOver':
-      writer.uint(body.to);
-      return;
-    case 'digest':
-      writer.uint(body.atIdx);
-      return;
-    case 'reconfigure':
-      reconfiguration.write(writer, body);
-      return;
-    case 'status':
-    case 'ping':
-    case 'reloadFaults':
-    case 'snapshot':
-      return;
-  }
-}
-
 export function readRequest(reader: ByteReader): ReceivedRequest {
   const id = reader.uint();
   const deadlineMs = reader.uint();
   const first = reader.u8();
   const isRelayable = first === RELAYABLE;
-  const kind = isRelayable ? reader.u8() : first;
-  if (kind === REQUEST_KIND.execute) {
-    const from = reader.offset;
-    const command = readCommand(reader);
-    if (command.kind === 'configure' || command.kind === 'stopSign') {
-      throw new DecodeFailure(`a client may not ask for ${command.kind}`);
-    }
-    // Copied, because in the log's tail a view of one put would keep its whole chunk alive.
-    const commandBytes = copies.copy(reader.source, from, reader.offset);
-    return { id, deadlineMs, body: { kind: 'execute', command }, isRelayable, commandBytes };
-  }
-  const body = readOtherBody(reader, kind);
-  return { id, deadlineMs, body, isRelayable, commandBytes: undefined };
-}
-
-function readOtherBody(reader: ByteReader, kind: number): ClientRequestBody {
-  switch (kind) {
-    case REQUEST_KIND.get:
-      return { kind: 'get', consistency: consistency.read(reader), key: readKey(reader) };
-    case REQUEST_KIND.scan:
-      return { kind: 'scan', consistency: consistency.read(reader), range: range.read(reader) };
-    case REQUEST_KIND.status:
-      return { kind: 'status' };
-    case REQUEST_KIND.handOver:
-      return { kind: 'handOver', to: reader.uintUpTo(MAX_PID, 'pid') };
-    case REQUEST_KIND.ping:
-      return { kind: 'ping' };
-    case REQUEST_KIND.reloadFaults:
-      return { kind: 'reloadFaults' };
-    case REQUEST_KIND.snapshot:
-      return { kind: 'snapshot' };
-    case REQUEST_KIND.digest:
-      return { kind: 'digest', atIdx: reader.uint() };
-    case REQUEST_KIND.reconfigure:
-      return { kind: 'reconfigure', ...reconfiguration.read(reader) };
-    default:
-      throw new DecodeFailure(`request kind ${kind} is not known`);
-  }
+  const code = isRelayable ? reader.u8() : first;
+  const spec = SPECS_BY_CODE[code];
+  if (spec === undefined) throw new DecodeFailure(`request kind ${code} is not known`);
+  const from = reader.offset;
+  const body = spec.read(reader);
+  // A view would keep the whole received chunk alive for as long as the entry is in the log's tail.
+  const commandBytes =
+    body.kind === 'execute' ? copies.copy(reader.source, from, reader.offset) : undefined;
+  return { id, deadlineMs, body, isRelayable, commandBytes };
 }

@@ -42,7 +42,6 @@ export {
   decodeHelloReply,
   encodeHello,
   encodeHelloReply,
-  DIGEST_VERSION,
   HAND_OVER_VERSION,
   MEMBERS_VERSION,
   PROTOCOL_VERSIONS,

@@ -15,10 +15,16 @@ import { MAX_CLIENT_FRAME_BYTES } from '../limits.js';
 import type { ClientRequest, ServerReply } from './client-messages.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
-import { readRequest, writeRequest, type ReceivedRequest } from './client-request-codec.js';
+import {
+  isReplicaRequest,
+  readRequest,
+  writeRequest,
+  type ReplicaRequest,
+} from './client-request-codec.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
 import { decodeAll, type Decoded } from '../codec/decoded.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+import { REQUESTS } from './requests.js';
 import { readReply, writeReply } from './server-reply-codec.js';
 
 export type RelayFrameKind =
@@ -56,7 +62,7 @@ export type RelayMessage =
   | { readonly kind: 'reply'; readonly reply: ServerReply };
 
 export type ReceivedRelay =
-  | { readonly kind: 'request'; readonly hopsLeft: HopsLeft; readonly request: ReceivedRequest }
+  | { readonly kind: 'request'; readonly hopsLeft: HopsLeft; readonly request: ReplicaRequest }
   | { readonly kind: 'reply'; readonly reply: ServerReply };
 
 export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage;
@@ -116,7 +122,7 @@ export function decodeRelay(
     if (hopsLeft !== 0 && hopsLeft !== 1) throw new DecodeFailure(`${hopsLeft} hops left`);
     const request = readRequest(reader);
     const { kind } = request.body;
-    if (kind !== 'execute' && kind !== 'get' && kind !== 'scan') {
+    if (!isReplicaRequest(request) || !REQUESTS[kind].isRelayable) {
       throw new DecodeFailure(`a relayed ${kind}`);
     }
     return { kind: 'request', hopsLeft, request };

@@ -1,12 +1,7 @@
 /**
- * Answers of a server as frames: one answer or many, one behind the other.
+ * Encodes and decodes frames of responses. A frame holds one or more responses in a row.
  *
- *     reply: id | kind | …
- *     kind:  1 executed, command reply | 2 value, applied index, optional versioned value
- *            3 items, applied index, (1 | key | versioned)… 0 | hasMore | 4 status, JSON
- *            5 pong | 6 refused, error id, message, leader | 7 unknown, message
- *            8 handed over, leader | 9 faults reloaded | 10 snapshot made, node, snapshot index
- *            11 reconfiguring
+ *     reply: id | code | fields
  *
  * An answer always fits its frame. A scan that would not is cut short and says `hasMore`, like any
  * scan that ends at a limit. Long messages are shortened.
@@ -20,6 +15,7 @@ import type { ScanItem, ServerReply, ServerReplyBody } from './client-messages.j
 import { DecodeFailure } from '../codec/decode-failure.js';
 import type { Decoded } from '../codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
+import { noFields, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
@@ -33,24 +29,96 @@ import {
   writeKey,
 } from '../kv/model/value-codec.js';
 
-const REPLY_KIND = {
-  executed: 1,
-  value: 2,
-  items: 3,
-  status: 4,
-  pong: 5,
-  refused: 6,
-  unknown: 7,
-  handedOver: 8,
-  faultsReloaded: 9,
-  snapshotMade: 10,
-  reconfiguring: 11,
-} as const satisfies Record<ServerReplyBody['kind'], number>;
-
 const MAX_ERROR_ID_BYTES = 64;
 const TYPICAL_REPLY_BYTES = 48;
 /** At most this much comes before the first item of a scan and after the last. */
 const AROUND_ITEMS_BYTES = 32;
+
+interface ReplyCodec<Body> extends Field<Body> {
+  /** The byte that identifies the kind on the wire. */
+  readonly code: number;
+}
+
+type ReplyTable = {
+  readonly [Kind in ServerReplyBody['kind']]: ReplyCodec<Extract<ServerReplyBody, { kind: Kind }>>;
+};
+
+export const REPLIES: ReplyTable = {
+  executed: {
+    code: 1,
+    write: (writer, body) => writeCommandReply(writer, body.reply),
+    read: (reader) => ({ kind: 'executed', reply: readCommandReply(reader) }),
+  },
+  value: {
+    code: 2,
+    write: (writer, body) => {
+      writer.uint(body.appliedIdx);
+      writeOptionalVersioned(writer, body.found);
+    },
+    read: (reader) => {
+      const appliedIdx = reader.uint();
+      return { kind: 'value', found: readOptionalVersioned(reader), appliedIdx };
+    },
+  },
+  items: {
+    code: 3,
+    write: (writer, body) => {
+      writer.uint(body.appliedIdx);
+      writeItems(writer, body.items, body.hasMore);
+    },
+    read: (reader) => {
+      const appliedIdx = reader.uint();
+      const items = readItems(reader);
+      return { kind: 'items', items, appliedIdx, hasMore: reader.bool() };
+    },
+  },
+  status: {
+    code: 4,
+    write: (writer, body) => writer.text(body.json),
+    read: (reader) => ({ kind: 'status', json: reader.text(MAX_CLIENT_FRAME_BYTES, 'status') }),
+  },
+  pong: { code: 5, write: noFields, read: () => ({ kind: 'pong' }) },
+  refused: {
+    code: 6,
+    write: (writer, body) => {
+      writer.text(body.code);
+      writeMessage(writer, body.message);
+      writer.uint(body.leader);
+    },
+    read: (reader) => {
+      const code = reader.text(MAX_ERROR_ID_BYTES, 'error id');
+      if (!isErrorId(code)) throw new DecodeFailure('an error id that is not known');
+      const message = reader.text(MAX_MESSAGE_BYTES, 'message');
+      return { kind: 'refused', code, message, leader: reader.uintUpTo(MAX_PID, 'leader') };
+    },
+  },
+  unknown: {
+    code: 7,
+    write: (writer, body) => writeMessage(writer, body.message),
+    read: (reader) => ({ kind: 'unknown', message: reader.text(MAX_MESSAGE_BYTES, 'message') }),
+  },
+  handedOver: {
+    code: 8,
+    write: (writer, body) => writer.uint(body.leader),
+    read: (reader) => ({ kind: 'handedOver', leader: reader.uintUpTo(MAX_PID, 'leader') }),
+  },
+  faultsReloaded: { code: 9, write: noFields, read: () => ({ kind: 'faultsReloaded' }) },
+  snapshotMade: {
+    code: 10,
+    write: (writer, body) => {
+      writer.uint(body.node);
+      writer.uint(body.snapshotIdx);
+    },
+    read: (reader) => {
+      const node = reader.uintUpTo(MAX_PID, 'node');
+      return { kind: 'snapshotMade', node, snapshotIdx: reader.uint() };
+    },
+  },
+  reconfiguring: { code: 11, write: noFields, read: () => ({ kind: 'reconfiguring' }) },
+};
+
+const CODECS_BY_CODE: (ReplyCodec<ServerReplyBody> | undefined)[] = [];
+for (const codec of Object.values(REPLIES)) CODECS_BY_CODE[codec.code] = codec;
 
 /** One answer as a frame of its own. */
 export function encodeServerReply(reply: ServerReply): Uint8Array {
@@ -79,93 +147,19 @@ export function decodeServerReplies(
   return decodeEach(body, { read: readReply, maxItems: MAX_ITEMS_PER_FRAME }, take);
 }
 
-export function writeReply(writer: ByteWriter, reply: ServerReply): void {
-  writer.uint(reply.id);
-  writer.u8(REPLY_KIND[reply.body.kind]);
-  writeBody(writer, reply.body);
+export function writeReply(writer: ByteWriter, { id, body }: ServerReply): void {
+  const codec: ReplyCodec<ServerReplyBody> = REPLIES[body.kind];
+  writer.uint(id);
+  writer.u8(codec.code);
+  codec.write(writer, body);
 }
 
 export function readReply(reader: ByteReader): ServerReply {
-  return { id: reader.uint(), body: readBody(reader) };
-}
-
-function writeBody(writer: ByteWriter, body: ServerReplyBody): void {
-  switch (body.kind) {
-    case 'executed':
-      writeCommandReply(writer, body.reply);
-      return;
-    case 'value':
-      writer.uint(body.appliedIdx);
-      writeOptionalVersioned(writer, body.found);
-      return;
-    case 'items':
-      writer.uint(body.appliedIdx);
-      writeItems(writer, body.items, body.hasMore);
-      return;
-    case 'status':
-      writer.text(body.json);
-      return;
-    case 'pong':
-    case 'faultsReloaded':
-    case 'reconfiguring':
-      return;
-    case 'refused':
-      writer.text(body.code);
-      writeMessage(writer, body.message);
-      writer.uint(body.leader);
-      return;
-    case 'unknown':
-      writeMessage(writer, body.message);
-      return;
-    case 'handedOver':
-      writer.uint(body.leader);
-      return;
-    case 'snapshotMade':
-      writer.uint(body.node);
-      writer.uint(body.snapshotIdx);
-      return;
-  }
-}
-
-function readBody(reader: ByteReader): ServerReplyBody {
-  const kind = reader.u8();
-  switch (kind) {
-    case REPLY_KIND.executed:
-      return { kind: 'executed', reply: readCommandReply(reader) };
-    case REPLY_KIND.value: {
-      const appliedIdx = reader.uint();
-      return { kind: 'value', found: readOptionalVersioned(reader), appliedIdx };
-    }
-    case REPLY_KIND.items: {
-      const appliedIdx = reader.uint();
-      const items = readItems(reader);
-      return { kind: 'items', items, appliedIdx, hasMore: reader.bool() };
-    }
-    case REPLY_KIND.status:
-      return { kind: 'status', json: reader.text(MAX_CLIENT_FRAME_BYTES, 'status') };
-    case REPLY_KIND.pong:
-      return { kind: 'pong' };
-    case REPLY_KIND.refused: {
-      const code = reader.text(MAX_ERROR_ID_BYTES, 'error id');
-      if (!isErrorId(code)) throw new DecodeFailure('an error id that is not known');
-      const message = reader.text(MAX_MESSAGE_BYTES, 'message');
-      return { kind: 'refused', code, message, leader: reader.uintUpTo(MAX_PID, 'leader') };
-    }
-    case REPLY_KIND.unknown:
-      return { kind: 'unknown', message: reader.text(MAX_MESSAGE_BYTES, 'message') };
-    case REPLY_KIND.faultsReloaded:
-      return { kind: 'faultsReloaded' };
-    case REPLY_KIND.reconfiguring:
-      return { kind: 'reconfiguring' };
-    case REPLY_KIND.handedOver:
-      return { kind: 'handedOver', leader: reader.uintUpTo(MAX_PID, 'leader') };
-    case REPLY_KIND.snapshotMade: {
-      const node = reader.uintUpTo(MAX_PID, 'node');
-      return { kind: 'snapshotMade', node, snapshotIdx: reader.uint() };
-    }
-    default:
-      throw new DecodeFailure(`reply kind ${kind} is not known`);
-  }
+  const id = reader.uint();
+  const code = reader.u8();
+  const codec = CODECS_BY_CODE[code];
+  if (codec === undefined) throw new DecodeFailure(`reply kind ${code} is not known`);
+  return { id, body: codec.read(reader) };
 }
 
 function writeItems(writer: ByteWriter, items: readonly ScanItem[], hasMore: boolean): void {

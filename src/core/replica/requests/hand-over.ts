@@ -67,7 +67,7 @@ export class HandOver {
     }
     const deadlineAtMs = nowMs + timeoutMs;
     this.#task = { to, deadlineAtMs, done, asked: 0, attemptEndsAtMs: 0, tried: new Set() };
-    this.look(nowMs);
+    this.poll(nowMs);
   }
 
   /** Gives up. The node that was asked may still take over. */
@@ -79,7 +79,7 @@ export class HandOver {
    * Called once a turn: checks whether another node has taken over, or the next one should be
    * asked.
    */
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     const task = this.#task;
     if (task === undefined) return;
     const leader = this.#options.consensus.getCurrentLeader();

@@ -35,8 +35,8 @@ export interface LeadershipView {
 
 export type Disposition =
   | { readonly kind: 'serve' }
-  /** Requests older than `patienceMs` get the refusal. */
-  | { readonly kind: 'wait'; readonly patienceMs: number; readonly refusal: Refusal };
+  /** Requests older than `timeoutMs` get the refusal. */
+  | { readonly kind: 'wait'; readonly timeoutMs: number; readonly refusal: Refusal };
 
 export const SERVE: Disposition = { kind: 'serve' };
 
@@ -74,8 +74,8 @@ export function dispositionOf(view: LeadershipView): Disposition {
   return wait(PATIENCE_WITHOUT_LINK_MS, notLeader(message, leader.pid));
 }
 
-function wait(patienceMs: number, refusal: Refusal): Disposition {
-  return { kind: 'wait', patienceMs, refusal };
+function wait(timeoutMs: number, refusal: Refusal): Disposition {
+  return { kind: 'wait', timeoutMs, refusal };
 }
 
 function notLeader(message: string, leader: number): Refusal {

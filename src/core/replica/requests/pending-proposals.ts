@@ -10,7 +10,8 @@
 import type { Command } from '../../kv/operations/command.js';
 import { nonceKey } from '../../kv/model/nonce.js';
 import { hasEqualBytes } from '../../bytes.js';
-import type { ClientCommand, Proposal, Waiter } from './request.js';
+import type { ClientCommand } from '../../wire/client-messages.js';
+import type { Proposal, Waiter } from './request.js';
 
 /**
  * How many settled proposals at the front of the queue, or idle sessions, are worth a pass to

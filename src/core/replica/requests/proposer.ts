@@ -18,6 +18,7 @@ import {
 } from '../../limits.js';
 import type { Command, CommandReply } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
+import type { ClientCommand } from '../../wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
@@ -26,7 +27,6 @@ import {
   answerUnknown,
   DEADLINE_PASSED,
   refuse,
-  type ClientCommand,
   type Proposal,
   type Refusal,
   type Waiter,
@@ -210,13 +210,13 @@ export class Proposer {
   }
 
   #keepPatient(
-    { patienceMs, refusal }: Extract<Disposition, { kind: 'wait' }>,
+    { timeoutMs, refusal }: Extract<Disposition, { kind: 'wait' }>,
     nowMs: number,
   ): void {
     if (this.#arrived.length === 0) return;
     for (const proposal of this.#takeArrived()) {
       if (proposal.deadlineAtMs <= nowMs) refuse(proposal, DEADLINE_PASSED);
-      else if (nowMs - proposal.arrivedAtMs >= patienceMs) refuse(proposal, refusal);
+      else if (nowMs - proposal.arrivedAtMs >= timeoutMs) refuse(proposal, refusal);
       else this.#keep(proposal);
     }
   }

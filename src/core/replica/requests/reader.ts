@@ -10,12 +10,13 @@
  * a slice of items allows. A scan that has waited sees the state of a later index.
  */
 
+import { unreachable } from '../../assert.js';
 import { KEY_SORT_SLICE, MAX_WAITING_REQUESTS, SCAN_SLICE } from '../../limits.js';
 import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
-import type { ServerReplyBody } from '../../wire/client-messages.js';
+import { isForLeader } from '../../wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
-import { DEADLINE_PASSED, refuse, type Read, type ReadBody, type Refusal } from './request.js';
+import { DEADLINE_PASSED, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
 export interface ReaderOptions {
@@ -86,9 +87,8 @@ export class Reader {
   submit(read: Read): void {
     const heldCount = this.#arrived.length + this.#askedCount + this.#scans.length;
     if (heldCount >= MAX_WAITING_REQUESTS) refuse(read, TOO_MANY_WAITING);
-    else if (read.body.kind === 'snapshot' || read.body.consistency !== 'local') {
-      this.#arrived.push(read);
-    } else if (this.#options.isLoading()) refuse(read, LOADING);
+    else if (isForLeader(read.body)) this.#arrived.push(read);
+    else if (this.#options.isLoading()) refuse(read, LOADING);
     else this.#answer(read);
   }
 
@@ -103,7 +103,7 @@ export class Reader {
     for (const read of arrived) {
       if (read.deadlineAtMs <= nowMs) refuse(read, DEADLINE_PASSED);
       else if (disposition.kind === 'serve') asking.push(read);
-      else if (nowMs - read.arrivedAtMs >= disposition.patienceMs) {
+      else if (nowMs - read.arrivedAtMs >= disposition.timeoutMs) {
         refuse(read, disposition.refusal);
       } else this.#arrived.push(read);
     }
@@ -204,25 +204,26 @@ export class Reader {
 
   #reply(read: Read): void {
     const { requestId, sink, body } = read;
-    if (body.kind === 'snapshot') {
-      this.#options.makeSnapshot(read);
-      return;
+    const { stateMachine } = this.#options;
+    const { appliedIdx } = stateMachine;
+    switch (body.kind) {
+      case 'get':
+        sink.reply(requestId, { kind: 'value', found: stateMachine.get(body.key), appliedIdx });
+        return;
+      case 'scan': {
+        const { items, hasMore } = stateMachine.scan(body.range);
+        // A scan that finds nothing still costs a search.
+        this.#scannedCount += 1 + items.length;
+        sink.reply(requestId, { kind: 'items', items, hasMore, appliedIdx });
+        return;
+      }
+      case 'snapshot':
+        this.#options.makeSnapshot(read);
+        return;
+      default:
+        unreachable(body);
     }
-    const answer = answerFrom(this.#options.stateMachine, body);
-    // Also one that finds nothing has looked for it.
-    if (answer.kind === 'items') this.#scannedCount += 1 + answer.items.length;
-    sink.reply(requestId, answer);
   }
-}
-
-function answerFrom(
-  stateMachine: StateMachine,
-  body: Exclude<ReadBody, { kind: 'snapshot' }>,
-): Extract<ServerReplyBody, { readonly kind: 'value' | 'items' }> {
-  const { appliedIdx } = stateMachine;
-  if (body.kind === 'get') return { kind: 'value', found: stateMachine.get(body.key), appliedIdx };
-  const { items, hasMore } = stateMachine.scan(body.range);
-  return { kind: 'items', items, hasMore, appliedIdx };
 }
 
 function messageOf(code: Refusal['code']): string {

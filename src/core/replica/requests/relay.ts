@@ -15,8 +15,9 @@
 
 import { RELAY_FOR_OTHERS_MS, RELAY_PATIENCE_MS, RELAY_SUSPICION_MS } from '../../limits.js';
 import type { ServerReply, ServerReplyBody } from '../../wire/client-messages.js';
-import type { ReceivedRequest } from '../../wire/client-request-codec.js';
+import type { ReplicaRequest } from '../../wire/client-request-codec.js';
 import type { ReceivedRelay, RelayMessage } from '../../wire/relay-codec.js';
+import { isForLeader, REQUESTS } from '../../wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import { RelayedRequests, type Relayed } from './relayed-requests.js';
 import {
@@ -37,7 +38,7 @@ export interface RelayOptions {
   readonly canSendTo: (pid: number) => boolean;
   readonly send: (to: number, message: RelayMessage) => void;
   /** Executes a request here, like one of this node's own clients. */
-  readonly serve: (sink: ReplySink, request: ReceivedRequest) => void;
+  readonly serve: (sink: ReplySink, request: ReplicaRequest) => void;
 }
 
 const NO_WAY: Refusal = {
@@ -88,9 +89,10 @@ export class Relay {
   /**
    * Passes on the request of a client if this node has to. False: the node can handle it itself.
    */
-  relay(waiter: Waiter, request: ReceivedRequest): boolean {
-    const isLocal = 'consistency' in request.body && request.body.consistency === 'local';
-    if (request.isRelayable !== true || isLocal) return false;
+  relay(waiter: Waiter, request: ReplicaRequest): boolean {
+    const { body, isRelayable } = request;
+    if (isRelayable !== true || !REQUESTS[body.kind].isRelayable || !isForLeader(body))
+      return false;
     const { consensus, pid } = this.#options;
     if (consensus.routesToLeader() === undefined && consensus.getCurrentLeader()?.pid === pid) {
       return false;
@@ -141,12 +143,12 @@ export class Relay {
    * Called every few ticks: ends requests at their deadlines, and tries another way if no answer
    * has come.
    */
-  look(nowMs: number): void {
+  onTick(nowMs: number): void {
     for (const relayed of this.#relayed.all()) {
       if (nowMs >= relayed.deadlineAtMs) this.#lose(relayed, DEADLINE_PASSED);
-      else if (relayed.isOwn && nowMs - relayed.sentAtMs >= relayed.patienceMs) {
+      else if (relayed.isOwn && nowMs - relayed.sentAtMs >= relayed.timeoutMs) {
         this.#suspect(relayed.via, nowMs);
-        relayed.patienceMs *= 2;
+        relayed.timeoutMs *= 2;
         // If there is only one way, it is tried again: it may be slow, or have lost a single frame.
         const next = this.#nextWay(nowMs);
         if (next === undefined) this.#lose(relayed, LOST);
@@ -161,8 +163,8 @@ export class Relay {
   }
 
   #begin(fields: Waiter & Pick<Relayed, 'request' | 'via' | 'isOwn'>, nowMs: number): void {
-    const patienceMs = RELAY_PATIENCE_MS;
-    const relayed = this.#relayed.add({ ...fields, patienceMs, sentAtMs: nowMs });
+    const timeoutMs = RELAY_PATIENCE_MS;
+    const relayed = this.#relayed.add({ ...fields, timeoutMs, sentAtMs: nowMs });
     if (relayed === undefined) refuse(fields, TOO_MANY);
     else this.#send(relayed, fields.via, nowMs);
   }
@@ -191,10 +193,10 @@ export class Relay {
         return;
       }
     } else this.#suspectUntilMs.delete(from);
-    const isChange = relayed.request.body.kind === 'execute';
+    const isWrite = relayed.request.body.kind === 'execute';
     // Between nodes a frame may come twice (N9), so a refusal of one copy does not settle a change
     // (C4).
-    if (isChange && !isOutcome(body)) this.#lose(relayed, LOST);
+    if (isWrite && !isOutcome(body)) this.#lose(relayed, LOST);
     else this.#settle(relayed, body);
   }
 
@@ -216,8 +218,8 @@ export class Relay {
   /** A change that was passed on may have taken effect. A read leaves no trace (C4). */
   #lose(relayed: Relayed, refusal: Refusal): void {
     this.#relayed.remove(relayed);
-    const isChange = relayed.request.body.kind === 'execute';
-    if (isChange) answerUnknown(relayed, 'no result came back of a request that was relayed');
+    const isWrite = relayed.request.body.kind === 'execute';
+    if (isWrite) answerUnknown(relayed, 'no result came back of a request that was relayed');
     else refuse(relayed, refusal);
   }
 }

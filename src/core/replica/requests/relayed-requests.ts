@@ -4,19 +4,19 @@
  */
 
 import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
-import type { ReceivedRequest } from '../../wire/client-request-codec.js';
+import type { ReplicaRequest } from '../../wire/client-request-codec.js';
 import type { Waiter } from './request.js';
 
 /** A request on its way through this node. */
 export interface Relayed extends Waiter {
   readonly id: number;
-  readonly request: ReceivedRequest;
+  readonly request: ReplicaRequest;
   /** True for this node's own clients. Another node looks for other ways itself. */
   readonly isOwn: boolean;
   via: number;
   sentAtMs: number;
   /** How long to wait for the next answer; doubled with each attempt. */
-  patienceMs: number;
+  timeoutMs: number;
   /** The nodes that may still answer. */
   readonly asked: Set<number>;
 }
@@ -64,6 +64,6 @@ export class RelayedRequests {
 }
 
 /** Reads do not count: they hold a key, or the bounds of a scan. */
-function sizeOf({ commandBytes }: ReceivedRequest): number {
+function sizeOf({ commandBytes }: ReplicaRequest): number {
   return commandBytes?.length ?? 0;
 }

@@ -6,8 +6,8 @@
  */
 
 import type { ErrorId } from '../../errors.js';
-import type { Command } from '../../kv/operations/command.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../wire/client-messages.js';
+import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
+import type { RequestFor } from '../../wire/requests.js';
 
 /** One connection of a client. A closed one swallows what it is given. */
 export interface ReplySink {
@@ -20,8 +20,6 @@ export interface Waiter {
   readonly arrivedAtMs: number;
   readonly deadlineAtMs: number;
 }
-
-export type ClientCommand = Exclude<Command, { kind: 'configure' | 'stopSign' }>;
 
 export interface Proposal extends Waiter {
   readonly command: ClientCommand;
@@ -36,10 +34,8 @@ export interface Proposal extends Waiter {
   isSettled: boolean;
 }
 
-export type ReadBody = Extract<ClientRequestBody, { kind: 'get' | 'scan' | 'snapshot' }>;
-
 export interface Read extends Waiter {
-  readonly body: ReadBody;
+  readonly body: RequestFor<'reader'>;
 }
 
 export interface Refusal {

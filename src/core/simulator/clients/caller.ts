@@ -130,7 +130,6 @@ export class Caller {
       const question = { ...operation, consistency: 'linearizable' } as const;
       handle().ask(
         question,
-        'value',
         {},
         {
           resolve: ({ found }) => this.#answered(call, { kind: 'value', value: found?.value }),

@@ -7,10 +7,12 @@
  * breaks loses what is under way in both directions.
  */
 
+import { assert } from '../../assert.js';
 import type { ConnectionHandlers, NodeConnection } from '../../client/connector.js';
 import { OmnikvError } from '../../errors.js';
 import { MAX_CLIENT_FRAME_BYTES } from '../../limits.js';
 import type { Replica } from '../../replica/replica.js';
+import { isReplicaRequest } from '../../wire/client-request-codec.js';
 import {
   decodeClientRequest,
   decodeServerReply,
@@ -105,7 +107,8 @@ export class ClientConnection implements NodeConnection {
   }
 
   #serve(replica: Replica, request: ReceivedRequest): void {
-    if (request.body.kind === 'ping') {
+    if (!isReplicaRequest(request)) {
+      assert(request.body.kind === 'ping', `the simulator has no ${request.body.kind} request`);
       this.#reply({ id: request.id, body: { kind: 'pong' } });
       return;
     }
