@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 
 import { OrderedKeys, type KeyBounds } from '../../src/core/kv/table/ordered-keys.js';
 import { Rows } from '../../src/core/kv/table/rows.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
 
 const everything: KeyBounds = { from: '', to: undefined };
 
@@ -115,3 +116,51 @@ it('keeps few blocks for few keys, however many there were (R6)', () => {
   expect(tested.order.blockCount).toBeLessThan(4);
   expect(tested.keys()).toHaveLength(stay.length);
 });
+
+const KEY_SHAPES: Record<string, (prng: Prng) => string> = {
+  'short keys': (prng) => `k${prng.int(0, 1e6)}`,
+  'a long shared prefix': (prng) => `${'tenant/'.repeat(9)}${prng.int(0, 1e6)}`,
+  'keys that are prefixes of each other': (prng) => drawKey(prng, ['\0', 'a'], 20),
+  'every kind of character': (prng) =>
+    drawKey(prng, ['\0', 'þ', 'ÿ', 'Ā', '\ud7ff', '\ue000', '\uffff', '𐀀', '\u{10ffff}'], 8),
+};
+
+function drawKey(prng: Prng, characters: readonly string[], maxLength: number): string {
+  return Array.from({ length: prng.int(1, maxLength) }, () => prng.pick(characters)).join('');
+}
+
+it.each(Object.entries(KEY_SHAPES))(
+  'sorts in bulk by UTF-8 bytes while keys come and go between the slices: %s',
+  (_, nextKey) => {
+    const prng = new Prng(7);
+    const rows = new Rows();
+    const order = new OrderedKeys(rows);
+    const live = new Map<string, number>();
+    const toggle = (key: string): void => {
+      const row = live.get(key);
+      if (row === undefined) {
+        live.set(key, rows.add(key, { kind: 'u64', value: 0n }, 0));
+        order.added(live.get(key)!, live.size);
+        return;
+      }
+      order.removing(row);
+      rows.remove(row);
+      live.delete(key);
+    };
+    while (live.size < 12_000) toggle(nextKey(prng));
+    const first = [...live.keys()];
+    for (const key of first.slice(0, 100)) toggle(key);
+    let sliceCount = 0;
+    for (; order.sortIn(20); sliceCount++) {
+      for (let i = 0; i < 5; i++) toggle(prng.pick(first));
+      toggle(nextKey(prng));
+    }
+    expect(sliceCount).toBeGreaterThan(10);
+    // One insertion per key would need 600 slices.
+    expect(sliceCount).toBeLessThan(300);
+    const expected = [...live.keys()].sort((a, b) =>
+      Buffer.compare(Buffer.from(a), Buffer.from(b)),
+    );
+    expect([...order.ascending(everything)].map((row) => rows.keyOf(row))).toEqual(expected);
+  },
+);

@@ -27,7 +27,7 @@ const SCAN: ReadBody = {
 
 function keyOf(i: number): string {
   // Neither ascending nor descending.
-  return `key-${String((i * 7_919) % KEY_COUNT).padStart(6, '0')}`;
+  return `key-${String(i < KEY_COUNT ? (i * 7_919) % KEY_COUNT : i).padStart(6, '0')}`;
 }
 
 /** Counts the slices beside doing the work. */
@@ -73,7 +73,7 @@ function benchOf() {
   const ask = (requestId: number, body: ReadBody): void => {
     reader.submit({ sink, requestId, arrivedAtMs: 0, deadlineAtMs: 1_000, body });
   };
-  return { stateMachine, reader, replies, ask };
+  return { stateMachine, reader, replies, ask, put };
 }
 
 describe('a scan of many new keys', () => {
@@ -92,6 +92,17 @@ describe('a scan of many new keys', () => {
     });
     ask(3, SCAN);
     expect(replies.get(3)?.kind).toBe('items');
+  });
+
+  it('R11: is answered although every turn adds more keys than a slice sorts', () => {
+    const { reader, replies, ask, put } = benchOf();
+    ask(1, SCAN);
+    let next = KEY_COUNT;
+    for (let turn = 0; turn < 10 && reader.hasScans; turn++) {
+      for (let i = 0; i < 3 * KEY_SORT_SLICE; i++) put(next++);
+      reader.answerScans();
+    }
+    expect(replies.get(1)?.kind).toBe('items');
   });
 
   it('is one of several: they share the slices', () => {

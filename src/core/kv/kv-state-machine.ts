@@ -13,6 +13,7 @@ import type { VersionedValue } from './model/value.js';
 import { Digest } from './digest.js';
 import { RECORD_BYTES } from './table/frozen-rows.js';
 import { FrozenState, type StatePart } from './frozen-state.js';
+import { estimateMemory, type MemoryUse } from './memory-use.js';
 import { nonceKey } from './model/nonce.js';
 import { OneShotTable } from './one-shots.js';
 import { SessionTable } from './sessions.js';
@@ -52,6 +53,15 @@ export class KvStateMachine {
   /** About what the keys and values take in a snapshot. */
   get contentBytes(): number {
     return this.#store.rows.rowCount * RECORD_BYTES + this.valueLength;
+  }
+
+  get memoryUse(): MemoryUse {
+    return estimateMemory(this.#store.rows, this.keyCount, this.#tables?.sessions.replyBytes ?? 0);
+  }
+
+  /** Grows with each key that is added. It is not replicated, and loading a snapshot resets it. */
+  get addedKeyCount(): number {
+    return this.#store.addedKeyCount;
   }
 
   get sessionCount(): number {
@@ -103,7 +113,8 @@ export class KvStateMachine {
 
   /** Sorts at most this many keys into the order that a scan needs. False when all are sorted. */
   sortKeys(atMost: number): boolean {
-    return this.#store.sortKeys(atMost);
+    // One sort of the complete state is much faster than sorting it while it arrives.
+    return this.#isLoading || this.#store.sortKeys(atMost);
   }
 
   /** Canonical fingerprint of data, sessions, one-shots and `appliedIdx`: 16 hex digits. */

@@ -8,6 +8,7 @@
  */
 
 import { assert } from '../assert.js';
+import { valueMemoryBytes } from './model/heap-size.js';
 import type { CommandReply } from './operations/command.js';
 
 export interface Session {
@@ -34,6 +35,7 @@ export class SessionTable {
   /** In the order of registration, which is the order of ids. */
   readonly #byId = new Map<number, Session>();
   readonly #byNonce = new Map<string, Session>();
+  #replyBytes = 0;
 
   constructor(limit: number) {
     assert(Number.isSafeInteger(limit) && limit >= 1, 'the session limit is at least 1');
@@ -46,6 +48,11 @@ export class SessionTable {
 
   get limit(): number {
     return this.#limit;
+  }
+
+  /** The memory for the values in stored replies. */
+  get replyBytes(): number {
+    return this.#replyBytes;
   }
 
   /** A repeated registration finds the session that the first one made (K1). */
@@ -90,6 +97,7 @@ export class SessionTable {
   executed(session: Session, reply: CommandReply, index: number): void {
     assert(index > session.lastCommittedIdx, 'a session is committed in log order');
     session.lastSequence += 1;
+    this.#replyBytes += replyMemoryBytes(reply) - replyMemoryBytes(session.lastReply);
     session.lastReply = reply;
     session.lastCommittedIdx = index;
   }
@@ -111,6 +119,7 @@ export class SessionTable {
   /** What another table held, by id. They are this table's from now on. */
   load(sessions: readonly Session[]): void {
     for (const session of sessions) {
+      this.#replyBytes += replyMemoryBytes(session.lastReply);
       this.#byId.set(session.id, session);
       this.#byNonce.set(session.nonce, session);
     }
@@ -125,7 +134,13 @@ export class SessionTable {
       }
     }
     assert(oldest !== undefined, 'a full table has an oldest session');
+    this.#replyBytes -= replyMemoryBytes(oldest.lastReply);
     this.#byId.delete(oldest.id);
     this.#byNonce.delete(oldest.nonce);
   }
+}
+
+function replyMemoryBytes(reply: CommandReply | undefined): number {
+  if (reply?.kind !== 'executed' || reply.reply.kind !== 'conditionFailed') return 0;
+  return reply.reply.actual === undefined ? 0 : valueMemoryBytes(reply.reply.actual.value);
 }

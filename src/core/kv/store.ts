@@ -91,6 +91,11 @@ export class Store {
     return { items, hasMore: false };
   }
 
+  /** How many keys were ever added to this store. */
+  get addedKeyCount(): number {
+    return this.#keys.addedCount;
+  }
+
   /** Sorts noted keys into the order; false when none is left. Changes no answer. */
   sortKeys(atMost: number): boolean {
     return this.#keys.sortIn(atMost);

@@ -3,21 +3,35 @@
  * nothing for it.
  *
  * A new row is only noted. `sortIn` puts it in its place, in idle moments and before a scan. The
- * order is kept in blocks, so that an insertion moves a few hundred rows and never all. Invariant:
- * every row that has a key is in a block or noted, and a block holds only rows that have a key,
- * each once.
+ * order is kept in blocks, so that an insertion moves a few hundred rows and never all. If many rows
+ * are new, as after a start, the order is rebuilt by a bulk sort, which also proceeds in slices.
+ *
+ * Invariant: every row that has a key is in a block, noted, or waiting in the rebuild. A block holds
+ * only rows that have a key, each once.
  */
 
 import { assert } from '../../assert.js';
+import { inSteps, KeySort, type SortSteps } from './key-sort.js';
 import { RowBlock } from './row-block.js';
 import type { Rows } from './rows.js';
-import { compareKeys } from '../../codec/utf8.js';
 
 /** Rows in a new block, which leaves room for as many again. */
 const FIRST_BLOCK_ROWS = 512;
 /** Where there are more notes than keys, rows have lost theirs again: each new note then takes a few others along. */
 const NOTE_SLACK = 1_024;
 const NOTES_AT_ONCE = 4;
+const MIN_REBUILD_ROWS = 4_096;
+/** Inserting a row takes about as long as this many rows take in a rebuild. */
+const REBUILD_SPEEDUP = 8;
+/** The costs of inserting and of appending a row, in the unit of `SortSteps`. */
+const MOVES_PER_INSERT = 512;
+const APPEND_COST = 8;
+
+interface Rebuild {
+  readonly steps: SortSteps;
+  /** 1 for a row that got a key after the rebuild began. The rebuild skips it, because it is noted. */
+  readonly isChanged: Uint8Array;
+}
 
 export interface KeyBounds {
   /** First key, inclusive. */
@@ -33,7 +47,10 @@ export class OrderedKeys {
   #notedCount = 0;
   /** Sorted blocks of sorted rows, none empty. */
   #blocks: RowBlock[] = [];
-  #sortedCount = 0;
+  #addedCount = 0;
+  #rebuild: Rebuild | undefined;
+  /** How many of the noted rows arrived during the last rebuild. */
+  #leftoverCount = 0;
 
   constructor(rows: Rows) {
     this.#rows = rows;
@@ -45,7 +62,10 @@ export class OrderedKeys {
     if (block === undefined || block.isFull) this.#noted.push((block = new RowBlock()));
     block.push(row);
     this.#notedCount += 1;
-    if (this.#notedCount > 2 * storedCount + NOTE_SLACK) this.sortIn(NOTES_AT_ONCE);
+    this.#addedCount += 1;
+    const isChanged = this.#rebuild?.isChanged;
+    if (isChanged !== undefined && row < isChanged.length) isChanged[row] = 1;
+    if (this.#notedCount > 2 * storedCount + NOTE_SLACK) this.#advance(NOTES_AT_ONCE);
   }
 
   /** The row is about to lose its key. */
@@ -57,7 +77,6 @@ export class OrderedKeys {
     const at = this.#lowerBound(block, key);
     if (block.at(at) !== row) return;
     block.removeAt(at);
-    this.#sortedCount -= 1;
     if (block.count === 0) this.#blocks.splice(index, 1);
     else if (!this.#mergeWithNext(index)) this.#mergeWithNext(index - 1);
   }
@@ -77,19 +96,37 @@ export class OrderedKeys {
     return this.#blocks.length + this.#noted.length;
   }
 
-  /** Sorts in at most this many noted rows. False when none is left. */
+  /** How many rows were ever added. */
+  get addedCount(): number {
+    return this.#addedCount;
+  }
+
+  /** Does at most the work of inserting this many noted rows. False when the order is complete. */
   sortIn(atMost: number): boolean {
-    if (this.#notedCount > this.#sortedCount && atMost >= this.#notedCount) this.#rebuild();
-    for (let left = atMost; left > 0 && this.#notedCount > 0; left--) {
+    if (atMost > 0 && this.#isRebuildFaster) this.#beginRebuild();
+    this.#advance(atMost);
+    return this.#rebuild !== undefined || this.#notedCount > 0;
+  }
+
+  #advance(atMost: number): void {
+    let left = atMost;
+    while (left > 0 && this.#rebuild !== undefined) {
+      const step = this.#rebuild.steps.next();
+      if (step.done === true) {
+        this.#rebuild = undefined;
+        this.#leftoverCount = this.#notedCount;
+      } else left -= step.value / MOVES_PER_INSERT;
+    }
+    for (; left > 0 && this.#notedCount > 0; left--) {
       const row = this.#takeNoted();
       const key = this.#rows.keyOf(row);
       if (key !== undefined) this.#insert(row, key);
     }
-    return this.#notedCount > 0;
+    this.#leftoverCount = Math.min(this.#leftoverCount, this.#notedCount);
   }
 
   *ascending(bounds: KeyBounds): Generator<number, void> {
-    this.sortIn(this.#notedCount);
+    this.sortIn(Infinity);
     for (let b = this.#blockIndex(bounds.from); b < this.#blocks.length; b++) {
       const block = this.#blocks[b]!;
       for (let at = this.#lowerBound(block, bounds.from); at < block.count; at++) {
@@ -101,7 +138,7 @@ export class OrderedKeys {
   }
 
   *descending(bounds: KeyBounds): Generator<number, void> {
-    this.sortIn(this.#notedCount);
+    this.sortIn(Infinity);
     let b = this.#blocks.length - 1;
     if (bounds.to !== undefined) b = Math.min(b, this.#blockIndex(bounds.to));
     for (; b >= 0; b--) {
@@ -115,23 +152,37 @@ export class OrderedKeys {
     }
   }
 
-  #rebuild(): void {
-    const all = new Set<number>();
-    for (const block of this.#blocks) for (const row of block) all.add(row);
-    for (const block of this.#noted) {
-      for (const row of block) if (this.#rows.keyOf(row) !== undefined) all.add(row);
-    }
-    const keys = new Map([...all].map((row) => [this.#keyOf(row), row]));
-    const sorted = [...keys.keys()].sort(compareKeys).map((key) => keys.get(key)!);
+  /** Rows that arrived during a rebuild do not start another, or a scan could wait forever under load (R11). */
+  get #isRebuildFaster(): boolean {
+    const newCount = this.#notedCount - 2 * this.#leftoverCount;
+    const leastCount = Math.max(MIN_REBUILD_ROWS, this.#rows.rowCount / REBUILD_SPEEDUP);
+    return this.#rebuild === undefined && newCount > leastCount;
+  }
+
+  #beginRebuild(): void {
     this.#noted = [];
     this.#notedCount = 0;
     this.#blocks = [];
-    for (let at = 0; at < sorted.length; at += FIRST_BLOCK_ROWS) {
-      const block = new RowBlock();
-      for (const row of sorted.slice(at, at + FIRST_BLOCK_ROWS)) block.push(row);
-      this.#blocks.push(block);
+    const isChanged = new Uint8Array(this.#rows.rowCount);
+    this.#rebuild = { isChanged, steps: this.#rebuildSteps(new KeySort(this.#rows), isChanged) };
+  }
+
+  *#rebuildSteps(sort: KeySort, isChanged: Uint8Array): SortSteps {
+    const order = yield* sort.steps();
+    yield* inSteps(0, order.length, APPEND_COST, (from, to) => {
+      for (let at = from; at < to; at++) {
+        const row = order[at]!;
+        if (isChanged[row] === 0 && !this.#rows.isFree(row)) this.#append(row);
+      }
+    });
+  }
+
+  #append(row: number): void {
+    let block = this.#blocks.at(-1);
+    if (block === undefined || block.count >= FIRST_BLOCK_ROWS) {
+      this.#blocks.push((block = new RowBlock()));
     }
-    this.#sortedCount = sorted.length;
+    block.push(row);
   }
 
   #insert(row: number, key: string): void {
@@ -142,7 +193,6 @@ export class OrderedKeys {
     // The row lost its key and got another one while its first note was waiting.
     if (at < block.count && block.at(at) === row) return;
     block.insert(at, row);
-    this.#sortedCount += 1;
     if (block.isFull) this.#blocks.splice(index + 1, 0, block.split());
   }
 

@@ -10,6 +10,7 @@
  */
 
 import { readUtf8, writeUtf8 } from '../../codec/utf8.js';
+import { stringHeapBytes } from '../model/heap-size.js';
 import { valueSizeBytes, type Value } from '../model/value.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
@@ -38,6 +39,12 @@ export class RowValues {
   readonly #slots = new Map<number, Slots>();
   readonly #large = new Map<number, TextOrBytes>();
   #sizeBytes = 0;
+  #heapBytes = 0;
+
+  /** What the large strings take on the heap. */
+  get heapBytes(): number {
+    return this.#heapBytes;
+  }
 
   /** Of all values together. */
   get sizeBytes(): number {
@@ -84,14 +91,14 @@ export class RowValues {
     const sizeBytes = valueSizeBytes(value);
     const form = formOf('text', sizeBytes);
     this.#makeRoom(row, form);
-    if (isLarge(form)) this.#large.set(row, value);
+    if (isLarge(form)) this.#setLarge(row, value);
     else writeUtf8(value.value, sizeBytes, this.#bytesOf(row, form), 0);
   }
 
   setEncoded(row: number, value: EncodedValue): void {
     const form = formOf(value.kind, value.bytes.length);
     this.#makeRoom(row, form);
-    if (isLarge(form)) this.#large.set(row, decode(value));
+    if (isLarge(form)) this.#setLarge(row, decode(value));
     else this.#bytesOf(row, form).set(value.bytes);
   }
 
@@ -100,7 +107,7 @@ export class RowValues {
     const form = other.#formOf(row);
     if (form === 0) return;
     this.#makeRoom(row, form);
-    if (isLarge(form)) this.#large.set(row, other.#large.get(row)!);
+    if (isLarge(form)) this.#setLarge(row, other.#large.get(row)!);
     else this.#bytesOf(row, form).set(other.#bytesOf(row, form));
   }
 
@@ -111,12 +118,18 @@ export class RowValues {
     page[formAt(row)] = 0;
     this.#sizeBytes -= form >> KIND_BITS;
     if (isLarge(form)) {
+      this.#heapBytes -= heapBytesOf(this.#large.get(row));
       this.#large.delete(row);
       return;
     }
     const slot = page[formAt(row) + 1]!;
     const moved = this.#slotsFor(form).free(slot);
     this.#pageOf(moved)[formAt(moved) + 1] = slot;
+  }
+
+  #setLarge(row: number, value: TextOrBytes): void {
+    this.#heapBytes += heapBytesOf(value) - heapBytesOf(this.#large.get(row));
+    this.#large.set(row, value);
   }
 
   #makeRoom(row: number, form: number): void {
@@ -207,6 +220,10 @@ class Slots {
   #wordOf(slot: number): number {
     return (slot % this.#perSlab) * (this.#slotBytes / OWNER_BYTES);
   }
+}
+
+function heapBytesOf(value: TextOrBytes | undefined): number {
+  return value?.kind === 'text' ? stringHeapBytes(value.value) : 0;
 }
 
 function formOf(kind: EncodedValue['kind'], sizeBytes: number): number {

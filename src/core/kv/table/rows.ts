@@ -16,6 +16,7 @@
  */
 
 import { assert } from '../../assert.js';
+import { stringHeapBytes } from '../model/heap-size.js';
 import type { VersionedValue, Value } from '../model/value.js';
 import {
   copyRecord,
@@ -73,6 +74,12 @@ export class Rows implements RowSource {
   #frozen: readonly FrozenRows[] | undefined;
   #readAheadCount = 0;
   #keysLength = 0;
+  #keyHeapBytes = 0;
+
+  /** What the keys that do not fit their records take on the heap. */
+  get keyHeapBytes(): number {
+    return this.#keyHeapBytes;
+  }
 
   /** Of all keys and values that do not fit their records, in characters and bytes. */
   get besideLength(): number {
@@ -158,6 +165,16 @@ export class Rows implements RowSource {
       if (difference !== 0) return difference;
     }
     return length - key.length;
+  }
+
+  /** The UTF-16 unit at this offset of the row's key; -1 after its end, or if the row is free. */
+  keyUnitAt(row: number, offset: number): number {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const length = bytes[from + KEY_LENGTH_AT]!;
+    if (length <= MAX_INLINE_KEY) return offset < length ? bytes[from + KEY_AT + offset]! : -1;
+    const key = this.keyBeside(row) ?? '';
+    return offset < key.length ? key.charCodeAt(offset) : -1;
   }
 
   /** Undefined if the row is free. */
@@ -297,6 +314,7 @@ export class Rows implements RowSource {
   #setKeyBeside(row: number, key: string | undefined): void {
     const page = (this.#keys[row >> BESIDE_BITS] ??= Array.from({ length: BESIDE_ROWS }));
     this.#keysLength += (key?.length ?? 0) - (page[row & BESIDE_MASK]?.length ?? 0);
+    this.#keyHeapBytes += stringHeapBytes(key) - stringHeapBytes(page[row & BESIDE_MASK]);
     page[row & BESIDE_MASK] = key;
   }
 

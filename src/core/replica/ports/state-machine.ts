@@ -7,6 +7,7 @@
 import type { Command, CommandReply } from '../../kv/operations/command.js';
 import type { VersionedValue } from '../../kv/model/value.js';
 import type { FrozenState, StatePart } from '../../kv/frozen-state.js';
+import type { MemoryUse } from '../../kv/memory-use.js';
 import type { ScanBounds, ScanResult } from '../../kv/model/scan.js';
 
 export interface StateMachine {
@@ -14,6 +15,9 @@ export interface StateMachine {
   readonly appliedIdx: number;
   /** About what the keys and values take in a snapshot. */
   readonly contentBytes: number;
+  readonly memoryUse: MemoryUse;
+  /** Grows with each key that is added; loading a snapshot resets it. */
+  readonly addedKeyCount: number;
   apply(index: number, command: Command): CommandReply;
   /** Fetches into the cache what the next commands will touch. Changes nothing. */
   readAhead(commands: readonly Command[]): void;

@@ -65,9 +65,12 @@ export class Reader {
   /** Items of this turn. */
   #scannedCount = 0;
   #lastGroup = 0;
+  /** The state machine's `addedKeyCount` in the previous turn. */
+  #addedKeyCount: number;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
+    this.#addedKeyCount = options.stateMachine.addedKeyCount;
   }
 
   get waitingCount(): number {
@@ -148,8 +151,12 @@ export class Reader {
   /** Sorts a slice if scans wait for it, then answers a slice of them. Called once a turn. */
   answerScans(): void {
     this.#scannedCount = 0;
-    if (!this.hasScans || this.#options.isLoading()) return;
-    if (this.#options.stateMachine.sortKeys(KEY_SORT_SLICE)) return;
+    const { stateMachine, isLoading } = this.#options;
+    const addedCount = Math.max(0, stateMachine.addedKeyCount - this.#addedKeyCount);
+    this.#addedKeyCount = stateMachine.addedKeyCount;
+    if (!this.hasScans || isLoading()) return;
+    // Sorting must outrun writing, so a turn also sorts as many keys as it added (R11).
+    if (stateMachine.sortKeys(KEY_SORT_SLICE + addedCount)) return;
     let count = 0;
     for (; count < this.#scans.length && this.#scannedCount < SCAN_SLICE; count++) {
       this.#reply(this.#scans[count]!);

@@ -1,0 +1,31 @@
+/**
+ * Estimates the memory that a state needs. The estimate depends on the state alone, not on garbage
+ * or on shared objects, so it also holds for a follower and for a node that loads a snapshot.
+ */
+
+import type { Rows } from './table/rows.js';
+
+/** A row's record, its slot in the hash table, its place in the key order and the space to sort it. */
+export const ROW_MEMORY_BYTES = 80;
+/** A slot can be an eighth larger than its value. */
+const SLOT_OVERHEAD = 1.125;
+
+export interface MemoryUse {
+  /** The part on the JavaScript heap: long keys, large strings and stored replies. */
+  readonly heapBytes: number;
+  readonly totalBytes: number;
+  /** The part of both that the stored replies of sessions take. */
+  readonly replyBytes: number;
+}
+
+export function estimateMemory(rows: Rows, keyCount: number, replyBytes: number): MemoryUse {
+  const { values, keyHeapBytes, rowCount } = rows;
+  // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free space.
+  const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;
+  const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
+  return {
+    heapBytes: keyHeapBytes + values.heapBytes + replyBytes,
+    totalBytes: Math.ceil(rowBytes + keyHeapBytes + valueBytes + replyBytes),
+    replyBytes,
+  };
+}
