@@ -59,24 +59,30 @@ const ROOMS = {
     ],
     types: [room('kv')],
   },
+  admin: {
+    core: [room('config'), BALLOT, LINK_FAULT],
+    types: [room('wire'), room('client')],
+    node: ['timers'],
+  },
   cluster: {
     // init makes the data directories through the storage's door; the wire carries NodeStatus.
-    core: [room('config'), room('client'), room('platform'), room('storage'), BALLOT, LINK_FAULT],
+    core: [...['admin', 'config', 'client', 'platform', 'storage'].map(room), BALLOT],
     types: [room('wire'), room('kv')],
     node: ['.*'],
     packages: ['execa', 'proper-lockfile'],
   },
   api: {
-    core: [room('client'), '^src/core/cluster/(find-cluster|connect-to-cluster)[.]ts$'],
+    core: [room('client'), '^src/core/cluster/directory/(find-cluster|connect-to-cluster)[.]ts$'],
     // Which values are bytes or promises, whatever realm they come from.
     node: ['util'],
   },
   dashboard: {
-    core: [room('cluster'), room('client'), room('platform')],
+    core: [room('admin'), room('cluster'), room('client'), room('platform')],
     node: ['.*'],
   },
   testing: {
     core: [
+      room('admin'),
       room('cluster'),
       room('api'),
       room('client'),
@@ -188,6 +194,7 @@ module.exports = {
         path: '^src/core/',
         pathNot: [
           LEAVES,
+          room('admin'),
           room('backup'),
           room('client'),
           room('cluster'),
@@ -231,7 +238,7 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/commands/' },
       to: {
-        path: '^src/core/(client|cluster|dashboard|storage|load|simulator|checker)/',
+        path: '^src/core/(admin|client|cluster|dashboard|storage|load|simulator|checker)/',
         pathNot: 'index[.]ts$',
       },
     },

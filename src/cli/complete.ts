@@ -6,7 +6,8 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { connectToCluster, findCluster, typedNames, type Cluster } from '../core/cluster/index.js';
+import { typedNames } from '../core/admin/index.js';
+import { connectToCluster, openCluster, type LocalCluster } from '../core/cluster/index.js';
 import { splitLine } from './verbs/line-syntax.js';
 
 const MANIFEST = new URL('../../oclif.manifest.json', import.meta.url);
@@ -138,9 +139,9 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
   }
 }
 
-function clusterOf(words: readonly string[]): Cluster {
+function clusterOf(words: readonly string[]): LocalCluster {
   const at = words.indexOf('--dir');
-  return findCluster({ directory: at === -1 ? process.env.OMNIKV_DIR : words[at + 1] });
+  return openCluster({ directory: at === -1 ? process.env.OMNIKV_DIR : words[at + 1] });
 }
 
 async function findKeys(words: readonly string[], prefix: string): Promise<readonly string[]> {

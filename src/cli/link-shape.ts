@@ -2,7 +2,7 @@
  * The flags of `link` → what is wrong with the links.
  */
 
-import type { LinkShape } from '../core/cluster/index.js';
+import type { LinkShape } from '../core/admin/index.js';
 import { usageError } from './base/to-omnikv-error.js';
 
 export interface LinkShapeFlags {

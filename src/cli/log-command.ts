@@ -5,7 +5,8 @@
  * look torn, and the command says so.
  */
 
-import { resolveSelectors, type Cluster } from '../core/cluster/index.js';
+import type { LocalCluster } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 import type { FileSystem } from '../core/platform/ports/index.js';
 import { ClusterCommand } from './base/cluster-command.js';
 
@@ -18,7 +19,7 @@ export interface LogTarget {
 
 export abstract class LogCommand extends ClusterCommand {
   protected async targets(
-    cluster: Cluster,
+    cluster: LocalCluster,
     selectors: readonly string[],
   ): Promise<readonly LogTarget[]> {
     const pids = await resolveSelectors(cluster, { selectors, fallback: 'all' });

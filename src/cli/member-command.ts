@@ -2,7 +2,8 @@
  * What the commands share that change who takes part.
  */
 
-import { changeMembers } from '../core/cluster/index.js';
+import { changeMembers } from '../core/admin/index.js';
+import { localProvisioner } from '../core/cluster/index.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/limits.js';
 import { ClusterCommand, type DirectoryFlags } from './base/cluster-command.js';
 import { byDefault, durationFlag } from './base/flags.js';
@@ -23,7 +24,12 @@ export abstract class MemberCommand extends ClusterCommand {
     interruption.begin();
     const report = await this.step('changing the members', async (onStep) => {
       const { signal } = interruption;
-      return await changeMembers(cluster, { ...what, timeoutMs: flags.timeout, onStep, signal });
+      return await changeMembers(cluster, localProvisioner(cluster, onStep), {
+        ...what,
+        timeoutMs: flags.timeout,
+        onStep,
+        signal,
+      });
     }).finally(() => interruption.end());
     renderMembers(this.output, report);
   }

@@ -4,14 +4,9 @@
 
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
 import { readNodeConfig } from '../cli/base/node-config-file.js';
-import { renderTable, toJson } from '../cli/terminal/output.js';
-import type { JsonObject } from '../cli/terminal/output.js';
-import {
-  resolveSelectors,
-  validateCluster,
-  type Cluster,
-  type ConfigReport,
-} from '../core/cluster/index.js';
+import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
+import { validateCluster, type Cluster, type ConfigReport } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 import { OmnikvError } from '../core/errors.js';
 
 export default class Config extends ClusterCommand {

@@ -10,7 +10,7 @@ import { renderTable } from '../cli/terminal/output.js';
 import { valueToLine, versionedToJson } from '../cli/terminal/render-value.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import type { VersionedValue } from '../core/client/index.js';
-import { collectStatus } from '../core/cluster/index.js';
+import { collectStatus } from '../core/admin/index.js';
 
 export default class Get extends StoreCommand {
   static override readonly effect = 'reads';

@@ -5,7 +5,7 @@
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { linksArgument } from '../cli/link-flags.js';
 import { renderHealedLinks } from '../cli/views/render-links.js';
-import { healLinks, resolveLinks } from '../core/cluster/index.js';
+import { healLinks, resolveLinks } from '../core/admin/index.js';
 
 export default class Heal extends ClusterCommand {
   static override summary = 'Heal links, all of them unless some are named.';

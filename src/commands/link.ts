@@ -2,14 +2,13 @@
  * omnikv link: makes links slow and lossy; alone it lists what is wrong with links.
  */
 
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import type { DirectoryFlags } from '../cli/base/cluster-command.js';
+import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { durationFlag } from '../cli/base/flags.js';
 import { byteRateFlag, faultDurationFlag, linksArgument, percentFlag } from '../cli/link-flags.js';
 import { renderBrokenLinks, renderFaultList } from '../cli/views/render-links.js';
 import { shapeOf } from '../cli/link-shape.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { breakLinks, linkFaultsOf, resolveLinks } from '../core/cluster/index.js';
+import { breakLinks, linkFaultsOf, resolveLinks } from '../core/admin/index.js';
 
 export default class Link extends ClusterCommand {
   static override summary = 'Make links slow and lossy; without links, list all faults.';

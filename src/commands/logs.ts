@@ -11,10 +11,10 @@ import {
   logLineToText,
   parseLogLine,
   timeOf,
+  type LogLine,
 } from '../cli/views/render-log-line.js';
-import type { LogLine } from '../cli/views/render-log-line.js';
 import { loggerFileOf } from '../cli/base/node-config-file.js';
-import { resolveSelectors } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 import { EXIT } from '../core/errors.js';
 
 const DEFAULT_LINE_COUNT = 50;

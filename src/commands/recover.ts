@@ -5,7 +5,8 @@
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { notePaused, renderRecover } from '../cli/views/render-report.js';
-import { recoverNodes, resolveSelectors } from '../core/cluster/index.js';
+import { recoverNodes } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Recover extends ClusterCommand {
   static override summary = 'Bring nodes back on their data, and wait until they keep up.';

@@ -6,7 +6,8 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
-import { resolveSelectors, restartNodes } from '../core/cluster/index.js';
+import { restartNodes } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Restart extends ClusterCommand {
   static override summary = 'Stop nodes and run them again; they read their files anew.';

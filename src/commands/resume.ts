@@ -4,7 +4,8 @@
 
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { renderResume } from '../cli/views/render-report.js';
-import { resolveSelectors, resumeNodes } from '../core/cluster/index.js';
+import { resumeNodes } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Resume extends ClusterCommand {
   static override summary = 'Let paused nodes run again, all of them unless some are named.';

@@ -3,20 +3,19 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
-import type { DirectoryFlags } from '../cli/base/cluster-command.js';
+import {
+  ClusterCommand,
+  describeWork,
+  nodesArgument,
+  type DirectoryFlags,
+} from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/errors.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
-import {
-  initIfEmpty,
-  resolveSelectors,
-  runInForeground,
-  startNodes,
-  type Cluster,
-} from '../core/cluster/index.js';
+import { initIfEmpty, runInForeground, startNodes, type Cluster } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Start extends ClusterCommand {
   static override summary = 'Run the nodes that are down; wait until a leader serves.';

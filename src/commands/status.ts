@@ -15,7 +15,7 @@ import {
   loopDelays,
   statusNotes,
 } from '../cli/views/render-status.js';
-import { collectOverview, statusToJson } from '../core/cluster/index.js';
+import { collectOverview, statusToJson } from '../core/admin/index.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';

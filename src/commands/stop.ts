@@ -5,7 +5,8 @@
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
-import { resolveSelectors, stopNodes } from '../core/cluster/index.js';
+import { stopNodes } from '../core/cluster/index.js';
+import { resolveSelectors } from '../core/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/limits.js';
 
 export default class Stop extends ClusterCommand {

@@ -6,7 +6,7 @@ import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { durationFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { TopRun } from '../cli/views/top-run.js';
-import { watchCluster } from '../core/cluster/index.js';
+import { watchCluster } from '../core/admin/index.js';
 
 const DEFAULT_INTERVAL_MS = 500;
 

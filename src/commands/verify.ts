@@ -5,15 +5,13 @@
 
 import { boolean } from '@oclif/core/flags';
 import { counted } from '../cli/terminal/counted.js';
-import { nodesArgument } from '../cli/base/cluster-command.js';
-import type { DirectoryFlags } from '../cli/base/cluster-command.js';
+import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
-import { LogCommand } from '../cli/log-command.js';
-import type { LogTarget } from '../cli/log-command.js';
+import { LogCommand, type LogTarget } from '../cli/log-command.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { renderVerify, verifyError, verifyToJson } from '../cli/views/render-verify.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { verifyCluster } from '../core/cluster/index.js';
+import { verifyCluster } from '../core/admin/index.js';
 import { OmnikvError } from '../core/errors.js';
 
 export default class Verify extends LogCommand {

@@ -5,8 +5,13 @@
 import { string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
-import { sentenceOn, statusToJson } from '../core/cluster/index.js';
-import { collectOverview, parseWaitCondition, waitFor } from '../core/cluster/index.js';
+import {
+  sentenceOn,
+  statusToJson,
+  collectOverview,
+  parseWaitCondition,
+  waitFor,
+} from '../core/admin/index.js';
 
 export default class Wait extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -14,7 +14,7 @@ import {
   pastEventToJson,
   refusedWrites,
   type ClusterExplanation,
-} from '../core/cluster/index.js';
+} from '../core/admin/index.js';
 import { OmnikvError } from '../core/errors.js';
 
 const SHOWN_PAST = 6;

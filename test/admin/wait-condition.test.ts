@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { parseWaitCondition } from '../../src/core/admin/diagnosis/wait-condition.js';
+import { parseWaitCondition } from '../../src/core/admin/diagnosis/wait-for.js';
 
 describe('what wait can wait for', () => {
   it('reads every form, and names the forms for anything else', () => {

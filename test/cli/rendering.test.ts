@@ -2,7 +2,7 @@
  * Status, reports, progress and log lines, as people and programs read them.
  */
 
-import { statusToJson } from '../../src/core/cluster/index.js';
+import { statusToJson, type ClusterStatus, type NodeView } from '../../src/core/admin/index.js';
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,6 @@ import { logLineToText, parseLogLine } from '../../src/cli/views/render-log-line
 import { renderRecover, renderStop } from '../../src/cli/views/render-report.js';
 import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.js';
 import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.js';
-import type { ClusterStatus, NodeView } from '../../src/core/cluster/index.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import type { InspectedItem } from '../../src/core/storage/index.js';
 import { toFailure } from '../../src/core/server/fatal.js';

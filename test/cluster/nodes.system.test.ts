@@ -7,22 +7,21 @@ import type { Writable } from 'node:stream';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import {
-  collectStatus,
   crashNodes,
   destroyCluster,
   findCluster,
   recoverNodes,
-  resolveSelectors,
   startNodes,
   stopNodes,
-  waitFor,
   type Cluster,
 } from '../../src/core/cluster/index.js';
+import { collectStatus, resolveSelectors, waitFor } from '../../src/core/admin/index.js';
 import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
 import { readProcessStat } from '../../src/core/platform/linux/processes.js';
 import { machine } from '../../src/core/platform/machine.js';
 import { FakeCluster } from '../support/fake-cluster.js';
 import { until } from '../support/until.js';
+import { manage } from '../../src/core/cluster/processes/local-cluster.js';
 
 const made: FakeCluster[] = [];
 
@@ -42,7 +41,7 @@ async function untilKind(cluster: Cluster, pid: number, kind: string): Promise<v
 
 /** What `omnikv start` means. */
 async function notRunning(cluster: Cluster): Promise<readonly number[]> {
-  return await resolveSelectors(cluster, { selectors: [], fallback: 'down' });
+  return await resolveSelectors(manage(cluster), { selectors: [], fallback: 'down' });
 }
 
 /** Spawns nodes and waits for their run files. */

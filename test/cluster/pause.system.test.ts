@@ -4,18 +4,16 @@ import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import {
-  collectStatus,
   crashNodes,
   destroyCluster,
   pauseNodes,
   recoverNodes,
-  resolveSelectors,
   resumeNodes,
   startNodes,
   stopNodes,
-  waitFor,
   type Cluster,
 } from '../../src/core/cluster/index.js';
+import { collectStatus, resolveSelectors, waitFor } from '../../src/core/admin/index.js';
 import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
 import { FakeCluster } from '../support/fake-cluster.js';
 import { until } from '../support/until.js';

@@ -5,7 +5,7 @@ import {
   membersByFiles,
   newestConfiguration,
   standingOf,
-} from '../../src/core/admin/nodes/current-members.js';
+} from '../../src/core/cluster/directory/stored-membership.js';
 import { makeNode, retireNode } from '../../src/core/cluster/local-members.js';
 import type { Configuration } from '../../src/core/membership.js';
 import type { NodeStatus } from '../../src/core/wire/node-status.js';

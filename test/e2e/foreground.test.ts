@@ -9,25 +9,25 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import {
   crashNodes,
-  findCluster,
+  openCluster,
   initCluster,
   startNodes,
-  waitFor,
-  type Cluster,
+  type LocalCluster,
 } from '../../src/core/cluster/index.js';
+import { waitFor } from '../../src/core/admin/index.js';
 
 const environment = { temporaryDirectory: tmpdir() };
 const PROGRAM = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 
 let root: string;
-let cluster: Cluster;
+let cluster: LocalCluster;
 
 beforeEach(async () => {
   root = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-foreground-')));
   // More than 200 characters deep, with spaces and letters beyond ASCII.
   const directory = join(root, 'sehr tief ü/'.repeat(20));
   await initCluster({ directory, nodeCount: 3, mode: 'new', environment });
-  cluster = findCluster({ workingDirectory: directory, environment });
+  cluster = openCluster({ workingDirectory: directory, environment });
 });
 
 afterEach(async () => {

@@ -11,9 +11,9 @@ import { fileURLToPath } from 'node:url';
 
 import {
   crashNodes,
-  findCluster,
+  openCluster,
   initCluster,
-  type Cluster,
+  type LocalCluster,
   type ClusterEnvironment,
 } from '../../src/core/cluster/index.js';
 
@@ -35,7 +35,7 @@ export class FakeCluster {
   readonly root: string;
   readonly directory: string;
   readonly environment: ClusterEnvironment;
-  #cluster: Cluster | undefined;
+  #cluster: LocalCluster | undefined;
 
   constructor(options: FakeClusterOptions = {}) {
     this.root = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-cluster-')));
@@ -55,8 +55,8 @@ export class FakeCluster {
     return fake;
   }
 
-  get cluster(): Cluster {
-    this.#cluster ??= findCluster({
+  get cluster(): LocalCluster {
+    this.#cluster ??= openCluster({
       workingDirectory: this.directory,
       environment: this.environment,
     });

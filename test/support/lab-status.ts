@@ -3,11 +3,8 @@
  * faults were set: who answers whom follows from what is down, paused and cut.
  */
 
-import type {
-  ClusterStatus,
-  NodeState,
-  NodeView,
-} from '../../src/core/admin/status/cluster-status.js';
+import type { ClusterStatus, NodeView } from '../../src/core/admin/status/cluster-status.js';
+import type { NodeState } from '../../src/core/admin/nodes/managed-cluster.js';
 import { overviewOf, type ClusterOverview } from '../../src/core/admin/status/cluster-overview.js';
 import {
   CUT,

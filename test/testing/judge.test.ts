@@ -8,7 +8,7 @@ import {
   type CheckLimits,
   type HistoryEntry,
 } from '../../src/core/checker/index.js';
-import type { VerifiedNode, VerifyReport } from '../../src/core/cluster/index.js';
+import type { VerifiedNode, VerifyReport } from '../../src/core/admin/index.js';
 import { judgeHistory, judgeStates } from '../../src/core/testing/judge.js';
 
 function reportOf(

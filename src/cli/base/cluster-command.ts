@@ -5,7 +5,8 @@
  */
 
 import { string } from '@oclif/core/args';
-import { findCluster, whoRuns, type Cluster } from '../../core/cluster/index.js';
+import { openCluster, type LocalCluster } from '../../core/cluster/index.js';
+import { whoRuns } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
@@ -25,13 +26,13 @@ export function nodesArgument(options: { readonly isRequired: boolean; readonly 
 }
 
 export abstract class ClusterCommand extends BaseCommand {
-  protected findCluster(flags: DirectoryFlags): Cluster {
+  protected findCluster(flags: DirectoryFlags): LocalCluster {
     checkDirectoryFlag(flags);
-    return findCluster({ directory: flags.dir });
+    return openCluster({ directory: flags.dir });
   }
 
   /** Whoever has just taken a node away should not find out by a put that hangs. */
-  protected async noteLostQuorum(cluster: Cluster): Promise<void> {
+  protected async noteLostQuorum(cluster: LocalCluster): Promise<void> {
     const nodes = await whoRuns(cluster);
     if (nodes.running >= nodes.needed) return;
     const next = nodes.down.length > 0 ? 'recover' : 'resume';

@@ -2,7 +2,8 @@
  * Why nobody answers or leads: the client knows sockets, and here processes are known, too.
  */
 
-import { whoRuns, type Cluster } from '../../core/cluster/index.js';
+import { manage, type Cluster } from '../../core/cluster/index.js';
+import { whoRuns } from '../../core/admin/index.js';
 import { OmnikvError, type ErrorId } from '../../core/errors.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
@@ -16,7 +17,7 @@ const UNAVAILABLE: readonly ErrorId[] = [
 /** Names the nodes that are down or paused, and what brings them back; any other error as it is. */
 export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
-  const nodes = await whoRuns(cluster);
+  const nodes = await whoRuns(manage(cluster));
   const { down, paused } = nodes;
   if (down.length + paused.length === 0) return thrown;
   if (down.length === nodes.of) {

@@ -4,9 +4,8 @@
  * `faults` is all that is wrong after the command, `changed` what it broke or healed.
  */
 
-import type { LinksReport, ScenarioReport } from '../../core/cluster/index.js';
+import { type LinksReport, type ScenarioReport, faultToJson } from '../../core/admin/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
-import { faultToJson } from '../../core/cluster/index.js';
 import { faultLines, healedLines } from './render-faults.js';
 
 /** `durationMs`: as it was typed; a moment of it is over. */

@@ -2,7 +2,7 @@
  * Who takes part in a cluster, and what a change of that has come to.
  */
 
-import type { ClusterStatus, MemberReport } from '../../core/cluster/index.js';
+import type { ClusterStatus, MemberReport } from '../../core/admin/index.js';
 import { overviewOf } from '../../core/admin/status/cluster-overview.js';
 import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { Configuration } from '../../core/membership.js';

@@ -5,7 +5,7 @@
  */
 
 import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overview.js';
-import type { ClusterStatus, NodeState } from '../../core/cluster/index.js';
+import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
 import { lacksRoom } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
 import { cutLinks } from '../../core/admin/diagnosis/diagnosis.js';

@@ -2,7 +2,7 @@
  * What verify answers: one line for all nodes if they are equal, one for each if not.
  */
 
-import type { VerifyReport } from '../../core/cluster/index.js';
+import type { VerifyReport } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 

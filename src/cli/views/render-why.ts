@@ -2,7 +2,7 @@
  * `why` in sentences and as JSON.
  */
 
-import type { ClusterExplanation } from '../../core/cluster/index.js';
+import type { ClusterExplanation } from '../../core/admin/index.js';
 import type { Remedy, RemedySet, SmallestRemedies } from '../../core/admin/diagnosis/remedies.js';
 import type {
   Answer,

@@ -6,7 +6,7 @@
 
 import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
 import type { OmnikvError } from '../../core/errors.js';
-import type { ClusterSample } from '../../core/cluster/index.js';
+import type { ClusterSample } from '../../core/admin/index.js';
 import { describePastEvent } from '../../core/admin/events/describe-events.js';
 import { refusedWrites } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { Past } from '../../core/admin/events/past-events.js';

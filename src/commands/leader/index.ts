@@ -4,7 +4,7 @@
 
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { collectStatus } from '../../core/cluster/index.js';
+import { collectStatus } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 
 export default class Leader extends ClusterCommand {

@@ -5,7 +5,7 @@
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { moveLeader, resolveSelectors } from '../../core/cluster/index.js';
+import { moveLeader, resolveSelectors } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 
 export default class LeaderMove extends ClusterCommand {

@@ -5,7 +5,7 @@
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { memberTable } from '../../cli/views/render-members.js';
-import { collectStatus, statusToJson } from '../../core/cluster/index.js';
+import { collectStatus, statusToJson } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 
 export default class MemberList extends ClusterCommand {

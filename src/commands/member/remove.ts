@@ -4,7 +4,7 @@
 
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { resolveSelectors } from '../../core/cluster/index.js';
+import { resolveSelectors } from '../../core/admin/index.js';
 
 export default class MemberRemove extends MemberCommand {
   static override summary = 'Take nodes out of the cluster for good, while clients work.';

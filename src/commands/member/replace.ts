@@ -4,7 +4,7 @@
 
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { resolveSelectors } from '../../core/cluster/index.js';
+import { resolveSelectors } from '../../core/admin/index.js';
 
 export default class MemberReplace extends MemberCommand {
   static override summary = 'Put new nodes in the place of others, as after a lost disk.';

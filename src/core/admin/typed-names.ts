@@ -2,23 +2,23 @@
  * What one can type for nodes, links and scenarios: for the tab key.
  */
 
-import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { linkFaultsOf } from './faults/link-faults.js';
 import { OTHERS } from './faults/resolve-links.js';
 import { NODE_WORDS } from './nodes/selectors.js';
 import { linkNames } from './diagnosis/diagnosis.js';
+import type { ManagedCluster } from './nodes/managed-cluster.js';
 
 export { SCENARIOS } from './faults/scenario-plan.js';
 
 /** There are as many links as pairs of nodes, and long lists help nobody. */
 const MAX_LINKED_NODES = 5;
 
-export function nodeNames({ pids }: Cluster): readonly string[] {
+export function nodeNames({ pids }: ManagedCluster): readonly string[] {
   return [...pids.map(String), ...NODE_WORDS];
 }
 
 /** `1-3`; behind a `-` whatever may stand there. */
-export function linkNamesFrom(cluster: Cluster, start: string): readonly string[] {
+export function linkNamesFrom(cluster: ManagedCluster, start: string): readonly string[] {
   const left = start.slice(0, start.indexOf('-') + 1);
   if (left !== '') {
     const named = left.slice(0, -1).split(',');
@@ -35,6 +35,6 @@ export function linkNamesFrom(cluster: Cluster, start: string): readonly string[
   ];
 }
 
-export function faultyLinkNames(cluster: Cluster): readonly string[] {
+export function faultyLinkNames(cluster: ManagedCluster): readonly string[] {
   return linkNames(linkFaultsOf(cluster));
 }

@@ -17,14 +17,14 @@ import {
   type ChaosRandom,
   type PlannedFault,
 } from './chaos-draws.js';
-import type { Cluster } from './directory/find-cluster.js';
-import { askUntil, servingLeader } from '../admin/nodes/node-contact.js';
-import { inspectNode, inspectNodes, requireWhole } from './processes/node-process.js';
+import { askUntil, requireRunning, servingLeader } from '../admin/nodes/node-contact.js';
+import { inspectNode, inspectNodes } from './processes/node-process.js';
 import { pauseNodes } from './processes/pause-nodes.js';
 import { whoRuns } from '../admin/nodes/current-members.js';
 import { recoverNodes } from './processes/recover-nodes.js';
 import { resumeNodes } from './processes/resume-nodes.js';
 import { crashNodes } from './processes/stop-nodes.js';
+import type { LocalCluster } from './processes/local-cluster.js';
 
 export interface ChaosOptions {
   readonly durationMs: number;
@@ -70,8 +70,8 @@ const LOCK_RETRY_MS = 100;
 /**
  * Throws `OMNIKV_NODE_DOWN` if a node does not run, and `OMNIKV_USAGE` if no node may be broken.
  */
-export async function runChaos(cluster: Cluster, options: ChaosOptions): Promise<ChaosReport> {
-  await requireWhole(cluster, (pid, kind) => {
+export async function runChaos(cluster: LocalCluster, options: ChaosOptions): Promise<ChaosReport> {
+  await requireRunning(cluster, (pid, kind) => {
     return `chaos begins with a whole cluster: node ${pid} is ${kind}`;
   });
   const laneCount = await laneCountOf(cluster, options.atOnce);
@@ -84,7 +84,7 @@ export async function runChaos(cluster: Cluster, options: ChaosOptions): Promise
   return report;
 }
 
-async function laneCountOf(cluster: Cluster, atOnce: ChaosOptions['atOnce']): Promise<number> {
+async function laneCountOf(cluster: LocalCluster, atOnce: ChaosOptions['atOnce']): Promise<number> {
   const { of: nodeCount, needed } = await whoRuns(cluster);
   if (atOnce === 'any') return nodeCount;
   const laneCount = nodeCount - needed;
@@ -94,7 +94,7 @@ async function laneCountOf(cluster: Cluster, atOnce: ChaosOptions['atOnce']): Pr
 }
 
 class Chaos {
-  readonly #cluster: Cluster;
+  readonly #cluster: LocalCluster;
   readonly #options: ChaosOptions;
   readonly #startedMs = performance.now();
   /** Nodes that a lane has broken, or lost for good. */
@@ -102,7 +102,7 @@ class Chaos {
   readonly #counts = { crash: 0, pause: 0, leader: 0 };
   #problem: OmnikvError | undefined;
 
-  constructor(cluster: Cluster, options: ChaosOptions) {
+  constructor(cluster: LocalCluster, options: ChaosOptions) {
     this.#cluster = cluster;
     this.#options = options;
   }

@@ -5,7 +5,8 @@
  * somebody else put there stays; `init --force` moves the remains of an interrupted destroy aside.
  */
 
-import { withCliLock, type OnStep } from './directory/cli-lock.js';
+import { withCliLock } from './directory/cli-lock.js';
+import type { OnStep } from '../admin/nodes/managed-cluster.js';
 import { reading, removeIfEmpty } from './directory/cluster-files.js';
 import { OmnikvError } from '../errors.js';
 import { findCluster, type Cluster } from './directory/find-cluster.js';

@@ -1,8 +1,8 @@
 /**
- * Makes and unmakes nodes of a cluster that runs.
+ * Creates, starts and retires the nodes of a membership change on this machine.
  *
- * A new node gets an id that nobody ever had (M5), and data that says from its first moment that it joins. The data of
- * a removed node is moved aside and never removed (P10). The caller holds the cluster's lock.
+ * A new node gets an id that was never used (M5), and its data marks it as joining from the start.
+ * The data of a removed node is moved aside and never deleted (P10).
  */
 
 import { loadNodeConfig } from '../config/node-config.js';
@@ -20,6 +20,47 @@ import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
 import { forgetRunFile } from './processes/node-process.js';
 import { standingOf } from '../admin/nodes/current-members.js';
+import type { NodeProvisioner } from '../admin/members/change-members.js';
+import type { OnStep } from '../admin/nodes/managed-cluster.js';
+import { errorIdOf, OmnikvError } from '../errors.js';
+import { machine } from '../platform/machine.js';
+import { withCliLock } from './directory/cli-lock.js';
+import { failureOf, launchNodes } from './processes/launch-nodes.js';
+import { stopNodes } from './processes/stop-nodes.js';
+
+export function localProvisioner(cluster: Cluster, onStep?: OnStep): NodeProvisioner {
+  return {
+    lock: () => lockMembers(cluster),
+    joiningPids: (inForce) => joiningPids(cluster, inForce),
+    create: (pids, members) =>
+      withCliLock(cluster, { onStep, needsSpace: true }, () => {
+        for (const pid of pids) makeNode(cluster, { pid, members });
+      }),
+    async start(pids) {
+      const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'none', onStep });
+      return nodes.map((node) => {
+        if (node.kind === 'refused') throw node.error;
+        return { pid: node.pid, failure: () => failureOf(cluster, node) };
+      });
+    },
+    stop: (pids) => stopNodes(cluster, { pids, onStep }),
+    retire: (pids) =>
+      withCliLock(cluster, { onStep }, () => {
+        return pids.map((pid) => ({ pid, movedTo: retireNode(cluster, pid) }));
+      }),
+  };
+}
+
+/** The kernel releases this lock when the process exits. */
+async function lockMembers({ layout }: Cluster) {
+  try {
+    return await machine.guard.acquire(`members-${layout.identity}`);
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
+    const message = `another omnikv member command is changing the members of ${layout.directory}`;
+    throw new OmnikvError('OMNIKV_CLUSTER_BUSY', message);
+  }
+}
 
 export interface NewNode {
   readonly pid: number;
@@ -45,7 +86,9 @@ export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
   const peers = readMembershipFile(fileSystem, path)?.peers ?? members;
   const like = members.find(hasFile) ?? members[0]!;
   const text = renderNodeFile({
-    ...{ fileSystem, pid, pids: [...peers, pid] },
+    fileSystem,
+    pid,
+    pids: [...peers, pid],
     like: loadNodeConfig({ fileSystem, layout, pid: like }),
   });
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));

@@ -6,9 +6,9 @@
 
 import { OmnikvError } from '../errors.js';
 import { collectStatus } from '../admin/status/cluster-status.js';
-import { findCluster } from './directory/find-cluster.js';
 import type { LookOptions } from '../admin/diagnosis/explain-cluster.js';
 import { findNodesByDirectory } from './processes/process-search.js';
+import { openCluster } from './processes/local-cluster.js';
 
 export type RunningCluster =
   | {
@@ -33,7 +33,7 @@ export async function runningClusters(options: LookOptions): Promise<readonly Ru
   return await Promise.all(
     found.map(async ([directory, osPids]): Promise<RunningCluster> => {
       try {
-        const cluster = findCluster({ directory });
+        const cluster = openCluster({ directory });
         const { runningCount, nodes, leader } = await collectStatus(cluster, options);
         const { clusterId } = cluster;
         const nodeCount = nodes.length;

@@ -11,7 +11,8 @@ import { join } from 'node:path';
 
 import { openHandle } from '../client/index.js';
 import { hasCode } from '../cluster/directory/cluster-files.js';
-import { watchCluster, type Cluster } from '../cluster/index.js';
+import { manage, type Cluster } from '../cluster/index.js';
+import { watchCluster } from '../admin/index.js';
 import type { Past } from '../admin/events/past-events.js';
 import { OmnikvError } from '../errors.js';
 import { Deeds } from './deeds.js';
@@ -110,7 +111,7 @@ export class Dashboard {
     const timeline = new Timeline();
     const scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });
     let calmAtMs = 0;
-    this.watched = watchCluster(cluster, {
+    this.watched = watchCluster(manage(cluster), {
       intervalMs: () => (performance.now() < calmAtMs ? LOOK_MS : CALM_LOOK_MS),
       durationMs: undefined,
       signal: this.#end.signal,

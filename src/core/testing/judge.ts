@@ -11,7 +11,7 @@ import {
   parseHistory,
   type CheckLimits,
 } from '../checker/index.js';
-import type { VerifyReport } from '../cluster/index.js';
+import type { VerifyReport } from '../admin/index.js';
 import { OmnikvError } from '../errors.js';
 
 /** Undefined: every node holds the same state. */

@@ -13,26 +13,31 @@ import type { Kv } from '../api/index.js';
 import { KvHandle } from '../api/kv-handle.js';
 import { startRecording, type Client } from '../client/index.js';
 import {
-  breakLinks,
-  changeMembers,
   CHAOS_KINDS,
   connectToCluster,
   crashNodes,
   discardCluster,
-  healLinks,
-  moveLeader,
+  localProvisioner,
+  manage,
   parseChaosKinds,
-  parseWaitCondition,
   pauseNodes,
   recoverNodes,
-  resolveLinks,
-  resolveSelectors,
   resumeNodes,
   runChaos,
+  type Cluster,
+  type LocalCluster,
+} from '../cluster/index.js';
+import {
+  breakLinks,
+  changeMembers,
+  healLinks,
+  moveLeader,
+  parseWaitCondition,
+  resolveLinks,
+  resolveSelectors,
   verifyCluster,
   waitFor,
-  type Cluster,
-} from '../cluster/index.js';
+} from '../admin/index.js';
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
 import { randomOf } from '../simulator/base/seed.js';
@@ -50,7 +55,7 @@ export interface TestClusterParts {
 
 export class RunningTestCluster implements TestCluster {
   readonly dir: string;
-  readonly #cluster: Cluster;
+  readonly #cluster: LocalCluster;
   readonly #reaper: Reaper;
   /** Of a history (docs/formats.md), the header first; none if nothing is recorded. */
   readonly #lines: string[] = [];
@@ -64,7 +69,7 @@ export class RunningTestCluster implements TestCluster {
 
   constructor({ cluster, reaper, isRecorded }: TestClusterParts) {
     this.dir = cluster.layout.directory;
-    this.#cluster = cluster;
+    this.#cluster = manage(cluster);
     this.#reaper = reaper;
     const writeLine = (line: string) => this.#lines.push(line);
     this.#record = isRecorded ? startRecording({ writeLine }) : undefined;
@@ -96,7 +101,10 @@ export class RunningTestCluster implements TestCluster {
     await this.#track(async () => {
       const removed = await this.#named('replace', nodes);
       const change = { addedCount: removed.length, removed, signal: this.#closing.signal };
-      await changeMembers(this.#cluster, { ...change, timeoutMs: DEFAULT_SNAPSHOT_TIMEOUT_MS });
+      await changeMembers(this.#cluster, localProvisioner(this.#cluster), {
+        ...change,
+        timeoutMs: DEFAULT_SNAPSHOT_TIMEOUT_MS,
+      });
     });
   }
 

@@ -1,6 +1,6 @@
 /** Faults as text, for commands and for status. */
 
-import { faultToJson } from '../../../src/core/cluster/index.js';
+import { faultToJson } from '../../../src/core/admin/index.js';
 import { describe, expect, it } from 'vitest';
 
 import { faultLines, healedLines, renderFaults } from '../../../src/cli/views/render-faults.js';

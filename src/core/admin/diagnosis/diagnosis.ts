@@ -12,7 +12,7 @@
  */
 
 import type { DiskSpace } from '../../wire/node-status.js';
-import type { NodeState } from '../status/cluster-status.js';
+import type { NodeState } from '../nodes/managed-cluster.js';
 import {
   candidatesOf,
   claimantOf,
@@ -23,7 +23,6 @@ import {
   type SnapshotStep,
 } from '../status/cluster-overview.js';
 import type { Difference } from '../status/compare-states.js';
-import { spareNodes } from './spare-nodes.js';
 
 export type Diagnosis =
   | {
@@ -189,4 +188,25 @@ export function linkNames(links: readonly { from: number; to: number }[]): reado
 
 function pidsOf(nodes: readonly NodeOverview[]): readonly number[] {
   return nodes.map((node) => node.pid);
+}
+
+/** How many arbitrary nodes may fail, with the links as they are, before no node can lead. */
+function spareNodes(picture: ClusterOverview): number {
+  const needed = quorumSize(picture);
+  // A full disk accepts nothing: its node is as good as gone.
+  const full = picture.nodes.filter((node) => node.isDiskFull).map(({ pid }) => pid);
+  const nodes = picture.nodes.filter((node) => node.isAnswering && !node.isDiskFull);
+  const canLead = (gone: readonly number[]) =>
+    nodes.some(({ pid, reaches }) => {
+      const heard = reaches.filter((peer) => ![...gone, ...full].includes(peer)).length;
+      return !gone.includes(pid) && heard + 1 >= needed;
+    });
+  const survivesAny = (count: number, gone: readonly number[] = [], from = 0): boolean => {
+    if (gone.length === count) return canLead(gone);
+    const rest = nodes.slice(from);
+    return rest.every(({ pid }, index) => survivesAny(count, [...gone, pid], from + index + 1));
+  };
+  let count = 0;
+  while (count < nodes.length && survivesAny(count + 1)) count += 1;
+  return canLead([]) ? count : 0;
 }

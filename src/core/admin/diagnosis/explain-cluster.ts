@@ -8,9 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { NEW_FOR_MS, overviewOf, type ClusterOverview } from '../status/cluster-overview.js';
 import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
 import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.js';
 import { explainStuck, type StuckExplanation } from './why-stuck.js';
+import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface LookOptions {
   readonly timeoutMs?: number | undefined;
@@ -21,7 +21,7 @@ const MAX_LOOKS = 10;
 
 /** Looks again while a node has just started and not heard the others yet, which looks like a fault. */
 export async function collectOverview(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: LookOptions,
 ): Promise<{ readonly status: ClusterStatus; readonly picture: ClusterOverview }> {
   for (let looks = 1; ; looks++) {
@@ -49,7 +49,7 @@ export interface ClusterExplanation {
 }
 
 export async function explainCluster(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: LookOptions,
 ): Promise<ClusterExplanation> {
   const { picture } = await collectOverview(cluster, options);

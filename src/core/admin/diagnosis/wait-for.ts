@@ -5,14 +5,42 @@
  */
 
 import { OmnikvError } from '../../errors.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { askUntil, servingLeader, type NodeAnswer } from '../nodes/node-contact.js';
+import { askUntil, servingLeader } from '../nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../nodes/current-members.js';
 import type { Membership } from '../../membership.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import { describeAnswers } from '../status/cluster-status.js';
 import { diagnose } from './diagnosis.js';
-import type { WaitCondition } from './wait-condition.js';
+import type { ManagedCluster, NodeAnswer } from '../nodes/managed-cluster.js';
+
+export type WaitCondition =
+  | { readonly kind: 'leader' }
+  /** As many nodes answer as a quorum needs. */
+  | { readonly kind: 'quorum' }
+  /** Every node answers and has decided what the leader had when it was asked. */
+  | { readonly kind: 'synced' }
+  | { readonly kind: 'decided'; readonly idx: number }
+  | { readonly kind: 'node'; readonly pid: number; readonly state: 'up' | 'down' };
+
+const ALLOWED = 'leader, quorum, synced, decided=N, node=N:up, node=N:down';
+
+/** Throws `OMNIKV_USAGE`, or `OMNIKV_UNKNOWN_NODE`. */
+export function parseWaitCondition(text: string, pids: readonly number[]): WaitCondition {
+  if (text === 'leader' || text === 'quorum' || text === 'synced') return { kind: text };
+  const decided = /^decided=([0-9]{1,15})$/.exec(text);
+  if (decided !== null) return { kind: 'decided', idx: Number(decided[1]) };
+  const node = /^node=([0-9]{1,10}):(up|down)$/.exec(text);
+  if (node === null) {
+    const message = `${JSON.stringify(text)} is nothing to wait for; allowed: ${ALLOWED}`;
+    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv wait --for leader'] });
+  }
+  const pid = Number(node[1]);
+  if (!pids.includes(pid)) {
+    const message = `there is no node ${pid} in this cluster (nodes ${pids.join(', ')})`;
+    throw new OmnikvError('OMNIKV_UNKNOWN_NODE', message);
+  }
+  return { kind: 'node', pid, state: node[2] === 'up' ? 'up' : 'down' };
+}
 
 export interface WaitForOptions {
   readonly condition: WaitCondition;
@@ -22,7 +50,7 @@ export interface WaitForOptions {
 }
 
 /** Throws `OMNIKV_WAIT_TIMEOUT` (exit 124), naming what is missing. */
-export async function waitFor(cluster: Cluster, options: WaitForOptions): Promise<void> {
+export async function waitFor(cluster: ManagedCluster, options: WaitForOptions): Promise<void> {
   const { condition, timeoutMs, signal } = options;
   const startedMs = performance.now();
   await askUntil(cluster, timeoutMs, async (answers, isOver) => {
@@ -38,7 +66,7 @@ export async function waitFor(cluster: Cluster, options: WaitForOptions): Promis
 
 /** A leader notices only at the end of a heartbeat round; what cut it off shows at once. */
 async function whoLostQuorum(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   { kind }: WaitCondition,
   answers: readonly NodeAnswer[],
 ): Promise<string | undefined> {

@@ -12,7 +12,7 @@ import {
   type ClusterOverview,
   type NodeOverview,
 } from '../status/cluster-overview.js';
-import type { NodeState } from '../status/cluster-status.js';
+import type { NodeState } from '../nodes/managed-cluster.js';
 import { linkNames } from './diagnosis.js';
 
 /** As `why --json` shows it. */

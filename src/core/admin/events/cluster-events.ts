@@ -13,7 +13,7 @@ import {
   quorumSize,
   type ClusterOverview,
 } from '../status/cluster-overview.js';
-import type { NodeState } from '../status/cluster-status.js';
+import type { NodeState } from '../nodes/managed-cluster.js';
 import type { LinkOverview } from '../status/link-overview.js';
 import { linkNames } from '../diagnosis/diagnosis.js';
 

@@ -6,13 +6,8 @@
  */
 
 import type { Client } from '../../client/index.js';
-import { encodeLinksFile, readLinksFile, type LinksFile } from '../../config/links-file.js';
 import { OmnikvError } from '../../errors.js';
 import type { DirectedFault } from '../../wire/link-fault.js';
-import { withCliLock, type OnStep } from '../../cluster/directory/cli-lock.js';
-import { reading, writeFileAtomically } from '../../cluster/directory/cluster-files.js';
-import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
 import {
   faultsOf,
   withFaults,
@@ -22,7 +17,8 @@ import {
   type LinkChange,
 } from './link-changes.js';
 import type { DirectedLink } from './link-spec.js';
-import { inspectNodes, isLive } from '../../cluster/processes/node-process.js';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
+import type { LinksFile } from '../../config/links-file.js';
 
 export interface BreakLinksOptions {
   readonly links: readonly DirectedLink[];
@@ -59,14 +55,12 @@ export interface LinksReport {
 const RELOAD_TIMEOUT_MS = 1_000;
 
 /** What is wrong with the links now, also while no node runs. */
-export function linkFaultsOf({ fileSystem, layout }: Cluster): readonly DirectedFault[] {
-  const path = layout.linksFile;
-  const file = reading(path, () => readLinksFile({ fileSystem, path }));
-  return withoutExpired(file, Date.now()).faults;
+export function linkFaultsOf(cluster: ManagedCluster): readonly DirectedFault[] {
+  return withoutExpired(cluster.readLinks(), Date.now()).faults;
 }
 
 export async function breakLinks(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: BreakLinksOptions,
 ): Promise<LinksReport> {
   const { links, change, durationMs } = options;
@@ -84,7 +78,10 @@ export async function breakLinks(
  * Idempotent (U7). The nodes are told even if the file had no fault: one of them may have missed a
  * change.
  */
-export async function healLinks(cluster: Cluster, options: HealLinksOptions): Promise<LinksReport> {
+export async function healLinks(
+  cluster: ManagedCluster,
+  options: HealLinksOptions,
+): Promise<LinksReport> {
   const { links } = options;
   const { before, after } = await changeLinksFile(cluster, options, (file) =>
     withoutFaults(file, links),
@@ -94,38 +91,35 @@ export async function healLinks(cluster: Cluster, options: HealLinksOptions): Pr
   return { changed, faults: after.faults, unreached };
 }
 
-/** Under the lock, so that no command undoes what another has just written (S8). */
 async function changeLinksFile(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: { readonly onStep?: OnStep | undefined },
   change: (file: LinksFile, nowEpochMs: number) => LinksFile,
 ): Promise<{ readonly before: LinksFile; readonly after: LinksFile }> {
-  const { fileSystem, layout } = cluster;
-  const path = layout.linksFile;
-  return await withCliLock(cluster, options, () => {
+  let changed!: { readonly before: LinksFile; readonly after: LinksFile };
+  await cluster.updateLinks((file) => {
     const nowEpochMs = Date.now();
-    const file = reading(path, () => readLinksFile({ fileSystem, path }));
     const before = withoutExpired(file, nowEpochMs);
-    const after = change(before, nowEpochMs);
-    writeFileAtomically(fileSystem, path, encodeLinksFile(after));
-    return { before, after };
-  });
+    changed = { before, after: change(before, nowEpochMs) };
+    return changed.after;
+  }, options.onStep);
+  return changed;
 }
 
-/** Has those of the nodes that run read the file anew. */
+/** Tells the running nodes among `pids` to reload the link faults. */
 export async function tellNodes(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   pids: readonly number[],
 ): Promise<readonly UnreachedNode[]> {
-  const found = (await inspectNodes(cluster, pids)).filter(({ process }) => isLive(process));
-  const paused = found.filter(({ process }) => process.kind === 'paused');
-  const live = found.filter((node) => !paused.includes(node));
-  const unreached = paused.map(({ pid }) => ({ pid, problem: 'it is paused' }));
+  const states = await Promise.all(pids.map(cluster.stateOf));
+  const live = pids.filter((_, at) => states[at] === 'running' || states[at] === 'starting');
+  const paused = pids.filter((_, at) => states[at] === 'paused');
+  const unreached = paused.map((pid) => ({ pid, problem: 'it is paused' }));
   // A cluster that never ran has no socket directory to connect through.
   if (live.length === 0) return unreached;
-  const client = await connectToCluster(cluster);
+  const client = await cluster.connect();
   try {
-    const problems = await Promise.all(live.map(async ({ pid }) => await tell(client, pid)));
+    const problems = await Promise.all(live.map(async (pid) => await tell(client, pid)));
     return [...unreached, ...problems.flat()].sort((a, b) => a.pid - b.pid);
   } finally {
     client.close();

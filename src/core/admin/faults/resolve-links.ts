@@ -2,7 +2,6 @@
  * `leader>followers`, `2-others`, `1,2/3` → the directed links that they mean at this moment.
  */
 
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
 import {
   linksOfSpec,
   linksOfSplit,
@@ -13,13 +12,14 @@ import {
   type LinkSpec,
 } from './link-spec.js';
 import { resolveSelectors } from '../nodes/selectors.js';
+import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 /** All nodes that are not on the other side of the link. */
 export const OTHERS = 'others';
 
 /** Throws `OMNIKV_USAGE`, `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
 export async function resolveLinks(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   texts: readonly string[],
 ): Promise<readonly DirectedLink[]> {
   if (texts.some((text) => text.includes('/'))) return await resolveSplit(cluster, texts);
@@ -30,7 +30,10 @@ export async function resolveLinks(
   return uniqueLinks(links);
 }
 
-async function resolveSpec(cluster: Cluster, spec: LinkSpec): Promise<readonly DirectedLink[]> {
+async function resolveSpec(
+  cluster: ManagedCluster,
+  spec: LinkSpec,
+): Promise<readonly DirectedLink[]> {
   if (spec.left === OTHERS) {
     const right = await resolveSide(cluster, spec.right);
     return linksOfSpec(spec, without(cluster, right), right);
@@ -44,17 +47,17 @@ async function resolveSpec(cluster: Cluster, spec: LinkSpec): Promise<readonly D
   return linksOfSpec(spec, left, await resolveSide(others, spec.right));
 }
 
-function without({ pids }: Cluster, named: readonly number[]): readonly number[] {
+function without({ pids }: ManagedCluster, named: readonly number[]): readonly number[] {
   return pids.filter((pid) => !named.includes(pid));
 }
 
-async function resolveSide(cluster: Cluster, side: string): Promise<readonly number[]> {
+async function resolveSide(cluster: ManagedCluster, side: string): Promise<readonly number[]> {
   return await resolveSelectors(cluster, { selectors: [side], fallback: 'all' });
 }
 
 /** A split is written with or without blanks around its `/`. */
 async function resolveSplit(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   texts: readonly string[],
 ): Promise<readonly DirectedLink[]> {
   const groups: (readonly number[])[] = [];

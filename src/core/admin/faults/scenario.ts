@@ -7,11 +7,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { OnStep } from '../../cluster/directory/cli-lock.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
 import { breakLinks, healLinks, type LinksReport } from './link-faults.js';
-import { NodeContact } from '../nodes/node-contact.js';
-import { requireWhole } from '../../cluster/processes/node-process.js';
+import { NodeContact, requireRunning } from '../nodes/node-contact.js';
 import {
   parseScenario,
   planScenario,
@@ -21,6 +18,7 @@ import {
   type ScenarioRole,
 } from './scenario-plan.js';
 import { resolveSelectors } from '../nodes/selectors.js';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
 
 export interface ScenarioOptions {
   /** As typed. */
@@ -47,7 +45,7 @@ const POLL_MS = 20;
 
 /** Throws `OMNIKV_USAGE`, `OMNIKV_NODE_DOWN` if a node does not run, `OMNIKV_NO_QUORUM`. */
 export async function runScenario(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: ScenarioOptions,
 ): Promise<ScenarioReport> {
   const name = parseScenario(options.name);
@@ -57,7 +55,7 @@ export async function runScenario(
   }
   const { pids } = cluster;
   requireEnoughNodes(pids);
-  await requireWhole(cluster, (pid, kind) => {
+  await requireRunning(cluster, (pid, kind) => {
     return `node ${pid} is ${kind}: a scenario begins with a whole cluster`;
   });
   const [leader = 0] = await resolveSelectors(cluster, { selectors: ['leader'], fallback: 'all' });
@@ -77,7 +75,7 @@ export async function runScenario(
 
 /** Ends as soon as the hub lacks a decided entry; without writes none comes, and then it ends too. */
 async function fallBehind(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   { onStep }: ScenarioOptions,
   plan: ScenarioPlan,
 ): Promise<ScenarioReport['lag']> {

@@ -9,24 +9,13 @@
 import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
 import { MAX_PID } from '../../limits.js';
 import type { Configuration, FlexibleQuorum } from '../../membership.js';
-import { machine } from '../../platform/machine.js';
-import { withCliLock, type OnStep } from '../../cluster/directory/cli-lock.js';
-import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import {
-  endedError,
-  launchNodes,
-  type LaunchedNode,
-} from '../../cluster/processes/launch-nodes.js';
-import { askUntil, servingLeader, type NodeAnswer } from '../nodes/node-contact.js';
+import { askUntil, servingLeader } from '../nodes/node-contact.js';
 import { moveLeader } from './move-leader.js';
-import { waitUntilGone } from '../../cluster/processes/node-process.js';
-import { stopNodes } from '../../cluster/processes/stop-nodes.js';
 import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeRemark } from '../diagnosis/describe-diagnosis.js';
 import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from '../nodes/current-members.js';
-import { joiningPids, makeNode, retireNode } from '../../cluster/local-members.js';
+import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
 
 export interface MemberChange {
   readonly addedCount: number;
@@ -43,8 +32,28 @@ export interface MemberReport {
   readonly removed: readonly { readonly pid: number; readonly movedTo: string }[];
 }
 
+/** Creates, starts and retires nodes, wherever they run. */
+export interface NodeProvisioner {
+  /** Excludes other membership changes. Throws `OMNIKV_CLUSTER_BUSY`. */
+  lock(): Promise<{ release(): Promise<void> | void }>;
+  /** Nodes that were created and have never been members, ascending. */
+  joiningPids(inForce: Configuration): readonly number[];
+  /** Also completes a node that an interrupted command left half created. */
+  create(pids: readonly number[], members: readonly number[]): Promise<void>;
+  start(pids: readonly number[]): Promise<readonly JoiningNode[]>;
+  stop(pids: readonly number[]): Promise<unknown>;
+  /** Moves the data of stopped nodes aside. */
+  retire(pids: readonly number[]): Promise<MemberReport['removed']>;
+}
+
+export interface JoiningNode {
+  readonly pid: number;
+  /** Why the node has exited, or undefined while it runs. */
+  failure(): Promise<OmnikvError | undefined>;
+}
+
 /** While these are the answers, waiting may help: the new nodes learn, or another leader comes. */
-const PASSING: ReadonlySet<ErrorId> = new Set([
+const TRANSIENT: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_MEMBERS_BEHIND',
   'OMNIKV_RECONFIGURING',
   'OMNIKV_NOT_LEADER',
@@ -54,7 +63,7 @@ const PASSING: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_UNREACHABLE',
 ]);
 const ATTEMPT_MS = 1_000;
-const LOOK_MS = 5_000;
+const QUERY_MS = 5_000;
 const SILENT = 'the new nodes do not answer yet';
 /** Under load the last part comes bit by bit. */
 const LEARNED_PERCENT = 90;
@@ -64,20 +73,25 @@ const LEARNED_PERCENT = 90;
  * `OMNIKV_WAIT_TIMEOUT` if the new nodes have not learned in time, and `OMNIKV_UNKNOWN_OUTCOME` if the change was proposed
  * and nobody has said what became of it.
  */
-export async function changeMembers(cluster: Cluster, change: MemberChange): Promise<MemberReport> {
-  const guard = await holdMembers(cluster);
+export async function changeMembers(
+  cluster: ManagedCluster,
+  provisioner: NodeProvisioner,
+  change: MemberChange,
+): Promise<MemberReport> {
+  const guard = await provisioner.lock();
   try {
-    const { inForce, answers } = await lookAtMembers(cluster, change);
-    refuseNonsense(cluster, inForce, change);
+    const { inForce, answers } = await queryMembers(cluster, change);
+    validateChange(cluster, inForce, change);
     let configuration = inForce;
     const added: number[] = [];
     for (const step of stepsOf(change, answers)) {
-      const taken = await takeStep(cluster, step);
+      const taken = await takeStep(cluster, provisioner, step);
       configuration = taken.configuration;
       added.push(...taken.added);
     }
     // Only now: the same command again must still know whom it names.
-    const removed = await retire(cluster, change);
+    const leaving = change.removed.filter((pid) => cluster.pids.includes(pid));
+    const removed = leaving.length === 0 ? [] : await provisioner.retire(leaving);
     return { configuration, added, removed };
   } finally {
     await guard.release();
@@ -105,27 +119,17 @@ function stepsOf(change: MemberChange, answers: readonly NodeAnswer[]): readonly
 
 /** Then a leader of the new members serves, and whoever has left runs no more (M8). */
 async function takeStep(
-  cluster: Cluster,
+  cluster: ManagedCluster,
+  provisioner: NodeProvisioner,
   step: Step,
 ): Promise<Pick<MemberReport, 'configuration' | 'added'>> {
-  const { inForce, leader } = await lookAtMembers(cluster, step);
+  const { inForce, leader } = await queryMembers(cluster, step);
   if (step.removed.includes(leader.pid)) await replaceLeader(cluster, inForce, step);
-  const added = await prepareNodes(cluster, inForce, step);
-  const configuration = await new Change(cluster, step, added).run();
+  const added = await prepareNodes(provisioner, inForce, step);
+  const configuration = await new Change({ cluster, provisioner }, step, added).run();
   const pids = step.removed.filter((pid) => cluster.pids.includes(pid));
-  if (pids.length > 0) await stopNodes(cluster, { pids, onStep: step.onStep });
+  if (pids.length > 0) await provisioner.stop(pids);
   return { configuration, added };
-}
-
-/** One such command at a time; the kernel lets go of it when the process ends. */
-async function holdMembers({ layout }: Cluster) {
-  try {
-    return await machine.guard.acquire(`members-${layout.identity}`);
-  } catch (error) {
-    if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
-    const message = `another omnikv member command is changing the members of ${layout.directory}`;
-    throw new OmnikvError('OMNIKV_CLUSTER_BUSY', message);
-  }
 }
 
 interface Members {
@@ -134,8 +138,11 @@ interface Members {
   readonly answers: readonly NodeAnswer[];
 }
 
-async function lookAtMembers(cluster: Cluster, { timeoutMs }: MemberChange): Promise<Members> {
-  return await askUntil(cluster, Math.min(timeoutMs, LOOK_MS), (answers, isOver) => {
+async function queryMembers(
+  cluster: ManagedCluster,
+  { timeoutMs }: MemberChange,
+): Promise<Members> {
+  return await askUntil(cluster, Math.min(timeoutMs, QUERY_MS), (answers, isOver) => {
     const leader = servingLeader(answers);
     const inForce = newestConfiguration(answers);
     if (leader !== undefined && inForce !== undefined) return { inForce, leader, answers };
@@ -159,7 +166,11 @@ function ofEarlierVersion(): OmnikvError {
   });
 }
 
-function refuseNonsense(cluster: Cluster, inForce: Configuration, change: MemberChange): void {
+function validateChange(
+  cluster: ManagedCluster,
+  inForce: Configuration,
+  change: MemberChange,
+): void {
   const { members } = inForce;
   const isRemoved = (pid: number): boolean => change.removed.includes(pid);
   if (change.addedCount === 0 && members.every(isRemoved)) {
@@ -174,7 +185,7 @@ function refuseNonsense(cluster: Cluster, inForce: Configuration, change: Member
 
 /** A leader that leaves hands over first: else writes wait for the change, and for the next leader after it. */
 async function replaceLeader(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   { members }: Configuration,
   { leaving, onStep }: Step,
 ): Promise<void> {
@@ -183,7 +194,7 @@ async function replaceLeader(
   // Of several the leader knows best who can lead soonest, if it may choose any.
   const to = others.length === members.length - 2 ? undefined : first;
   try {
-    const { from, leader } = await moveLeader(cluster, { to, timeoutMs: LOOK_MS });
+    const { from, leader } = await moveLeader(cluster, { to, timeoutMs: QUERY_MS });
     onStep?.(`node ${leader} leads instead of node ${from}`);
   } catch (error) {
     // The next configuration finds a leader by itself (M11).
@@ -191,34 +202,32 @@ async function replaceLeader(
   }
 }
 
-type JoiningNode = Exclude<LaunchedNode, { readonly kind: 'refused' }>;
-
 /** As many as are wanted, that are no members yet. */
 async function prepareNodes(
-  cluster: Cluster,
+  provisioner: NodeProvisioner,
   inForce: Configuration,
-  { addedCount, removed, leaving, onStep }: Step,
+  { addedCount, removed, leaving }: Step,
 ): Promise<readonly number[]> {
   // The same command again: what has left already needs no new node in its place.
   const stillIn = removed.filter((pid) => inForce.members.includes(pid));
   const neededCount = removed.length === 0 ? addedCount : Math.min(addedCount, stillIn.length);
-  const left = joiningPids(cluster, inForce).filter((pid) => !leaving.includes(pid));
+  const joining = provisioner.joiningPids(inForce);
+  const left = joining.filter((pid) => !leaving.includes(pid));
   const taken = left.slice(0, neededCount);
-  const lastPid = Math.max(inForce.lastPid, ...joiningPids(cluster, inForce));
+  const lastPid = Math.max(inForce.lastPid, ...joining);
   const made = Array.from({ length: neededCount - taken.length }, (_, at) => lastPid + 1 + at);
   if (made.some((pid) => pid > MAX_PID)) {
     throw new OmnikvError('OMNIKV_USAGE', `no node can have an id above ${MAX_PID}`);
   }
   const pids = [...taken, ...made];
-  await withCliLock(cluster, { onStep, needsSpace: true }, () => {
-    for (const pid of pids) makeNode(cluster, { pid, members: inForce.members });
-  });
+  await provisioner.create(pids, inForce.members);
   return pids;
 }
 
 /** One change, from what was asked for to a leader that serves with the new members (M8). */
 class Change {
-  readonly #cluster: Cluster;
+  readonly #cluster: ManagedCluster;
+  readonly #provisioner: NodeProvisioner;
   readonly #change: Step;
   /** Who shall be in. */
   readonly #added: readonly number[];
@@ -230,15 +239,20 @@ class Change {
   /** Shown last, of each new node: under load the log grows while it is learned. */
   readonly #learned = new Map<number, number>();
 
-  constructor(cluster: Cluster, change: Step, added: readonly number[]) {
+  constructor(
+    { cluster, provisioner }: { cluster: ManagedCluster; provisioner: NodeProvisioner },
+    change: Step,
+    added: readonly number[],
+  ) {
     this.#cluster = cluster;
+    this.#provisioner = provisioner;
     this.#change = change;
     this.#added = added;
   }
 
   async run(): Promise<Configuration> {
     await this.#launch(this.#added.slice(0, 1));
-    const client = await connectToCluster(this.#cluster);
+    const client = await this.#cluster.connect();
     try {
       return await askUntil(this.#cluster, this.#change.timeoutMs, async (answers, isOver) => {
         await this.#throwIfEnded();
@@ -250,7 +264,7 @@ class Change {
         const isLed = leader?.status?.configuration?.configurationId === inForce?.configurationId;
         if (isChanged && isLed) return inForce;
         if (isOver || this.#change.signal?.aborted === true) throw this.#unfinished();
-        this.#throwIfNoRoom(answers);
+        this.#throwIfDiskFull(answers);
         this.#showProgress(answers);
         if (this.#joining.length < this.#added.length) {
           await this.#launchNext();
@@ -281,13 +295,7 @@ class Change {
   }
 
   async #launch(pids: readonly number[]): Promise<void> {
-    if (pids.length === 0) return;
-    const { onStep } = this.#change;
-    const options = { pids, purpose: 'start', channel: 'none', onStep } as const;
-    for (const node of await launchNodes(this.#cluster, options)) {
-      if (node.kind === 'refused') throw node.error;
-      this.#joining.push(node);
-    }
+    if (pids.length > 0) this.#joining.push(...(await this.#provisioner.start(pids)));
   }
 
   /** All of them have answered. */
@@ -326,7 +334,7 @@ class Change {
       this.#wasProposed = true;
     } catch (error) {
       const code = errorIdOf(error);
-      if (code === undefined || !PASSING.has(code)) throw error;
+      if (code === undefined || !TRANSIENT.has(code)) throw error;
       this.#problem = (error as OmnikvError).message;
       // An answer that was lost says nothing about the request.
       if (code === 'OMNIKV_TIMEOUT' || code === 'OMNIKV_UNREACHABLE') this.#wasProposed = true;
@@ -335,23 +343,23 @@ class Change {
 
   async #throwIfEnded(): Promise<void> {
     for (const node of this.#joining) {
-      if (!(await waitUntilGone(node.identity, 0))) continue;
-      const error = await endedError(this.#cluster, node);
+      const error = await node.failure();
+      if (error === undefined) continue;
       // Once it may be in, `add` again would add another one.
       if (error.code !== 'OMNIKV_NODE_EXITED' || this.#wasProposed) throw error;
-      const suggestions = [...error.suggestions, goesOn(this.#change)];
+      const suggestions = [...error.suggestions, resumeHint(this.#change)];
       throw new OmnikvError(error.code, error.message, { suggestions });
     }
   }
 
-  #throwIfNoRoom(answers: readonly NodeAnswer[]): void {
+  #throwIfDiskFull(answers: readonly NodeAnswer[]): void {
     for (const { pid } of this.#wasProposed ? [] : this.#joining) {
       const step = snapshotStepOf(answerOf(answers, pid)?.status);
       if (step?.kind !== 'noRoom') continue;
       throw new OmnikvError('OMNIKV_DISK_FULL', describeRemark(step), {
         suggestions: [
           'free space there: a node takes up to three times that, and 100 MB',
-          goesOn(this.#change),
+          resumeHint(this.#change),
           `omnikv member remove ${pid} gives it up`,
         ],
       });
@@ -382,7 +390,7 @@ class Change {
         suggestions:
           this.#change.removed.length === 0
             ? ['omnikv member list']
-            : ['omnikv member list', goesOn(this.#change)],
+            : ['omnikv member list', resumeHint(this.#change)],
       });
     }
     // Of several that are replaced, others may have left already.
@@ -393,13 +401,13 @@ class Change {
         : `node ${removed.join(', ')} did not leave`;
     const message = `${what} ${when}: ${this.#problem}`;
     return new OmnikvError(isInterrupted ? 'OMNIKV_INTERRUPTED' : 'OMNIKV_WAIT_TIMEOUT', message, {
-      suggestions: [goesOn(this.#change), 'omnikv member list'],
+      suggestions: [resumeHint(this.#change), 'omnikv member list'],
     });
   }
 }
 
 /** With numbers: another node may be the leader by now. */
-function goesOn({ addedCount, leaving }: Step): string {
+function resumeHint({ addedCount, leaving }: Step): string {
   const pids = leaving.join(',');
   const replaced = addedCount > 0 ? 'replace' : 'remove';
   const command = leaving.length === 0 ? `add --count ${addedCount}` : `${replaced} ${pids}`;
@@ -408,16 +416,4 @@ function goesOn({ addedCount, leaving }: Step): string {
 
 function answerOf(answers: readonly NodeAnswer[], pid: number): NodeAnswer | undefined {
   return answers.find((answer) => answer.pid === pid && answer.status !== undefined);
-}
-
-/** Moves the data aside of those who have left. */
-async function retire(
-  cluster: Cluster,
-  { removed, onStep }: MemberChange,
-): Promise<MemberReport['removed']> {
-  const pids = removed.filter((pid) => cluster.pids.includes(pid));
-  if (pids.length === 0) return [];
-  return await withCliLock(cluster, { onStep }, () => {
-    return pids.map((pid) => ({ pid, movedTo: retireNode(cluster, pid) }));
-  });
 }

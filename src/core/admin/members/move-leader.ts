@@ -5,11 +5,9 @@
  * election like any other.
  */
 
-import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { askUntil } from '../nodes/node-contact.js';
-import { downError, inspectNode } from '../../cluster/processes/node-process.js';
+import { askUntil, requireRunning } from '../nodes/node-contact.js';
 import { findLeader } from '../nodes/selectors.js';
+import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface MoveLeaderOptions {
   /** Default: the node that can lead soonest. */
@@ -25,16 +23,20 @@ export interface MoveLeaderReport {
 
 /** OMNIKV_NO_QUORUM: nobody leads. OMNIKV_NODE_DOWN, OMNIKV_NOT_HANDED_OVER: the leader leads on. */
 export async function moveLeader(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   { to, timeoutMs }: MoveLeaderOptions,
 ): Promise<MoveLeaderReport> {
   const deadlineMs = performance.now() + timeoutMs;
   const leftMs = () => Math.max(1, deadlineMs - performance.now());
-  const client = await connectToCluster(cluster);
+  const client = await cluster.connect();
   try {
     const { leader: from } = await findLeader(cluster, timeoutMs);
     if (from === to) return { outcome: 'ledAlready', from, leader: from };
-    if (to !== undefined) await mustRun(cluster, to);
+    if (to !== undefined && (await cluster.stateOf(to)) !== 'starting') {
+      await requireRunning(cluster, (pid, state) => `node ${pid} cannot lead: it is ${state}`, [
+        to,
+      ]);
+    }
     const leader = await client.moveLeader({ to, deadlineMs: leftMs() });
     // So that the next command finds it ready; it leads whether or not it says so in time.
     await askUntil(cluster, leftMs(), (answers, isOver) => {
@@ -45,10 +47,4 @@ export async function moveLeader(
   } finally {
     client.close();
   }
-}
-
-async function mustRun(cluster: Cluster, pid: number): Promise<void> {
-  const process = await inspectNode(cluster, pid);
-  if (process.kind === 'running' || process.kind === 'starting') return;
-  throw downError(pid, process, `node ${pid} cannot lead: it is ${process.kind}`);
 }

@@ -5,15 +5,9 @@
  * whether waiting makes sense; the protocol judges for itself.
  */
 
-import {
-  membershipOf,
-  type Configuration,
-  type FlexibleQuorum,
-  type Membership,
-} from '../../membership.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { nodeConfigOf, untilChanged } from '../../cluster/directory/file-cache.js';
-import { NodeContact, type NodeAnswer } from './node-contact.js';
+import type { Configuration, FlexibleQuorum, Membership } from '../../membership.js';
+import { NodeContact } from './node-contact.js';
+import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
 
 const ASK_MS = 500;
 
@@ -31,10 +25,10 @@ export function newestConfiguration(
 }
 
 export async function membersInForce(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   answers: readonly Pick<NodeAnswer, 'status'>[],
 ): Promise<Membership> {
-  return newestConfiguration(answers) ?? (await membersByFiles(cluster));
+  return newestConfiguration(answers) ?? (await cluster.storedMembership());
 }
 
 export function standingOf(pid: number, { members, lastPid }: Configuration): Standing {
@@ -48,7 +42,7 @@ export function quorumSizeOf({ readQuorumSize, writeQuorumSize }: FlexibleQuorum
 }
 
 /** Which members are missing, and how many a leader needs. */
-export async function whoRuns(cluster: Cluster) {
+export async function whoRuns(cluster: ManagedCluster) {
   const contact = new NodeContact(cluster);
   const answers = await contact.ask(cluster.pids, ASK_MS).finally(() => contact.close());
   const membership = await membersInForce(cluster, answers);
@@ -60,42 +54,4 @@ export async function whoRuns(cluster: Cluster) {
   const paused = pidsOf((kind) => kind === 'paused');
   const running = members.length - down.length - paused.length;
   return { down, paused, running, of: members.length, needed: quorumSizeOf(membership) };
-}
-
-/**
- * All nodes that have a file. Quorum sizes are those that the data was written with, unless the number of nodes has
- * changed since; majorities if no file can be read: start will say so.
- */
-export async function membersByFiles(cluster: Cluster): Promise<Membership> {
-  const { fileSystem, layout, pids } = cluster;
-  const { readMembershipFile } = await import('../../storage/index.js');
-  const attempts = [
-    ...pids.map((pid) => () => {
-      const data = layout.nodeDataDirectory(pid);
-      const stored = untilChanged(cluster, `${data}/members.json`, () => {
-        return readMembershipFile(fileSystem, data);
-      });
-      const { readQuorumSize, writeQuorumSize, peers = [] } = stored ?? {};
-      if (readQuorumSize === undefined || writeQuorumSize === undefined) return undefined;
-      return { readQuorumSize, writeQuorumSize, nodeCount: peers.length + 1 };
-    }),
-    ...pids.map((pid) => async () => {
-      const { membership } = (await nodeConfigOf(cluster, pid)).omniPaxos;
-      return { ...membership, nodeCount: membership.members.length };
-    }),
-  ];
-  const [pid = 1, ...peers] = pids;
-  const byDefault = membershipOf({ configurationId: 1, pid, peers });
-  for (const attempt of attempts) {
-    try {
-      const found = await attempt();
-      if (found === undefined) continue;
-      const { readQuorumSize, writeQuorumSize, nodeCount } = found;
-      const isOfToday = nodeCount === pids.length;
-      return isOfToday ? { ...byDefault, readQuorumSize, writeQuorumSize } : byDefault;
-    } catch {
-      continue;
-    }
-  }
-  return byDefault;
 }

@@ -6,35 +6,26 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Client, NodeStatus } from '../../client/index.js';
+import type { Client } from '../../client/index.js';
 import { OmnikvError } from '../../errors.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { inspectNode, type NodeProcess } from '../../cluster/processes/node-process.js';
-
-export interface NodeAnswer {
-  readonly pid: number;
-  readonly process: NodeProcess;
-  readonly status: NodeStatus | undefined;
-  /** Why there is no status of a node that runs. */
-  readonly problem: string | undefined;
-}
+import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
 
 const POLL_MS = 20;
-/** What has taken long will hardly end in this moment, and each look takes a little from the cluster's clients. */
+/** The poll interval grows with the time already waited, because each poll slows the nodes a little. */
 const POLL_SHARE = 0.05;
-const MAX_REST_MS = 300;
-const LOOK_MS = 50;
+const MAX_PAUSE_MS = 300;
+const STATE_POLL_MS = 50;
 /** A node that hangs does not hold up what the others say. */
 const MAX_ASK_MS = 1_000;
 
 /**
- * Asks all nodes again and again until `judge` makes something of their answers. Once the time
+ * Asks all nodes again and again until `evaluate` makes something of their answers. Once the time
  * `isOver`, it must do so, or throw.
  */
 export async function askUntil<Result>(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   timeoutMs: number,
-  judge: (
+  evaluate: (
     answers: readonly NodeAnswer[],
     isOver: boolean,
     contact: NodeContact,
@@ -48,27 +39,27 @@ export async function askUntil<Result>(
       const leftMs = Math.max(deadlineMs - performance.now(), 1);
       const askedAtMs = performance.now();
       const answers = await contact.ask(cluster.pids, Math.min(leftMs, MAX_ASK_MS));
-      const restMs = restAfter(performance.now() - askedAtMs);
-      const result = await judge(answers, performance.now() >= deadlineMs, contact);
+      const pauseMs = pauseAfter(performance.now() - askedAtMs);
+      const result = await evaluate(answers, performance.now() >= deadlineMs, contact);
       if (result !== undefined) return result;
-      const pollMs = Math.max(POLL_MS, restMs, POLL_SHARE * (performance.now() - startedAtMs));
-      await sleep(Math.min(pollMs, MAX_REST_MS, leftMs));
+      const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (performance.now() - startedAtMs));
+      await sleep(Math.min(pollMs, MAX_PAUSE_MS, leftMs));
     }
   } finally {
     contact.close();
   }
 }
 
-/** How long to leave nodes alone that took so long to answer: they are busy, but what happens must be seen soon. */
-export function restAfter(tookMs: number): number {
-  return Math.min(3 * tookMs, MAX_REST_MS);
+/** Nodes that respond slowly are busy, so the next poll waits longer. */
+export function pauseAfter(tookMs: number): number {
+  return Math.min(3 * tookMs, MAX_PAUSE_MS);
 }
 
 export class NodeContact {
-  readonly #cluster: Cluster;
-  #client: Client | undefined;
+  readonly #cluster: ManagedCluster;
+  #client: Promise<Client> | undefined;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: ManagedCluster) {
     this.#cluster = cluster;
   }
 
@@ -78,28 +69,26 @@ export class NodeContact {
   }
 
   async askOne(pid: number, timeoutMs: number): Promise<NodeAnswer> {
-    const process = await inspectNode(this.#cluster, pid);
+    const { stateOf, isListening } = this.#cluster;
+    const process = { kind: await stateOf(pid) };
     const silent = { pid, process, status: undefined };
     if (process.kind !== 'running') return { ...silent, problem: undefined };
-    const { fileSystem, layout } = this.#cluster;
-    if (fileSystem.status(layout.socketPath(pid)) === undefined) {
-      return { ...silent, problem: 'it does not listen yet' };
-    }
+    if (!isListening(pid)) return { ...silent, problem: 'it does not listen yet' };
     const ended = new AbortController();
-    const look = async () => {
-      if ((await inspectNode(this.#cluster, pid)).kind !== 'running') ended.abort();
+    const check = async () => {
+      if ((await stateOf(pid)) !== 'running') ended.abort();
     };
-    // One that ends while it is asked would be asked again until the deadline. Whatever keeps it from being
-    // looked at is thrown below.
-    const timer = setInterval(() => void look().catch(() => ended.abort()), LOOK_MS);
+    // The client would retry a node that exits meanwhile until the deadline. If the check itself
+    // fails, its error is thrown again below.
+    const timer = setInterval(() => void check().catch(() => ended.abort()), STATE_POLL_MS);
     try {
-      const client = await this.#connect();
+      const client = await (this.#client ??= this.#cluster.connect());
       const options = { deadlineMs: timeoutMs, signal: ended.signal };
       return { pid, process, status: await client.status(pid, options), problem: undefined };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       if (!ended.signal.aborted) return { ...silent, problem: error.message };
-      return { ...silent, process: await inspectNode(this.#cluster, pid), problem: undefined };
+      return { ...silent, process: { kind: await stateOf(pid) }, problem: undefined };
     } finally {
       clearInterval(timer);
     }
@@ -107,21 +96,16 @@ export class NodeContact {
 
   /** Whether they have taken it, their next answers tell. */
   async requestDigests(pids: readonly number[], atIdx: number): Promise<void> {
-    const client = await this.#connect();
+    const client = await (this.#client ??= this.#cluster.connect());
     const options = { deadlineMs: MAX_ASK_MS };
     await Promise.allSettled(pids.map((pid) => client.requestDigest(pid, atIdx, options)));
   }
 
   close(): void {
-    this.#client?.close();
-  }
-
-  async #connect(): Promise<Client> {
-    if (this.#client !== undefined) return this.#client;
-    const { openHandle } = await import('../../client/index.js');
-    const { clusterId, layout } = this.#cluster;
-    this.#client ??= openHandle({ clusterId, nodes: layout.endpoints() });
-    return this.#client;
+    void this.#client?.then(
+      (client) => client.close(),
+      () => undefined,
+    );
   }
 }
 
@@ -131,4 +115,27 @@ export function servingLeader(answers: readonly NodeAnswer[]): NodeAnswer | unde
     answers.filter((answer) => answer.status?.leader === pid).length;
   const serving = answers.filter((answer) => answer.status?.isServing === true);
   return [...serving].sort((a, b) => followers(b.pid) - followers(a.pid))[0];
+}
+
+export async function nodesThatAre(
+  cluster: ManagedCluster,
+  ...states: readonly NodeState[]
+): Promise<readonly number[]> {
+  const { pids } = cluster;
+  const found = await Promise.all(pids.map(cluster.stateOf));
+  return pids.filter((_, at) => states.includes(found[at]!));
+}
+
+/** Throws `OMNIKV_NODE_DOWN` for the first node that does not run, with the command that brings it back. */
+export async function requireRunning(
+  cluster: ManagedCluster,
+  describe: (pid: number, state: NodeState) => string,
+  pids = cluster.pids,
+): Promise<void> {
+  for (const pid of pids) {
+    const state = await cluster.stateOf(pid);
+    if (state === 'running') continue;
+    const next = `omnikv ${state === 'paused' ? 'resume' : 'recover'} ${pid}`;
+    throw new OmnikvError('OMNIKV_NODE_DOWN', describe(pid, state), { suggestions: [next] });
+  }
 }

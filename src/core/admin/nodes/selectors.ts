@@ -6,14 +6,13 @@
 
 import { nearestKey } from '../../config/nearest-key.js';
 import { OmnikvError } from '../../errors.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { askUntil, servingLeader } from './node-contact.js';
-import { inspectNodes } from '../../cluster/processes/node-process.js';
+import { askUntil, nodesThatAre, servingLeader } from './node-contact.js';
+import type { ManagedCluster } from './managed-cluster.js';
 
 export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
 type Word = (typeof NODE_WORDS)[number];
 
-const LEADER_PATIENCE_MS = 1_000;
+const LEADER_TIMEOUT_MS = 1_000;
 
 export interface ResolveSelectorsOptions {
   /** As typed: one word an argument, commas inside allowed. */
@@ -24,7 +23,7 @@ export interface ResolveSelectorsOptions {
 
 /** Ascending, each once. Throws `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
 export async function resolveSelectors(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: ResolveSelectorsOptions,
 ): Promise<readonly number[]> {
   const typed = options.selectors.flatMap((argument) => argument.split(/[\s,]+/));
@@ -42,7 +41,7 @@ export async function resolveSelectors(
   return [...resolved].sort((a, b) => a - b);
 }
 
-function parse(cluster: Cluster, word: string): number | Word {
+function parse(cluster: ManagedCluster, word: string): number | Word {
   // `node1`, as logs and configuration files have it.
   const digits = /^(?:node)?([0-9]+)$/.exec(word)?.[1];
   if (digits !== undefined) {
@@ -60,41 +59,36 @@ function parse(cluster: Cluster, word: string): number | Word {
   );
 }
 
-async function resolveWord(cluster: Cluster, word: Word | 'paused'): Promise<readonly number[]> {
+async function resolveWord(
+  cluster: ManagedCluster,
+  word: Word | 'paused',
+): Promise<readonly number[]> {
   switch (word) {
     case 'all':
       return cluster.pids;
     case 'down':
       // Also if another process is in the node's way: starting it then reports that.
-      return await withProcess(cluster, (kind) => kind === 'down' || kind === 'stale');
+      return await nodesThatAre(cluster, 'down', 'stale');
     case 'paused':
-      return await withProcess(cluster, (kind) => kind === 'paused');
+      return await nodesThatAre(cluster, 'paused');
     case 'leader':
-      return [(await findLeader(cluster, LEADER_PATIENCE_MS)).leader];
+      return [(await findLeader(cluster, LEADER_TIMEOUT_MS)).leader];
     case 'followers': {
-      const { leader, running } = await findLeader(cluster, LEADER_PATIENCE_MS);
+      const { leader, running } = await findLeader(cluster, LEADER_TIMEOUT_MS);
       return running.filter((pid) => pid !== leader);
     }
     case 'random':
-      return pick(await withProcess(cluster, (kind) => kind === 'running'), 1, word);
+      return pick(await nodesThatAre(cluster, 'running'), 1, word);
     case 'minority': {
       const count = Math.floor((cluster.pids.length - 1) / 2);
-      return pick(await withProcess(cluster, (kind) => kind === 'running'), count, word);
+      return pick(await nodesThatAre(cluster, 'running'), count, word);
     }
   }
 }
 
-async function withProcess(
-  cluster: Cluster,
-  isWanted: (kind: string) => boolean,
-): Promise<readonly number[]> {
-  const found = await inspectNodes(cluster);
-  return found.filter(({ process }) => isWanted(process.kind)).map(({ pid }) => pid);
-}
-
 /** An election is short: a cluster that just lost its leader is given a moment. */
 export async function findLeader(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   timeoutMs: number,
 ): Promise<{ readonly leader: number; readonly running: readonly number[] }> {
   return await askUntil(cluster, timeoutMs, (answers, isOver) => {
@@ -120,6 +114,6 @@ function pick(pids: readonly number[], count: number, word: Word): readonly numb
   return picked;
 }
 
-function unknown(cluster: Cluster, reason: string): OmnikvError {
+function unknown(cluster: ManagedCluster, reason: string): OmnikvError {
   return new OmnikvError('OMNIKV_UNKNOWN_NODE', `${reason} (nodes ${cluster.pids.join(', ')})`);
 }

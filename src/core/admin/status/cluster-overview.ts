@@ -14,7 +14,8 @@ import {
 } from '../../omnipaxos/model/ballot.js';
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
 import type { Standing } from '../nodes/current-members.js';
-import { lacksRoom, type ClusterStatus, type NodeState, type NodeView } from './cluster-status.js';
+import { lacksRoom, type ClusterStatus, type NodeView } from './cluster-status.js';
+import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import type { FlexibleQuorum } from '../../membership.js';

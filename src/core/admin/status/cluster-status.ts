@@ -4,14 +4,11 @@
  * Takes no lock and changes nothing.
  */
 
-import { OmnikvError } from '../../errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import type { DirectedFault } from '../../wire/link-fault.js';
 import type { LinkStatus, NodeStatus } from '../../wire/node-status.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { nodeConfigOf } from '../../cluster/directory/file-cache.js';
 import { linkFaultsOf } from '../faults/link-faults.js';
-import { NodeContact, servingLeader, type NodeAnswer } from '../nodes/node-contact.js';
+import { NodeContact, servingLeader } from '../nodes/node-contact.js';
 import type { Configuration, FlexibleQuorum } from '../../membership.js';
 import {
   membersInForce,
@@ -20,31 +17,19 @@ import {
   type Standing,
 } from '../nodes/current-members.js';
 import { differenceOf, DigestBook, type Difference } from './compare-states.js';
+import type {
+  ManagedCluster,
+  NodeAnswer,
+  NodeDetails,
+  NodeState,
+} from '../nodes/managed-cluster.js';
 
-/**
- * `starting`: spawned, does not hold its data yet. `stale`: a process is in the node's way that is
- * not surely the node; it is never signalled (S5).
- */
-export type NodeState = 'running' | 'starting' | 'paused' | 'down' | 'stale';
-
-export interface NodeView {
+export interface NodeView extends NodeDetails {
   readonly pid: number;
   readonly standing: Standing;
   readonly state: NodeState;
-  readonly osPid: number | undefined;
-  /** ISO 8601. */
-  readonly startedAt: string | undefined;
-  readonly version: string | undefined;
-  /** Undefined if the node is not running or did not answer. */
+  /** Undefined if the node is not running or did not respond. */
   readonly status: NodeStatus | undefined;
-  /** One sentence: why there is no status, or what the run file lies about. */
-  readonly problem: string | undefined;
-  /** The file on disk says something else than what runs: `omnikv restart PID` takes it up. */
-  readonly isConfigChanged: boolean;
-  /** False: its disk is lost, or not mounted. */
-  readonly hasData: boolean;
-  /** Others may write its data, as its file system keeps no permissions. */
-  readonly isDataOpenToAll: boolean;
 }
 
 /** `degraded`: a leader serves, and a node is down, silent, cut off from another, its disk full, or its state another. */
@@ -68,7 +53,7 @@ export interface ClusterStatus {
 }
 
 export async function collectStatus(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: { readonly timeoutMs?: number | undefined } = {},
 ): Promise<ClusterStatus> {
   const contact = new NodeContact(cluster);
@@ -81,7 +66,7 @@ export async function collectStatus(
 }
 
 export async function describeAnswers(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   answers: readonly NodeAnswer[],
 ): Promise<ClusterStatus> {
   const configuration = newestConfiguration(answers);
@@ -91,7 +76,8 @@ export async function describeAnswers(
       const byItself = answer.status?.configuration === null ? 'joining' : 'member';
       const standing =
         configuration === undefined ? byItself : standingOf(answer.pid, configuration);
-      return { ...(await viewOf(cluster, answer)), standing };
+      const { pid, process, status } = answer;
+      return { ...(await cluster.detailsOf(answer)), pid, standing, state: process.kind, status };
     }),
   );
   const members = nodes.filter((node) => node.standing === 'member');
@@ -117,55 +103,12 @@ export async function describeAnswers(
 }
 
 /** A file that cannot be read breaks no status. */
-function faultsIn(cluster: Cluster): readonly DirectedFault[] {
+function faultsIn(cluster: ManagedCluster): readonly DirectedFault[] {
   try {
     return linkFaultsOf(cluster);
   } catch {
     return [];
   }
-}
-
-async function viewOf(cluster: Cluster, answer: NodeAnswer): Promise<Omit<NodeView, 'standing'>> {
-  const { pid, process, status } = answer;
-  const runFile = 'runFile' in process ? process.runFile : undefined;
-  const running = status?.configDigest ?? runFile?.configDigest;
-  const config = await compareConfig(cluster, pid, running);
-  const identityFile = `${cluster.layout.nodeDataDirectory(pid)}/IDENTITY`;
-  return {
-    pid,
-    state: process.kind,
-    osPid: process.kind === 'down' ? undefined : process.osPid,
-    startedAt: runFile?.startedAt,
-    version: status?.version ?? runFile?.version,
-    status,
-    problem: (process.kind === 'stale' ? process.problem : answer.problem) ?? config.problem,
-    isConfigChanged: config.isChanged,
-    hasData: cluster.fileSystem.status(identityFile) !== undefined,
-    isDataOpenToAll: process.kind === 'running' && isOpenToAll(cluster, pid),
-  };
-}
-
-/** A node refuses such a directory wherever `chmod` would help (D1). */
-function isOpenToAll({ fileSystem, layout }: Cluster, pid: number): boolean {
-  return ((fileSystem.status(layout.nodeDataDirectory(pid))?.mode ?? 0) & 0o022) !== 0;
-}
-
-async function compareConfig(
-  cluster: Cluster,
-  pid: number,
-  running: string | undefined,
-): Promise<{ readonly isChanged: boolean; readonly problem: string | undefined }> {
-  if (running === undefined || running === '') return { isChanged: false, problem: undefined };
-  try {
-    const { digest } = await nodeConfigOf(cluster, pid);
-    if (digest === running) return { isChanged: false, problem: undefined };
-  } catch (error) {
-    if (!(error instanceof OmnikvError)) throw error;
-  }
-  // What a restart would refuse must not be recommended.
-  const { validateCluster } = await import('../../cluster/directory/validate-cluster.js');
-  const report = (await validateCluster(cluster)).find((file) => file.pid === pid);
-  return { isChanged: true, problem: report?.error?.message };
 }
 
 /** For new entries, or for the snapshot that it needs. */

@@ -7,8 +7,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { askUntil, type NodeAnswer } from '../nodes/node-contact.js';
+import { askUntil } from '../nodes/node-contact.js';
 import {
   describeDifference,
   differenceOf,
@@ -16,6 +15,7 @@ import {
   nextDigestIdx,
   type Comparison,
 } from './compare-states.js';
+import type { ManagedCluster, NodeAnswer } from '../nodes/managed-cluster.js';
 
 export interface VerifiedNode {
   readonly pid: number;
@@ -40,7 +40,7 @@ export interface VerifyReport {
  * `OMNIKV_UNREACHABLE` if fewer than two nodes run.
  */
 export async function verifyCluster(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: { readonly timeoutMs: number },
 ): Promise<VerifyReport> {
   const book = new DigestBook();

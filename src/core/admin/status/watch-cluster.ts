@@ -9,8 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { overviewOf, type ClusterOverview } from './cluster-overview.js';
 import { describeAnswers, type ClusterStatus } from './cluster-status.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { NodeContact, restAfter } from '../nodes/node-contact.js';
+import { NodeContact, pauseAfter } from '../nodes/node-contact.js';
+import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface WatchOptions {
   /** From one look to the next; asked after each. */
@@ -34,7 +34,7 @@ const MAX_ASK_MS = 1_000;
 
 /** Resolves with the last look when the time is over; looks at least once. */
 export async function watchCluster(
-  cluster: Cluster,
+  cluster: ManagedCluster,
   options: WatchOptions,
 ): Promise<ClusterSample> {
   const { intervalMs, durationMs = Number.POSITIVE_INFINITY, signal, onLook } = options;
@@ -50,7 +50,7 @@ export async function watchCluster(
       const status = await describeAnswers(cluster, await contact.ask(cluster.pids, MAX_ASK_MS));
       const look = { status, picture: overviewOf(status), atMs: elapsed() };
       onLook(look);
-      lookMs = Math.max(lookMs + intervalMs(), elapsed() + restAfter(elapsed() - askedMs));
+      lookMs = Math.max(lookMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));
       if (lookMs >= durationMs) {
         await pause(Math.max(durationMs - elapsed(), 0));
         return look;

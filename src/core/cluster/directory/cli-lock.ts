@@ -21,6 +21,7 @@ import {
   writeFileAtomically,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
+import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 
 /** A holder that does not renew its lock loses it, whatever became of it. */
 export const LOCK_STALE_MS = 10_000;
@@ -28,9 +29,6 @@ const LOCK_UPDATE_MS = 2_000;
 const LOCK_WAIT_MS = 5_000;
 const LOCK_POLL_MS = 25;
 const SHOW_WAIT_AFTER_MS = 300;
-
-/** Told what a long command is doing: one line, without a full stop. */
-export type OnStep = (step: string) => void;
 
 type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 

@@ -12,7 +12,7 @@ import { compareBallots, compareLogs, FIRST_N, type Ballot } from '../../omnipax
 import type { LogVerification } from '../../storage/index.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { forgetRunFile, readRunFile } from './node-process.js';
-import { membersByFiles } from '../../admin/nodes/current-members.js';
+import { membersByFiles } from '../directory/stored-membership.js';
 
 type StoredState = LogVerification['state'];
 

@@ -11,7 +11,8 @@ import { readFileSync } from 'node:fs';
 import { parseFailureFile } from '../../config/run-file.js';
 import { isErrorId, OmnikvError } from '../../errors.js';
 import type { ProcessIdentity } from '../../platform/ports/processes.js';
-import { withCliLock, type OnStep } from '../directory/cli-lock.js';
+import { withCliLock } from '../directory/cli-lock.js';
+import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { ensureDirectory, readIfThere } from '../directory/cluster-files.js';
 import { checkCopy } from './copied-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -20,6 +21,7 @@ import {
   inspectNodes,
   isLive,
   STALE_ADVICE,
+  waitUntilGone,
   type NodeProcess,
 } from './node-process.js';
 import { prepareSocketDirectory } from '../directory/socket-directory.js';
@@ -128,12 +130,13 @@ function staleError(pid: number, problem: string): OmnikvError {
 /** How a node names its error where it can write no file: on a full disk, say. */
 const LAST_WORDS = /^(OMNIKV_[A-Z_]+): (.+)$/;
 
-/** The error of a node that ended: its own, if it left one. */
-export async function endedError(
+/** Why the node has exited, or undefined while it runs. */
+export async function failureOf(
   cluster: Cluster,
   node: Exclude<LaunchedNode, { kind: 'refused' }>,
-): Promise<OmnikvError> {
+): Promise<OmnikvError | undefined> {
   const { pid, identity, spawned } = node;
+  if (!(await waitUntilGone(identity, 0))) return undefined;
   forgetProcess(cluster, pid, identity.osPid);
   const { fileSystem, layout } = cluster;
   const failure = readIfThere(fileSystem, layout.failureFile(pid), parseFailureFile);

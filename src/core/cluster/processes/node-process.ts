@@ -74,22 +74,6 @@ export async function inspectNodes(
   );
 }
 
-/** Throws `OMNIKV_NODE_DOWN` with what `describe` says of the first node that does not run. */
-export async function requireWhole(
-  cluster: Cluster,
-  describe: (pid: number, kind: NodeProcess['kind']) => string,
-): Promise<void> {
-  for (const { pid, process } of await inspectNodes(cluster)) {
-    if (process.kind !== 'running') throw downError(pid, process, describe(pid, process.kind));
-  }
-}
-
-/** With the command that brings the node back. */
-export function downError(pid: number, { kind }: NodeProcess, message: string): OmnikvError {
-  const next = kind === 'paused' ? `omnikv resume ${pid}` : `omnikv recover ${pid}`;
-  return new OmnikvError('OMNIKV_NODE_DOWN', message, { suggestions: [next] });
-}
-
 /** What a command has started, and what has not said yet that it runs. */
 async function findSpawned(cluster: Cluster, pid: number): Promise<LiveProcess | undefined> {
   const file = readIfThere(cluster.fileSystem, cluster.layout.spawnFile(pid), parseSpawnFile);

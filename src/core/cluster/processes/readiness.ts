@@ -9,12 +9,12 @@ import { OmnikvError } from '../../errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../../limits.js';
 import type { Membership } from '../../membership.js';
 import type { NodeStatus } from '../../wire/node-status.js';
-import type { OnStep } from '../directory/cli-lock.js';
+import type { OnStep, NodeAnswer } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { endedError, type LaunchedNode } from './launch-nodes.js';
-import { askUntil, servingLeader, type NodeAnswer } from '../../admin/nodes/node-contact.js';
-import { waitUntilGone } from './node-process.js';
+import { failureOf, type LaunchedNode } from './launch-nodes.js';
+import { askUntil, servingLeader } from '../../admin/nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../../admin/nodes/current-members.js';
+import { manage, type LocalCluster } from './local-cluster.js';
 
 export interface ReadinessOptions {
   readonly goal: 'leader' | 'caughtUp';
@@ -50,7 +50,7 @@ export async function awaitReadiness(
 }
 
 class ReadinessWaiter {
-  readonly #cluster: Cluster;
+  readonly #cluster: LocalCluster;
   readonly #launched: readonly LaunchedNode[];
   readonly #awaited: readonly LiveNode[];
   readonly #options: ReadinessOptions;
@@ -64,7 +64,7 @@ class ReadinessWaiter {
   #isWaitShown = false;
 
   constructor(cluster: Cluster, launched: readonly LaunchedNode[], options: ReadinessOptions) {
-    this.#cluster = cluster;
+    this.#cluster = manage(cluster);
     this.#launched = launched;
     this.#awaited = launched.filter(
       (node): node is LiveNode => node.kind === 'spawned' || node.kind === 'alreadyRunning',
@@ -87,8 +87,8 @@ class ReadinessWaiter {
 
   async #throwIfEnded(): Promise<void> {
     for (const node of this.#awaited) {
-      if (!(await waitUntilGone(node.identity, 0))) continue;
-      throw this.#withOthers(node.pid, await endedError(this.#cluster, node));
+      const failure = await failureOf(this.#cluster, node);
+      if (failure !== undefined) throw this.#withOthers(node.pid, failure);
     }
     const refused = this.#launched.find((node) => node.kind === 'refused');
     const isRestUp = this.#awaited.every((node) => this.#first.has(node.pid));

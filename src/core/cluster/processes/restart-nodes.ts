@@ -16,6 +16,7 @@ import {
 } from './start-nodes.js';
 import { stopNodes } from './stop-nodes.js';
 import { requireValid } from '../directory/validate-cluster.js';
+import { manage } from './local-cluster.js';
 
 export interface RestartOptions extends StartOptions {
   /** `rolling`: one after the other, the leader last, each caught up before the next. */
@@ -52,7 +53,7 @@ export async function restartNodes(
 }
 
 async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<readonly number[]> {
-  const { leader, nodes } = await collectStatus(cluster, { timeoutMs: ASK_MS });
+  const { leader, nodes } = await collectStatus(manage(cluster), { timeoutMs: ASK_MS });
   const isRunning = (pid: number) => nodes.find((node) => node.pid === pid)?.state === 'running';
   const rank = (pid: number) => (pid === leader ? 2 : isRunning(pid) ? 1 : 0);
   return [...pids].sort((a, b) => rank(a) - rank(b) || a - b);
@@ -60,7 +61,7 @@ async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<
 
 /** Throws `OMNIKV_DEGRADED` where the others could go on without this node, but for those that are down. */
 async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
-  const { quorum, nodes } = await collectStatus(cluster, { timeoutMs: ASK_MS });
+  const { quorum, nodes } = await collectStatus(manage(cluster), { timeoutMs: ASK_MS });
   const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
   const members = nodes.filter(({ standing }) => standing === 'member');
   // Else it counts for no quorum, and costs nothing to stop.

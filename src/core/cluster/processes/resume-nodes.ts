@@ -10,6 +10,7 @@ import { tellNodes } from '../../admin/faults/link-faults.js';
 import { inspectNode, signalProcess, waitUntilContinued } from './node-process.js';
 import type { PauseOptions } from './pause-nodes.js';
 import { refuseStale } from './stop-nodes.js';
+import { manage } from './local-cluster.js';
 
 export interface ResumedNode {
   readonly pid: number;
@@ -45,5 +46,5 @@ async function tellOfLinks(cluster: Cluster, nodes: readonly ResumedNode[]): Pro
   const { fileSystem, layout } = cluster;
   if (fileSystem.status(layout.linksFile) === undefined) return;
   const resumed = nodes.filter(({ outcome }) => outcome === 'resumed').map(({ pid }) => pid);
-  await tellNodes(cluster, resumed);
+  await tellNodes(manage(cluster), resumed);
 }

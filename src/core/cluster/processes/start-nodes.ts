@@ -3,7 +3,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
-import type { OnStep } from '../directory/cli-lock.js';
+import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';

@@ -7,7 +7,8 @@
 
 import { OmnikvError } from '../../errors.js';
 import { SHUTDOWN_GRACE_MS } from '../../limits.js';
-import { withCliLock, type OnStep } from '../directory/cli-lock.js';
+import { withCliLock } from '../directory/cli-lock.js';
+import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import {
   forgetProcess,

@@ -1,0 +1,28 @@
+/**
+ * Status, diagnosis, membership changes and link faults of a running cluster.
+ *
+ * This module reaches the nodes only through `ManagedCluster`, and prints nothing.
+ */
+
+export { refusedWrites } from './diagnosis/describe-diagnosis.js';
+export {
+  collectOverview,
+  explainCluster,
+  type ClusterExplanation,
+} from './diagnosis/explain-cluster.js';
+export { faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
+export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
+export { pastEventToJson } from './events/describe-events.js';
+export type { LinkShape } from './faults/link-changes.js';
+export { breakLinks, healLinks, linkFaultsOf, type LinksReport } from './faults/link-faults.js';
+export { resolveLinks } from './faults/resolve-links.js';
+export { runScenario, type ScenarioReport } from './faults/scenario.js';
+export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.js';
+export { moveLeader } from './members/move-leader.js';
+export { whoRuns } from './nodes/current-members.js';
+export type { ManagedCluster, NodeState } from './nodes/managed-cluster.js';
+export { resolveSelectors } from './nodes/selectors.js';
+export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.js';
+export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.js';
+export { watchCluster, type ClusterSample } from './status/watch-cluster.js';
+export * as typedNames from './typed-names.js';

@@ -1,0 +1,89 @@
+/**
+ * Implements `ManagedCluster` for a cluster directory whose nodes run on this machine.
+ */
+
+import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
+import { encodeLinksFile, readLinksFile, type LinksFile } from '../../config/links-file.js';
+import { OmnikvError } from '../../errors.js';
+import { withCliLock } from '../directory/cli-lock.js';
+import { reading, writeFileAtomically } from '../directory/cluster-files.js';
+import { connectToCluster } from '../directory/connect-to-cluster.js';
+import { nodeConfigOf } from '../directory/file-cache.js';
+import { findCluster, type Cluster, type FindClusterOptions } from '../directory/find-cluster.js';
+import { membersByFiles } from '../directory/stored-membership.js';
+import { validateCluster } from '../directory/validate-cluster.js';
+import { inspectNode, type NodeProcess } from './node-process.js';
+
+export type LocalCluster = Cluster & ManagedCluster;
+
+/** Throws as `findCluster` does. */
+export function openCluster(options: FindClusterOptions): LocalCluster {
+  return manage(findCluster(options));
+}
+
+export function manage(cluster: Cluster): LocalCluster {
+  const { fileSystem, layout } = cluster;
+  const path = layout.linksFile;
+  const readLinks = (): LinksFile => reading(path, () => readLinksFile({ fileSystem, path }));
+  /** Inspecting can be slow, so the details of a node use the result that gave its state. */
+  const inspected = new Map<number, NodeProcess>();
+  return {
+    ...cluster,
+    get pids() {
+      return cluster.pids;
+    },
+    connect: () => connectToCluster(cluster),
+    async stateOf(pid) {
+      const process = await inspectNode(cluster, pid);
+      inspected.set(pid, process);
+      return process.kind;
+    },
+    isListening: (pid) => fileSystem.status(layout.socketPath(pid)) !== undefined,
+    detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
+    storedMembership: () => membersByFiles(cluster),
+    readLinks,
+    // The lock keeps one command from undoing what another has just written (S8).
+    updateLinks: (change, onStep) =>
+      withCliLock(cluster, { onStep }, () => {
+        writeFileAtomically(fileSystem, path, encodeLinksFile(change(readLinks())));
+      }),
+  };
+}
+
+async function detailsOf(
+  cluster: Cluster,
+  { pid, status, problem }: NodeAnswer,
+  process: NodeProcess = { kind: 'down' },
+): Promise<NodeDetails> {
+  const { fileSystem, layout } = cluster;
+  const runFile = 'runFile' in process ? process.runFile : undefined;
+  const config = await compareConfig(cluster, pid, status?.configDigest ?? runFile?.configDigest);
+  const data = layout.nodeDataDirectory(pid);
+  // A node rejects such a directory on every file system where `chmod` would help (D1).
+  const isWritableByOthers = ((fileSystem.status(data)?.mode ?? 0) & 0o022) !== 0;
+  return {
+    osPid: process.kind === 'down' ? undefined : process.osPid,
+    startedAt: runFile?.startedAt,
+    version: status?.version ?? runFile?.version,
+    problem: (process.kind === 'stale' ? process.problem : problem) ?? config.problem,
+    isConfigChanged: config.isChanged,
+    hasData: fileSystem.status(`${data}/IDENTITY`) !== undefined,
+    isDataOpenToAll: process.kind === 'running' && isWritableByOthers,
+  };
+}
+
+async function compareConfig(
+  cluster: Cluster,
+  pid: number,
+  runningDigest: string | undefined,
+): Promise<{ readonly isChanged: boolean; readonly problem?: string | undefined }> {
+  if (runningDigest === undefined || runningDigest === '') return { isChanged: false };
+  try {
+    if ((await nodeConfigOf(cluster, pid)).digest === runningDigest) return { isChanged: false };
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+  }
+  // Status must not recommend a restart that would be rejected.
+  const report = (await validateCluster(cluster)).find((file) => file.pid === pid);
+  return { isChanged: true, problem: report?.error?.message };
+}
