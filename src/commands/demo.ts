@@ -36,7 +36,10 @@ export default class Demo extends BaseCommand {
     let answer: JsonObject;
     try {
       answer = await showDashboard({
-        ...{ output, interruption, port: flags.port, opensBrowser: !flags['no-open'] },
+        output,
+        interruption,
+        port: flags.port,
+        opensBrowser: !flags['no-open'],
         cluster: findCluster({ directory: lab.dir }),
         root: this.config.root,
         isDemo: true,

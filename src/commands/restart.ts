@@ -30,7 +30,11 @@ export default class Restart extends ClusterCommand {
     const report = await this.step(`restarting ${nameNodes(pids)}`, async (onStep) => {
       const mode = flags.rolling ? 'rolling' : 'atOnce';
       return await restartNodes(cluster, {
-        ...{ pids, mode, timeoutMs: flags.timeout, onStep, signal: this.interruption.signal },
+        pids,
+        mode,
+        timeoutMs: flags.timeout,
+        onStep,
+        signal: this.interruption.signal,
         onStopping: () => this.interruption.begin(),
       });
     }).finally(() => this.interruption.end());

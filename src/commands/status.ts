@@ -44,14 +44,14 @@ export default class Status extends ClusterCommand {
     }
     const { flags } = await this.parse(Status);
     const cluster = this.findCluster(flags);
-    const { status, picture } = await this.step('asking the nodes', async () => {
+    const { status, overview } = await this.step('asking the nodes', async () => {
       return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
     const faults = renderFaults(faultsBeyondMatrix(status), Date.now());
     const lines = [
-      ...drawCluster(picture, {
+      ...drawCluster(overview, {
         ...this.output.drawing,
-        hasLinks: flags.detail || hasOddLink(picture),
+        hasLinks: flags.detail || hasOddLink(overview),
       }),
       ...faults.map((fault) => `link ${fault}`),
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),

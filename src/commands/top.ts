@@ -43,7 +43,7 @@ export default class Top extends ClusterCommand {
       intervalMs: () => flags.interval ?? DEFAULT_INTERVAL_MS,
       durationMs: flags.for,
       signal: this.#end.signal,
-      onLook: (look) => top.look(look),
+      onSample: (look) => top.look(look),
     });
     this.conclude(top.answer(), top.problem);
   }

@@ -59,12 +59,12 @@ function errorOf({ stuck }: ClusterExplanation, dataDirectory: string): OmnikvEr
         suggestions: ['omnikv wait --for leader'],
       });
     case 'stuck': {
-      const [smallest] = stuck.cures.sets;
+      const [smallest] = stuck.remedies.sets;
       const { needed, nodeCount, withoutData } = stuck;
       if (smallest === undefined && nodeCount - withoutData.length < needed) {
         return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory);
       }
-      const suggestions = smallest === undefined ? ['omnikv logs'] : commandsOf(smallest.cures);
+      const suggestions = smallest === undefined ? ['omnikv logs'] : commandsOf(smallest.remedies);
       const message = `no node reaches a quorum of ${needed}`;
       return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions });
     }

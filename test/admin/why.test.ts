@@ -20,8 +20,8 @@ const whyLeader = (lab: Lab) => renderWhyLeader(explainLeader(labPicture(lab)));
 const whyStuck = (lab: Lab) => renderWhyStuck(explainStuck(labPicture(lab)));
 /** Each remedy as one line of commands. */
 const remedies = (lab: Lab) => {
-  return smallestRemedies(labPicture(lab), 6).sets.map(({ cures }) =>
-    commandsOf(cures).join(' && '),
+  return smallestRemedies(labPicture(lab), 6).sets.map(({ remedies }) =>
+    commandsOf(remedies).join(' && '),
   );
 };
 
@@ -216,7 +216,7 @@ describe('the smallest remedies', () => {
     const picture = labPicture({ nodes: 3, down: [3], faults });
     const nodes = picture.nodes.map((node) => ({ ...node, reaches: [], isQuorumConnected: false }));
     const { sets } = smallestRemedies({ ...picture, nodes }, 6);
-    expect(sets.map(({ cures }) => commandsOf(cures).join())).toEqual([
+    expect(sets.map(({ remedies }) => commandsOf(remedies).join())).toEqual([
       'omnikv heal 1-2',
       'omnikv recover 3',
     ]);
@@ -234,7 +234,7 @@ describe('the smallest remedies', () => {
     const { sets, isCut } = smallestRemedies(labPicture({ nodes: 7, cut }), 6);
     expect(sets).toHaveLength(6);
     expect(isCut).toBe(true);
-    expect(sets.every(({ cures }) => cures.length === 3)).toBe(true);
+    expect(sets.every(({ remedies }) => remedies.length === 3)).toBe(true);
     expect(whyStuck({ nodes: 7, cut }).at(-1)).toBe('  … and more of this size');
   });
 
@@ -248,7 +248,7 @@ describe('the smallest remedies', () => {
       const down = pids.filter((_, index) => (bits >>> (12 + index)) & 1);
       const lab: Lab = { nodes: 5, cut, down };
       const { sets } = smallestRemedies(labPicture(lab), 6);
-      expect(sets[0]?.cures.length ?? 0, JSON.stringify(lab)).toBe(smallestByTrying(cut, down));
+      expect(sets[0]?.remedies.length ?? 0, JSON.stringify(lab)).toBe(smallestByTrying(cut, down));
     }
   });
 });

@@ -15,7 +15,7 @@ function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readon
     startedAtEpochMs: 90_000,
     readPast: () => ({ nowEpochMs: 91_000, events: past }),
   });
-  return labs.map((lab, at) => scenes.next({ picture: labPicture(lab), atMs: at * 500 }));
+  return labs.map((lab, at) => scenes.next({ overview: labPicture(lab), atMs: at * 500 }));
 }
 
 const healthOf = (lab: Lab) => scenesOf([lab])[0]?.health;

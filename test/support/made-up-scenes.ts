@@ -31,7 +31,7 @@ export function tell(chapters: readonly Chapter[]): readonly Scene[] {
   const scenes = new Scenes({ startedAtEpochMs, readPast: () => ({ nowEpochMs: 0, events: [] }) });
   return looks.map(({ picture, writesPerSecond = 0, writers = {} }, index) => {
     const made = Object.entries(writers).map(([node, text]) => writerOf(Number(node), text));
-    const scene = scenes.next({ picture, atMs: index * LOOK_MS }, made);
+    const scene = scenes.next({ overview: picture, atMs: index * LOOK_MS }, made);
     // A wave, for real rates are never flat.
     const wave = 1 + Math.sin(index / 9) * 0.12 + Math.sin(index / 23) * 0.08;
     return { ...scene, writesPerSecond: writesPerSecond * wave };

@@ -1,7 +1,7 @@
 /**
  * Draws a cluster for a terminal: the nodes with marks, the matrix of links, and one sentence.
  *
- * A pure function of the picture, tested as text. Every mark has its word beside it and every cell
+ * A pure function of the overview, tested as text. Every mark has its word beside it and every cell
  * is a word, so that nothing is said by colour alone; seven nodes fit 80 columns. `status` and `top`
  * both show it: what one learns to read there, one reads here.
  */
@@ -28,14 +28,14 @@ export interface DrawOptions extends Partial<Drawing> {
   readonly hasLinks?: boolean;
 }
 
-export function drawCluster(picture: ClusterOverview, options: DrawOptions = {}): string[] {
-  const { paint = plain, columns = 80, hasLinks = hasOddLink(picture) } = options;
-  const text = describeDiagnosis(diagnose(picture));
+export function drawCluster(overview: ClusterOverview, options: DrawOptions = {}): string[] {
+  const { paint = plain, columns = 80, hasLinks = hasOddLink(overview) } = options;
+  const text = describeDiagnosis(diagnose(overview));
   const sentence = wrapText(text, Math.min(columns, MAX_TEXT_WIDTH));
   return [
-    ...drawNodes(picture, paint),
+    ...drawNodes(overview, paint),
     '',
-    ...(hasLinks ? [...drawLinks(picture, paint), ''] : []),
+    ...(hasLinks ? [...drawLinks(overview, paint), ''] : []),
     ...sentence.map((line) => paint(line, 'bold')),
   ];
 }
@@ -55,11 +55,11 @@ const LOOKS = {
 
 const NODE_HEADER = ['NODE', 'STATE', 'REACHES', 'BALLOT', 'DECIDED', 'ACCEPTED', 'LAG'] as const;
 
-function drawNodes(picture: ClusterOverview, paint: Paint): string[] {
-  const { nodes, outsiders } = picture;
+function drawNodes(overview: ClusterOverview, paint: Paint): string[] {
+  const { nodes, outsiders } = overview;
   const rows = [
     NODE_HEADER,
-    ...nodes.map((node) => nodeCells(node, picture)),
+    ...nodes.map((node) => nodeCells(node, overview)),
     ...outsiders.map(outsiderCells),
   ];
   const looks = [...nodes.map(lookOf), ...outsiders.map(() => LOOKS.outsider)];
@@ -82,11 +82,11 @@ export function describeOutsider({ state, standing, learned }: NonMemberOverview
   return isLearning ? `joining ${Math.floor(learned * 100)}%` : standing;
 }
 
-function nodeCells(node: NodeOverview, picture: ClusterOverview): readonly string[] {
+function nodeCells(node: NodeOverview, overview: ClusterOverview): readonly string[] {
   const { pid, ballot, decidedIdx, acceptedIdx, lag } = node;
   const numbers = [decidedIdx, acceptedIdx, lag].map((number) => String(number ?? '-'));
   const shown = ballot === undefined ? '-' : `${ballot.n}@${ballot.pid}`;
-  return [String(pid), stateOf(node), reachOf(node, picture), shown, ...numbers];
+  return [String(pid), stateOf(node), reachOf(node, overview), shown, ...numbers];
 }
 
 function stateOf(node: NodeOverview): string {
@@ -100,9 +100,9 @@ function stateOf(node: NodeOverview): string {
   return `follows ${follows}${through}`;
 }
 
-function reachOf(node: NodeOverview, picture: ClusterOverview): string {
+function reachOf(node: NodeOverview, overview: ClusterOverview): string {
   if (node.state !== 'running') return '-';
-  const count = `${node.reaches.length + 1} of ${picture.nodes.length}`;
+  const count = `${node.reaches.length + 1} of ${overview.nodes.length}`;
   if (node.isQuorumConnected) return `${count}, quorum`;
   return node.isCutOff ? `${count}, cut off` : count;
 }
@@ -117,13 +117,13 @@ function lookOf(node: NodeOverview): Look {
 }
 
 /** Rows send, columns receive. Nothing for a cluster of one. */
-export function drawLinks(picture: ClusterOverview, paint: Paint = plain): string[] {
-  const pids = picture.nodes.map(({ pid }) => pid);
+export function drawLinks(overview: ClusterOverview, paint: Paint = plain): string[] {
+  const pids = overview.nodes.map(({ pid }) => pid);
   if (pids.length < 2) return ['no links: it is the only node'];
   const header = ['FROM\\TO', ...pids.map(String)].map((cell) => cell.padEnd(CELL_WIDTH));
   const rows = pids.map((from) => {
     const cells = pids.map((to) => {
-      const link = picture.links.find((at) => at.from === from && at.to === to);
+      const link = overview.links.find((at) => at.from === from && at.to === to);
       const text = link === undefined ? '·' : cellOf(link);
       const colour = link === undefined ? 'dim' : CELL_COLOURS[link.state];
       const padding = ' '.repeat(Math.max(CELL_WIDTH - text.length, 0));
@@ -182,8 +182,8 @@ function percent(probability: number): string {
 }
 
 /** True if the matrix says something that the table of nodes does not. */
-export function hasOddLink(picture: ClusterOverview): boolean {
-  return picture.links.some(
+export function hasOddLink(overview: ClusterOverview): boolean {
+  return overview.links.some(
     ({ state, areEndsUp, fault }) => (areEndsUp && state !== 'works') || fault !== undefined,
   );
 }

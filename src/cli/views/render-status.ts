@@ -103,8 +103,8 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   const recoverable = down.filter((pid) => !lost.includes(pid));
   const paused = pidsThatAre(status, 'paused');
   const running = `${status.runningCount} of ${members.length} nodes running`;
-  const picture = overviewOf(status);
-  const cut = cutLinks(picture);
+  const overview = overviewOf(status);
+  const cut = cutLinks(overview);
   const full = status.nodes.filter((node) => lacksRoom(node.status)).map(({ pid }) => pid);
   const suggestions = [
     ...(paused.length > 0 ? [`omnikv resume ${paused.join(',')}`] : []),
@@ -126,7 +126,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   if (status.health === 'noQuorum') {
     const isStopped = down.length === members.length;
     // A node that reaches a quorum takes over by itself; what else is wrong can wait.
-    const comesByItself = candidatesOf(picture).length > 0 || suggestions.length === 0;
+    const comesByItself = candidatesOf(overview).length > 0 || suggestions.length === 0;
     const next = comesByItself ? ['omnikv wait --for leader'] : suggestions;
     return new OmnikvError('OMNIKV_NO_QUORUM', `${running}; no leader serves`, {
       suggestions: isStopped ? ['omnikv start'] : next,

@@ -151,7 +151,7 @@ function describeJoining(pids: readonly number[]): string[] {
 }
 
 function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string[] {
-  const { needed, nodeCount, down, withoutData, paused, cutLinks, nodes, cures } = why;
+  const { needed, nodeCount, down, withoutData, paused, cutLinks, nodes, remedies } = why;
   const missing = [
     ...(down.length > 0 ? [`down: ${nodeList(down)}`] : []),
     ...(withoutData.length > 0 ? [`without data: ${nodeList(withoutData)}`] : []),
@@ -165,11 +165,11 @@ function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string
     ...nodes.map(({ pid, reached, missing: peers }) => {
       return `  node ${pid} reaches ${reached}, itself included${becauseOf(peers)}`;
     }),
-    ...(withoutData.length === 0 || cures.sets.length > 0 ? renderCures(cures) : []),
+    ...(withoutData.length === 0 || remedies.sets.length > 0 ? renderRemedies(remedies) : []),
   ];
 }
 
-function renderCures({ sets, isCut }: SmallestRemedies): string[] {
+function renderRemedies({ sets, isCut }: SmallestRemedies): string[] {
   if (sets.length === 0) {
     return [
       'no command would help: the nodes have not answered one another yet; look again in a moment, then at omnikv logs',
@@ -181,20 +181,20 @@ function renderCures({ sets, isCut }: SmallestRemedies): string[] {
     `${which}:`,
     ...sets.map((set) => {
       const then = `then node ${set.pid} reaches ${set.reached}`;
-      return `  ${commandsOf(set.cures).join(' && ')}   (${then})`;
+      return `  ${commandsOf(set.remedies).join(' && ')}   (${then})`;
     }),
     ...(isCut ? ['  … and more of this size'] : []),
   ];
 }
 
 /** What to type: nodes of one kind in one command, each link in one of its own. */
-export function commandsOf(cures: readonly Remedy[]): string[] {
+export function commandsOf(remedies: readonly Remedy[]): string[] {
   const nodes = (kind: 'recover' | 'resume') => {
-    const pids = cures.flatMap((cure) => (cure.kind === kind ? [cure.pid] : []));
+    const pids = remedies.flatMap((remedy) => (remedy.kind === kind ? [remedy.pid] : []));
     return pids.length === 0 ? [] : [`omnikv ${kind} ${pids.sort((a, b) => a - b).join(',')}`];
   };
-  const heals = cures.flatMap((cure) =>
-    cure.kind === 'heal' ? [`omnikv heal ${cure.a}-${cure.b}`] : [],
+  const heals = remedies.flatMap((remedy) =>
+    remedy.kind === 'heal' ? [`omnikv heal ${remedy.a}-${remedy.b}`] : [],
   );
   return [...nodes('recover'), ...nodes('resume'), ...heals];
 }
@@ -218,13 +218,13 @@ export function whyStuckToJson(why: StuckExplanation): JsonObject {
     case 'willMove':
       return { isStuck: false, leader: null, candidates: why.candidates };
     case 'stuck': {
-      const { needed, down, withoutData, paused, cutLinks, nodes, cures } = why;
-      const remedies = cures.sets.map(remedyToJson);
-      return { isStuck: true, needed, down, withoutData, paused, cutLinks, nodes, remedies };
+      const { needed, down, withoutData, paused, cutLinks, nodes, remedies } = why;
+      const sets = remedies.sets.map(remedyToJson);
+      return { isStuck: true, needed, down, withoutData, paused, cutLinks, nodes, remedies: sets };
     }
   }
 }
 
-function remedyToJson({ cures, pid, reached }: RemedySet): JsonObject {
-  return { commands: commandsOf(cures), cures, node: pid, reached };
+function remedyToJson({ remedies, pid, reached }: RemedySet): JsonObject {
+  return { commands: commandsOf(remedies), cures: remedies, node: pid, reached };
 }

@@ -17,7 +17,10 @@ export default class MemberAdd extends MemberCommand {
   ];
   static override flags = {
     count: countFlag({
-      ...{ command: 'member add', name: 'count', max: MAX_INIT_NODES, typical: 1 },
+      command: 'member add',
+      name: 'count',
+      max: MAX_INIT_NODES,
+      typical: 1,
       description: 'how many nodes',
     }),
     timeout: learnTimeoutFlag(),

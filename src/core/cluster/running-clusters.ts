@@ -6,7 +6,7 @@
 
 import { OmnikvError } from '../errors.js';
 import { collectStatus } from '../admin/status/cluster-status.js';
-import type { LookOptions } from '../admin/diagnosis/explain-cluster.js';
+import type { StatusOptions } from '../admin/diagnosis/explain-cluster.js';
 import { findNodesByDirectory } from './processes/process-search.js';
 import { openCluster } from './processes/local-cluster.js';
 
@@ -28,7 +28,7 @@ export type RunningCluster =
     };
 
 /** In the order of their directories. */
-export async function runningClusters(options: LookOptions): Promise<readonly RunningCluster[]> {
+export async function runningClusters(options: StatusOptions): Promise<readonly RunningCluster[]> {
   const found = [...(await findNodesByDirectory())].sort(([a], [b]) => (a < b ? -1 : 1));
   return await Promise.all(
     found.map(async ([directory, osPids]): Promise<RunningCluster> => {

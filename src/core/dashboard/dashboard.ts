@@ -115,7 +115,7 @@ export class Dashboard {
       intervalMs: () => (performance.now() < calmAtMs ? LOOK_MS : CALM_LOOK_MS),
       durationMs: undefined,
       signal: this.#end.signal,
-      onLook: (look) => {
+      onSample: (look) => {
         const scene = scenes.next(look, this.#writers.pictures);
         const { health, events, writers } = scene;
         const isCalm = health === 'serving' && events.length + writers.length === 0;

@@ -22,7 +22,7 @@ export interface ScenesOptions {
 }
 
 export interface Look {
-  readonly picture: ClusterOverview;
+  readonly overview: ClusterOverview;
   /** From the start of the command. */
   readonly atMs: number;
 }
@@ -50,7 +50,7 @@ export class Scenes {
     this.#options = options;
   }
 
-  next({ picture, atMs }: Look, writers: readonly WriterPicture[] = []): ToldScene {
+  next({ overview: picture, atMs }: Look, writers: readonly WriterPicture[] = []): ToldScene {
     const before = this.#before;
     this.#before = picture;
     this.#seq += 1;

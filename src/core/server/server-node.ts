@@ -67,9 +67,9 @@ export class ServerNode {
   readonly #faults: FaultLoader;
   readonly #gateway: ClientGateway;
   readonly #socketServer: SocketServer;
-  readonly #placeKeeper: RunFileWatchdog;
+  readonly #watchdog: RunFileWatchdog;
   readonly #ticks: TickDriver;
-  readonly #modestStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
+  readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #loopDelay = new LoopDelay();
   readonly #startedAtMs = nodeClock.nowMs();
   /** Its data was made for a cluster that ran already. */
@@ -93,7 +93,7 @@ export class ServerNode {
     const dataPath = options.layout.nodeDataDirectory(config.omniPaxos.pid);
     this.#hasJoined = readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true;
     this.#replica = this.#buildReplica();
-    if (!this.#replica.isMember) this.#modestStart.begin();
+    if (!this.#replica.isMember) this.#lowPriorityStart.begin();
     this.#links = this.#buildLinks();
     this.#faults = new FaultLoader({
       pid: config.omniPaxos.pid,
@@ -111,7 +111,7 @@ export class ServerNode {
       reconfigure: (change) => this.#reconfigure(change),
     });
     this.#socketServer = this.#buildSocketServer();
-    this.#placeKeeper = new RunFileWatchdog({
+    this.#watchdog = new RunFileWatchdog({
       layout: options.layout,
       pid: config.omniPaxos.pid,
       logger,
@@ -147,7 +147,7 @@ export class ServerNode {
     this.#links.start();
     this.#ticks.start();
     this.#writeRunFile();
-    this.#placeKeeper.start();
+    this.#watchdog.start();
   }
 
   /** The process was told to go on (SIGCONT), as after each pause. */
@@ -166,7 +166,7 @@ export class ServerNode {
   /** Stops in good order (S1, D20). Rejects if the last write to the disk fails. */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    this.#placeKeeper.stop();
+    this.#watchdog.stop();
     // Clients and followers go on with the successor, and nothing is refused before there is one
     // (E8).
     await new Promise<void>((resolve) => this.#replica.leave(resolve));
@@ -230,7 +230,7 @@ export class ServerNode {
         onEvent: (event) => {
           if (event.kind === 'configurationEntered') this.#keepLinks();
           const hasLearned = event.kind === 'decidedTransfer' && event.isLast;
-          if (hasLearned || this.#replica.isMember) this.#modestStart.end();
+          if (hasLearned || this.#replica.isMember) this.#lowPriorityStart.end();
         },
         onFatal,
       },
@@ -244,7 +244,7 @@ export class ServerNode {
       clusterId: Buffer.from(clusterId, 'hex'),
       membership: this.#firstMembership,
       lowestVersion: () => this.#lowestPeerVersion,
-      endpointOf: (peer) => this.#placeKeeper.endpointOf(peer),
+      endpointOf: (peer) => this.#watchdog.endpointOf(peer),
       clock: nodeClock,
       scheduler: nodeScheduler,
       random: nodeRandom,

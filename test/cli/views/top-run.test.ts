@@ -10,7 +10,7 @@ import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 function look(atMs: number, lab: Lab): ClusterSample {
-  return { status: labStatus(lab), picture: labPicture(lab), atMs };
+  return { status: labStatus(lab), overview: labPicture(lab), atMs };
 }
 
 describe('a screen', () => {

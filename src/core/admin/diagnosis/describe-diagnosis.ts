@@ -1,5 +1,5 @@
 /**
- * One sentence that says what is going on in a cluster: every situation and every remark has its
+ * One sentence that says what is going on in a cluster: every diagnosis and every remark has its
  * words here, and a test goes through all of them.
  */
 
@@ -8,10 +8,10 @@ import type { SnapshotStep } from '../status/cluster-overview.js';
 import { describeDifference } from '../status/compare-states.js';
 import type { Diagnosis, FullDisk, Remark } from './diagnosis.js';
 
-export function describeDiagnosis(situation: Diagnosis): string {
-  switch (situation.kind) {
+export function describeDiagnosis(diagnosis: Diagnosis): string {
+  switch (diagnosis.kind) {
     case 'leads': {
-      const { pid, n, remarks, spare } = situation;
+      const { pid, n, remarks, spare } = diagnosis;
       const leads = `node ${pid} leads${inBallot(n)}`;
       if (remarks.length > 0) {
         return [leads, ...remarks.map(describeRemark), ...describeSpare(spare)].join('; ');
@@ -22,20 +22,20 @@ export function describeDiagnosis(situation: Diagnosis): string {
     case 'stopped':
       return 'no node runs; omnikv start starts them';
     case 'tooFewRun': {
-      const { running, of, needed, paused } = situation;
+      const { running, of, needed, paused } = diagnosis;
       const also = paused.length === 0 ? '' : `; ${nodeList(paused)} ${isOrAre(paused)} paused`;
       return `no leader: ${describeTooFew({ running, of, needed })}${also}`;
     }
     case 'takingOver':
-      return `node ${situation.pid} is taking over${inBallot(situation.n)}`;
+      return `node ${diagnosis.pid} is taking over${inBallot(diagnosis.n)}`;
     case 'leaderWithoutQuorum': {
-      const { pid, n, candidates } = situation;
+      const { pid, n, candidates } = diagnosis;
       const led = `node ${pid} led${inBallot(n)} and has lost its quorum`;
       if (candidates.length > 0) return `${led}; ${describeCandidates(candidates)}`;
       return `${led}, and no other node reaches one; omnikv why says what would help`;
     }
     case 'noLeader': {
-      const { candidates, needed, runsWhole } = situation;
+      const { candidates, needed, runsWhole } = diagnosis;
       if (candidates.length > 0) return `no leader; ${describeCandidates(candidates)}`;
       const nodes = runsWhole ? 'all nodes run' : 'enough nodes run';
       return `no leader: ${nodes}, but none reaches a quorum of ${needed}; omnikv why says what would help`;

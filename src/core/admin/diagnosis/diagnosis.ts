@@ -84,21 +84,21 @@ const ABSENT_STATES: readonly AbsentState[] = ['down', 'paused', 'starting', 'st
 /** Under load a follower is always some entries behind. */
 const LAG_TO_MENTION = 10_000;
 
-export function diagnose(picture: ClusterOverview): Diagnosis {
-  const leader = nodeIn(picture, picture.leader);
+export function diagnose(overview: ClusterOverview): Diagnosis {
+  const leader = nodeIn(overview, overview.leader);
   if (leader?.isQuorumConnected === true) {
     const { pid, ballot } = leader;
-    const remarks = remarksOn(picture, leader);
-    return { kind: 'leads', pid, n: ballot?.n, remarks, spare: spareOf(picture, remarks) };
+    const remarks = remarksOn(overview, leader);
+    return { kind: 'leads', pid, n: ballot?.n, remarks, spare: spareOf(overview, remarks) };
   }
-  const { nodes } = picture;
+  const { nodes } = overview;
   const running = nodes.filter((node) => node.state === 'running').length;
-  const needed = quorumSize(picture);
+  const needed = quorumSize(overview);
   const paused = pidsOf(nodes.filter((node) => node.state === 'paused'));
   if (nodes.every((node) => node.state === 'down')) return { kind: 'stopped' };
   if (running < needed) return { kind: 'tooFewRun', running, of: nodes.length, needed, paused };
-  const claimant = leader ?? claimantOf(picture);
-  const candidates = pidsOf(candidatesOf(picture)).filter((pid) => pid !== claimant?.pid);
+  const claimant = leader ?? claimantOf(overview);
+  const candidates = pidsOf(candidatesOf(overview)).filter((pid) => pid !== claimant?.pid);
   if (claimant === undefined) {
     return { kind: 'noLeader', candidates, needed, runsWhole: running === nodes.length };
   }
@@ -107,21 +107,21 @@ export function diagnose(picture: ClusterOverview): Diagnosis {
   return { kind: 'leaderWithoutQuorum', pid, n: ballot?.n, candidates };
 }
 
-function spareOf(picture: ClusterOverview, remarks: readonly Remark[]): number | undefined {
-  const most = picture.nodes.length - quorumSize(picture);
-  const spare = spareNodes(picture);
+function spareOf(overview: ClusterOverview, remarks: readonly Remark[]): number | undefined {
+  const most = overview.nodes.length - quorumSize(overview);
+  const spare = spareNodes(overview);
   // Nothing is wrong, and some heartbeats have not come back yet: the next ones will.
   const isSettling = remarks.length === 0 && spare < most;
   // Of a cluster of one everybody knows.
-  return picture.nodes.length === 1 || isSettling ? undefined : spare;
+  return overview.nodes.length === 1 || isSettling ? undefined : spare;
 }
 
-function remarksOn(picture: ClusterOverview, leader: NodeOverview): Remark[] {
-  const others = picture.nodes.filter((node) => node.pid !== leader.pid);
+function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
+  const others = overview.nodes.filter((node) => node.pid !== leader.pid);
   const answering = others.filter((node) => node.isAnswering);
-  const remarks: Remark[] = diskRemarks(picture, leader);
-  if (picture.difference !== undefined)
-    remarks.unshift({ kind: 'statesDiffer', ...picture.difference });
+  const remarks: Remark[] = diskRemarks(overview, leader);
+  if (overview.difference !== undefined)
+    remarks.unshift({ kind: 'statesDiffer', ...overview.difference });
   for (const { pid, ballot } of answering.filter((node) => node.isLeader)) {
     remarks.push({ kind: 'oldLeader', pid, n: ballot?.n });
   }
@@ -142,14 +142,14 @@ function remarksOn(picture: ClusterOverview, leader: NodeOverview): Remark[] {
   for (const { pid, lag = 0 } of answering) {
     if (lag >= LAG_TO_MENTION) remarks.push({ kind: 'behind', pid, lag });
   }
-  return [...remarks, ...picture.snapshotSteps, ...linkRemarks(picture, remarks)];
+  return [...remarks, ...overview.snapshotSteps, ...linkRemarks(overview, remarks)];
 }
 
-function diskRemarks(picture: ClusterOverview, leader: NodeOverview): Remark[] {
-  const full = picture.nodes.filter((node) => node.isDiskFull);
+function diskRemarks(overview: ClusterOverview, leader: NodeOverview): Remark[] {
+  const full = overview.nodes.filter((node) => node.isDiskFull);
   if (full.length === 0) return [];
-  const accepting = picture.nodes.filter((node) => node.isAnswering && !node.isDiskFull).length;
-  const areRefused = leader.isDiskFull || accepting < picture.quorum.writeQuorumSize;
+  const accepting = overview.nodes.filter((node) => node.isAnswering && !node.isDiskFull).length;
+  const areRefused = leader.isDiskFull || accepting < overview.quorum.writeQuorumSize;
   const disks = full.map(({ pid, disk }) => ({ pid, space: disk }));
   return [{ kind: areRefused ? 'writesRefused' : 'fullDisks', disks }];
 }
@@ -164,17 +164,17 @@ function isDeaf(node: NodeOverview, leader: NodeOverview): boolean {
 }
 
 /** Links that are not fine although every node is. Mentioned only if nothing is worse. */
-function linkRemarks(picture: ClusterOverview, remarks: readonly Remark[]): Remark[] {
-  const faulty = linkNames(picture.links.filter((link) => link.state === 'faulty'));
+function linkRemarks(overview: ClusterOverview, remarks: readonly Remark[]): Remark[] {
+  const faulty = linkNames(overview.links.filter((link) => link.state === 'faulty'));
   const more: Remark[] = faulty.length === 0 ? [] : [{ kind: 'faultyLinks', links: faulty }];
   const isHarmless = remarks.every(({ kind }) => kind === 'absent' || kind === 'behind');
-  const links = isHarmless ? cutLinks(picture) : [];
+  const links = isHarmless ? cutLinks(overview) : [];
   return links.length === 0 ? more : [{ kind: 'harmlessCuts', links }, ...more];
 }
 
 /** `1-3` if both directions are cut, `1>3` if one is: as `cut` and `heal` take them. */
-export function cutLinks(picture: ClusterOverview): readonly string[] {
-  return linkNames(picture.links.filter((link) => link.fault?.isCut === true));
+export function cutLinks(overview: ClusterOverview): readonly string[] {
+  return linkNames(overview.links.filter((link) => link.fault?.isCut === true));
 }
 
 /** Both directions of a link become one name. */
@@ -191,11 +191,11 @@ function pidsOf(nodes: readonly NodeOverview[]): readonly number[] {
 }
 
 /** How many arbitrary nodes may fail, with the links as they are, before no node can lead. */
-function spareNodes(picture: ClusterOverview): number {
-  const needed = quorumSize(picture);
+function spareNodes(overview: ClusterOverview): number {
+  const needed = quorumSize(overview);
   // A full disk accepts nothing: its node is as good as gone.
-  const full = picture.nodes.filter((node) => node.isDiskFull).map(({ pid }) => pid);
-  const nodes = picture.nodes.filter((node) => node.isAnswering && !node.isDiskFull);
+  const full = overview.nodes.filter((node) => node.isDiskFull).map(({ pid }) => pid);
+  const nodes = overview.nodes.filter((node) => node.isAnswering && !node.isDiskFull);
   const canLead = (gone: readonly number[]) =>
     nodes.some(({ pid, reaches }) => {
       const heard = reaches.filter((peer) => ![...gone, ...full].includes(peer)).length;

@@ -1,5 +1,5 @@
 /**
- * One look at a running cluster: what the nodes say, what is true of it, and why.
+ * Polls a running cluster once, and explains its state.
  *
  * Takes no lock and changes nothing.
  */
@@ -12,37 +12,37 @@ import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from 
 import { explainStuck, type StuckExplanation } from './why-stuck.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
-export interface LookOptions {
+export interface StatusOptions {
   readonly timeoutMs?: number | undefined;
 }
 
 const SETTLING_PAUSE_MS = 100;
-const MAX_LOOKS = 10;
+const MAX_POLLS = 10;
 
-/** Looks again while a node has just started and not heard the others yet, which looks like a fault. */
+/** Polls again while a node has just started and not heard the others yet, which looks like a fault. */
 export async function collectOverview(
   cluster: ManagedCluster,
-  options: LookOptions,
-): Promise<{ readonly status: ClusterStatus; readonly picture: ClusterOverview }> {
-  for (let looks = 1; ; looks++) {
+  options: StatusOptions,
+): Promise<{ readonly status: ClusterStatus; readonly overview: ClusterOverview }> {
+  for (let polls = 1; ; polls++) {
     const status = await collectStatus(cluster, options);
-    const picture = overviewOf(status);
-    if (looks === MAX_LOOKS || !isSettling(status, picture)) return { status, picture };
+    const overview = overviewOf(status);
+    if (polls === MAX_POLLS || !isSettling(status, overview)) return { status, overview };
     await sleep(SETTLING_PAUSE_MS);
   }
 }
 
-function isSettling(status: ClusterStatus, picture: ClusterOverview): boolean {
+function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
   const answering = status.nodes.filter((node) => node.status !== undefined);
   const isYoung = answering.some((node) => (node.status?.uptimeMs ?? NEW_FOR_MS) < NEW_FOR_MS);
   const pids = answering.map(({ pid }) => pid);
-  const isUnknown = picture.links.some(({ from, to, state }) => {
+  const isUnknown = overview.links.some(({ from, to, state }) => {
     return state === 'unknown' && pids.includes(from) && pids.includes(to);
   });
   return isYoung && isUnknown;
 }
 
-/** Why the leader leads, and why nothing is decided: of one look, so that the two agree. */
+/** Why the leader leads, and why nothing is decided: both come from one poll, so they agree. */
 export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;
@@ -50,8 +50,8 @@ export interface ClusterExplanation {
 
 export async function explainCluster(
   cluster: ManagedCluster,
-  options: LookOptions,
+  options: StatusOptions,
 ): Promise<ClusterExplanation> {
-  const { picture } = await collectOverview(cluster, options);
-  return { leader: explainLeader(picture), stuck: explainStuck(picture) };
+  const { overview } = await collectOverview(cluster, options);
+  return { leader: explainLeader(overview), stuck: explainStuck(overview) };
 }

@@ -14,7 +14,7 @@ export type Remedy =
   | { readonly kind: 'heal'; readonly a: number; readonly b: number };
 
 export interface RemedySet {
-  readonly cures: readonly Remedy[];
+  readonly remedies: readonly Remedy[];
   /** The node that then reaches a quorum. */
   readonly pid: number;
   readonly reached: number;
@@ -27,18 +27,18 @@ export interface SmallestRemedies {
 }
 
 /** Empty if some node reaches a quorum, or nothing that is known would help. */
-export function smallestRemedies(picture: ClusterOverview, maxSets: number): SmallestRemedies {
-  const options = picture.nodes.flatMap((node) => {
-    const option = optionOf(picture, node);
+export function smallestRemedies(overview: ClusterOverview, maxSets: number): SmallestRemedies {
+  const options = overview.nodes.flatMap((node) => {
+    const option = optionOf(overview, node);
     return option === undefined ? [] : [option];
   });
   const size = Math.min(...options.map((option) => option.size));
   if (size === 0 || options.length === 0) return { sets: [], isCut: false };
   const found = new Map<string, RemedySet>();
   for (const option of options.filter((candidate) => candidate.size === size)) {
-    for (const cures of setsOf(option)) {
-      const key = cures.map(keyOf).sort().join(' ');
-      const set = { cures: cures.sort(byKind), pid: option.pid, reached: option.reached };
+    for (const remedies of setsOf(option)) {
+      const key = remedies.map(keyOf).sort().join(' ');
+      const set = { remedies: remedies.sort(byKind), pid: option.pid, reached: option.reached };
       if (!found.has(key)) found.set(key, set);
       if (found.size > maxSets) break;
     }
@@ -57,27 +57,27 @@ interface Option {
   readonly peersNeeded: number;
 }
 
-function optionOf(picture: ClusterOverview, node: NodeOverview): Option | undefined {
-  const own = curesOfNode(node);
+function optionOf(overview: ClusterOverview, node: NodeOverview): Option | undefined {
+  const own = remediesOfNode(node);
   if (own === undefined) return undefined;
-  const peers = picture.nodes
+  const peers = overview.nodes
     .filter((peer) => peer.pid !== node.pid)
     .flatMap((peer) => {
-      const needs = curesOfPeer(picture, node, peer);
+      const needs = remediesOfPeer(overview, node, peer);
       return needs === undefined ? [] : [needs];
     })
     .sort((a, b) => a.length - b.length);
-  const peersNeeded = quorumSize(picture) - 1;
+  const peersNeeded = quorumSize(overview) - 1;
   if (peers.length < peersNeeded) return undefined;
   const cheapest = peers.slice(0, peersNeeded);
-  const size = own.length + cheapest.reduce((sum, cures) => sum + cures.length, 0);
-  const free = peers.filter((cures) => cures.length === 0).length;
-  const reached = Math.max(quorumSize(picture), free + 1);
+  const size = own.length + cheapest.reduce((sum, remedies) => sum + remedies.length, 0);
+  const free = peers.filter((remedies) => remedies.length === 0).length;
+  const reached = Math.max(quorumSize(overview), free + 1);
   return { pid: node.pid, size, reached, own, peers, peersNeeded };
 }
 
 /** Undefined: there is no command that brings it back. */
-function curesOfNode({ pid, state, hasData }: NodeOverview): readonly Remedy[] | undefined {
+function remediesOfNode({ pid, state, hasData }: NodeOverview): readonly Remedy[] | undefined {
   switch (state) {
     case 'running':
     case 'starting':
@@ -91,15 +91,15 @@ function curesOfNode({ pid, state, hasData }: NodeOverview): readonly Remedy[] |
   }
 }
 
-function curesOfPeer(
-  picture: ClusterOverview,
+function remediesOfPeer(
+  overview: ClusterOverview,
   node: NodeOverview,
   peer: NodeOverview,
 ): readonly Remedy[] | undefined {
-  const own = curesOfNode(peer);
+  const own = remediesOfNode(peer);
   if (own === undefined) return undefined;
   if (node.reaches.includes(peer.pid) || peer.reaches.includes(node.pid)) return own;
-  const between = picture.links.filter(({ from, to }) => {
+  const between = overview.links.filter(({ from, to }) => {
     return (from === node.pid && to === peer.pid) || (from === peer.pid && to === node.pid);
   });
   const [a, b] = [Math.min(node.pid, peer.pid), Math.max(node.pid, peer.pid)];
@@ -113,8 +113,8 @@ function curesOfPeer(
 /** Every choice of as many peers as are needed whose cost is the smallest. */
 function* setsOf({ own, peers, peersNeeded }: Option): Generator<Remedy[]> {
   const limit = peers[peersNeeded - 1]?.length ?? 0;
-  const cheaper = peers.filter((cures) => cures.length < limit);
-  const equal = peers.filter((cures) => cures.length === limit);
+  const cheaper = peers.filter((remedies) => remedies.length < limit);
+  const equal = peers.filter((remedies) => remedies.length === limit);
   if (limit === 0) yield [...own];
   else {
     for (const chosen of choose(equal, peersNeeded - cheaper.length)) {
@@ -132,8 +132,8 @@ function* choose<T>(items: readonly T[], count: number): Generator<readonly T[]>
   }
 }
 
-function keyOf(cure: Remedy): string {
-  return cure.kind === 'heal' ? `heal ${cure.a}-${cure.b}` : `${cure.kind} ${cure.pid}`;
+function keyOf(remedy: Remedy): string {
+  return remedy.kind === 'heal' ? `heal ${remedy.a}-${remedy.b}` : `${remedy.kind} ${remedy.pid}`;
 }
 
 /** Nodes before links, as they are best typed. */

@@ -71,8 +71,8 @@ async function whoLostQuorum(
   answers: readonly NodeAnswer[],
 ): Promise<string | undefined> {
   if (kind !== 'leader' && kind !== 'synced') return undefined;
-  const situation = diagnose(overviewOf(await describeAnswers(cluster, answers)));
-  return situation.kind === 'leads' ? undefined : 'no node leads with a quorum';
+  const diagnosis = diagnose(overviewOf(await describeAnswers(cluster, answers)));
+  return diagnosis.kind === 'leads' ? undefined : 'no node leads with a quorum';
 }
 
 /** Undefined: nothing is. */

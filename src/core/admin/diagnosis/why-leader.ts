@@ -73,49 +73,49 @@ export interface NoLeaderExplanation {
   }[];
 }
 
-export function explainLeader(picture: ClusterOverview): LeaderExplanation | NoLeaderExplanation {
-  const leader = nodeIn(picture, picture.leader) ?? claimantOf(picture);
-  if (leader === undefined) return explainNone(picture);
+export function explainLeader(overview: ClusterOverview): LeaderExplanation | NoLeaderExplanation {
+  const leader = nodeIn(overview, overview.leader) ?? claimantOf(overview);
+  if (leader === undefined) return explainNone(overview);
   const { pid, ballot, isQuorumConnected: hasQuorum } = leader;
-  const others = picture.nodes.filter((node) => node.pid !== pid);
-  const peers = others.map((node) => ({ pid: node.pid, answer: answerOf(picture, leader, node) }));
+  const others = overview.nodes.filter((node) => node.pid !== pid);
+  const peers = others.map((node) => ({ pid: node.pid, answer: answerOf(overview, leader, node) }));
   return {
     kind: 'leads',
     pid,
     ballot: ballot && shown(ballot),
     peers,
     followCount: peers.filter(({ answer }) => answer.kind === 'follows').length + 1,
-    needed: picture.quorum.writeQuorumSize,
+    needed: overview.quorum.writeQuorumSize,
     hasQuorum,
     restraints: others
       .filter((node) => node.isAnswering)
-      .map((node) => ({ pid: node.pid, restraint: restraintOf(picture, leader, node) })),
+      .map((node) => ({ pid: node.pid, restraint: restraintOf(overview, leader, node) })),
   };
 }
 
-function explainNone(picture: ClusterOverview): NoLeaderExplanation {
+function explainNone(overview: ClusterOverview): NoLeaderExplanation {
   return {
     kind: 'noLeader',
-    needed: quorumSize(picture),
-    nodes: picture.nodes.map((node) => ({
+    needed: quorumSize(overview),
+    nodes: overview.nodes.map((node) => ({
       pid: node.pid,
       state: node.state,
       reached: node.reaches.length + 1,
-      peers: peersOf(picture, node),
+      peers: peersOf(overview, node),
       isCandidate: node.isAnswering && node.isQuorumConnected,
     })),
   };
 }
 
 /** What every other node is to this one. */
-export function peersOf(picture: ClusterOverview, node: NodeOverview): readonly PeerAnswer[] {
-  return picture.nodes
+export function peersOf(overview: ClusterOverview, node: NodeOverview): readonly PeerAnswer[] {
+  return overview.nodes
     .filter(({ pid }) => pid !== node.pid)
-    .map((peer) => ({ pid: peer.pid, answer: reachOf(picture, node, peer) }));
+    .map((peer) => ({ pid: peer.pid, answer: reachOf(overview, node, peer) }));
 }
 
-function answerOf(picture: ClusterOverview, leader: NodeOverview, peer: NodeOverview): Answer {
-  const reach = reachOf(picture, leader, peer);
+function answerOf(overview: ClusterOverview, leader: NodeOverview, peer: NodeOverview): Answer {
+  const reach = reachOf(overview, leader, peer);
   const ballot = peer.ballot ?? leader.heartbeats.find(({ pid }) => pid === peer.pid)?.follows;
   const isSame = peer.follows === leader.pid || compareShown(ballot, leader.ballot) === 0;
   const isStill = reach.kind === 'silent' && peer.follows === leader.pid && peer.hearsLeader;
@@ -131,10 +131,10 @@ function shown(ballot: Ballot): ShownBallot {
   return { order: [configurationId, n, priority, pid], n, pid, text: formatBallot(ballot) };
 }
 
-function reachOf(picture: ClusterOverview, from: NodeOverview, to: NodeOverview): Answer {
+function reachOf(overview: ClusterOverview, from: NodeOverview, to: NodeOverview): Answer {
   if (to.state !== 'running') return { kind: 'notRunning', state: to.state };
   if (from.reaches.includes(to.pid)) return { kind: 'answers' };
-  const links = picture.links.filter(
+  const links = overview.links.filter(
     (link) =>
       link.fault?.isCut === true &&
       [link.from, link.to].every((end) => end === from.pid || end === to.pid),
@@ -143,7 +143,7 @@ function reachOf(picture: ClusterOverview, from: NodeOverview, to: NodeOverview)
 }
 
 function restraintOf(
-  picture: ClusterOverview,
+  overview: ClusterOverview,
   leader: NodeOverview,
   node: NodeOverview,
 ): Restraint {
@@ -151,7 +151,7 @@ function restraintOf(
     if (node.reaches.includes(leader.pid) || (node.hearsLeader && node.follows === leader.pid)) {
       return { kind: 'hearsLeader' };
     }
-    const through = node.reaches.filter((pid) => nodeIn(picture, pid)?.isHappy !== false);
+    const through = node.reaches.filter((pid) => nodeIn(overview, pid)?.isHappy !== false);
     if (node.isQuorumConnected && through.length > 0) return { kind: 'hearsHappy', through };
   }
   const reached = node.reaches.length + 1;

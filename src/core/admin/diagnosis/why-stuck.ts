@@ -50,43 +50,43 @@ export type StuckExplanation =
         readonly reached: number;
         readonly missing: readonly PeerAnswer[];
       }[];
-      readonly cures: SmallestRemedies;
+      readonly remedies: SmallestRemedies;
     };
 
 const MAX_SETS = 6;
 
-export function explainStuck(picture: ClusterOverview): StuckExplanation {
-  const situation = diagnose(picture);
-  const { snapshotSteps, outsiders } = picture;
+export function explainStuck(overview: ClusterOverview): StuckExplanation {
+  const diagnosis = diagnose(overview);
+  const { snapshotSteps, outsiders } = overview;
   const joining = outsiders.filter(({ standing }) => standing === 'joining').map(({ pid }) => pid);
-  if (situation.kind === 'leads') {
-    const stranded = situation.remarks.flatMap((remark) => {
+  if (diagnosis.kind === 'leads') {
+    const stranded = diagnosis.remarks.flatMap((remark) => {
       return remark.kind === 'unheard' || remark.kind === 'cutOff' ? remark.pids : [];
     });
-    const disks = situation.remarks.find((remark) => 'disks' in remark);
-    return { kind: 'moves', leader: situation.pid, stranded, disks, snapshotSteps, joining };
+    const disks = diagnosis.remarks.find((remark) => 'disks' in remark);
+    return { kind: 'moves', leader: diagnosis.pid, stranded, disks, snapshotSteps, joining };
   }
-  const candidates = candidatesOf(picture).map(({ pid }) => pid);
-  const running = picture.nodes.filter(({ state }) => state === 'running');
-  if (candidates.length > 0 && running.length >= quorumSize(picture)) {
+  const candidates = candidatesOf(overview).map(({ pid }) => pid);
+  const running = overview.nodes.filter(({ state }) => state === 'running');
+  if (candidates.length > 0 && running.length >= quorumSize(overview)) {
     return { kind: 'willMove', candidates, snapshotSteps };
   }
   const pidsThatAre = (state: string) =>
-    picture.nodes.filter((node) => node.state === state).map(({ pid }) => pid);
+    overview.nodes.filter((node) => node.state === state).map(({ pid }) => pid);
   return {
     kind: 'stuck',
-    needed: quorumSize(picture),
-    nodeCount: picture.nodes.length,
+    needed: quorumSize(overview),
+    nodeCount: overview.nodes.length,
     down: pidsThatAre('down'),
-    withoutData: picture.nodes.filter(({ hasData }) => !hasData).map(({ pid }) => pid),
+    withoutData: overview.nodes.filter(({ hasData }) => !hasData).map(({ pid }) => pid),
     paused: pidsThatAre('paused'),
     joining,
-    cutLinks: cutLinks(picture),
+    cutLinks: cutLinks(overview),
     nodes: running.map((node) => ({
       pid: node.pid,
       reached: node.reaches.length + 1,
-      missing: peersOf(picture, node).filter(({ answer }) => answer.kind !== 'answers'),
+      missing: peersOf(overview, node).filter(({ answer }) => answer.kind !== 'answers'),
     })),
-    cures: smallestRemedies(picture, MAX_SETS),
+    remedies: smallestRemedies(overview, MAX_SETS),
   };
 }

@@ -1,7 +1,7 @@
 /**
  * What happened between two pictures of a cluster: leaders, nodes, links, relays. Pure.
  *
- * Ballots tell of a change of leader that no picture shows. The old leader's state in both pictures
+ * Ballots tell of a change of leader that no overview shows. The old leader's state in both pictures
  * says why it lost the lead. If neither shows a reason, none is made up.
  */
 
@@ -161,8 +161,8 @@ function leaderEvents(before: ClusterOverview, after: ClusterOverview): ClusterE
   return [{ ...event, reason: isAnew ? { kind: 'anew' } : { kind: 'first' } }];
 }
 
-function lastBallot(picture: ClusterOverview): Ballot | undefined {
-  return picture.nodes.map((node) => node.ballot).sort((a, b) => compareShown(b, a))[0];
+function lastBallot(overview: ClusterOverview): Ballot | undefined {
+  return overview.nodes.map((node) => node.ballot).sort((a, b) => compareShown(b, a))[0];
 }
 
 function reasonOf(

@@ -1,6 +1,6 @@
 /**
  * From what the nodes say to what is true of the cluster: who leads, who reaches a quorum, which
- * links work. Pure: the same status gives the same picture.
+ * links work. Pure: the same status gives the same overview.
  *
  * Nodes are asked one beside the other and know of a fault only a heartbeat round later, so what
  * they say is taken together: a set cut or a node that stands still counts at once.
@@ -135,19 +135,19 @@ export function learnedOf(status: NodeStatus | undefined, highestIdx: number): n
 }
 
 /** Nodes needed to elect and to decide. */
-export function quorumSize(picture: ClusterOverview): number {
-  return Math.max(picture.quorum.readQuorumSize, picture.quorum.writeQuorumSize);
+export function quorumSize(overview: ClusterOverview): number {
+  return Math.max(overview.quorum.readQuorumSize, overview.quorum.writeQuorumSize);
 }
 
 /** Of those that say they lead, the one of the highest ballot. */
-export function claimantOf(picture: ClusterOverview): NodeOverview | undefined {
-  const leaders = picture.nodes.filter((node) => node.isLeader);
+export function claimantOf(overview: ClusterOverview): NodeOverview | undefined {
+  const leaders = overview.nodes.filter((node) => node.isLeader);
   return leaders.sort((a, b) => compareShown(b.ballot, a.ballot))[0];
 }
 
 /** Nodes that could lead: they run, answer and reach a quorum. */
-export function candidatesOf(picture: ClusterOverview): readonly NodeOverview[] {
-  return picture.nodes.filter((node) => node.isAnswering && node.isQuorumConnected);
+export function candidatesOf(overview: ClusterOverview): readonly NodeOverview[] {
+  return overview.nodes.filter((node) => node.isAnswering && node.isQuorumConnected);
 }
 
 /** Of ballots; an unknown one is the lowest. */
@@ -156,10 +156,10 @@ export function compareShown(a: Ballot | undefined, b: Ballot | undefined): numb
 }
 
 export function nodeIn(
-  picture: ClusterOverview,
+  overview: ClusterOverview,
   pid: number | undefined,
 ): NodeOverview | undefined {
-  return picture.nodes.find((node) => node.pid === pid);
+  return overview.nodes.find((node) => node.pid === pid);
 }
 
 interface Facts {

@@ -1,7 +1,7 @@
 /**
  * Asks a running cluster for its status again and again, over connections that stay open.
  *
- * Takes no lock and changes nothing. A node that does not answer holds a look up for a second at
+ * Takes no lock and changes nothing. A node that does not answer delays a poll for a second at
  * most.
  */
 
@@ -13,31 +13,31 @@ import { NodeContact, pauseAfter } from '../nodes/node-contact.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface WatchOptions {
-  /** From one look to the next; asked after each. */
+  /** The time between two polls; called after each. */
   readonly intervalMs: () => number;
   /** Undefined: until the process ends. */
   readonly durationMs: number | undefined;
   /** Ends it as the end of the time would. */
   readonly signal?: AbortSignal;
   /** `atMs` counts from the start. */
-  readonly onLook: (look: ClusterSample) => void;
+  readonly onSample: (sample: ClusterSample) => void;
 }
 
-/** What one look at a cluster gave. */
+/** The result of one poll. */
 export interface ClusterSample {
   readonly status: ClusterStatus;
-  readonly picture: ClusterOverview;
+  readonly overview: ClusterOverview;
   readonly atMs: number;
 }
 
 const MAX_ASK_MS = 1_000;
 
-/** Resolves with the last look when the time is over; looks at least once. */
+/** Resolves with the last sample when the time is over; polls at least once. */
 export async function watchCluster(
   cluster: ManagedCluster,
   options: WatchOptions,
 ): Promise<ClusterSample> {
-  const { intervalMs, durationMs = Number.POSITIVE_INFINITY, signal, onLook } = options;
+  const { intervalMs, durationMs = Number.POSITIVE_INFINITY, signal, onSample } = options;
   const pause = async (ms: number) => {
     await sleep(ms, undefined, { signal }).catch(() => undefined);
   };
@@ -45,18 +45,18 @@ export async function watchCluster(
   const elapsed = () => performance.now() - startedMs;
   const contact = new NodeContact(cluster);
   try {
-    for (let lookMs = 0; ;) {
+    for (let pollAtMs = 0; ;) {
       const askedMs = elapsed();
       const status = await describeAnswers(cluster, await contact.ask(cluster.pids, MAX_ASK_MS));
-      const look = { status, picture: overviewOf(status), atMs: elapsed() };
-      onLook(look);
-      lookMs = Math.max(lookMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));
-      if (lookMs >= durationMs) {
+      const sample = { status, overview: overviewOf(status), atMs: elapsed() };
+      onSample(sample);
+      pollAtMs = Math.max(pollAtMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));
+      if (pollAtMs >= durationMs) {
         await pause(Math.max(durationMs - elapsed(), 0));
-        return look;
+        return sample;
       }
-      await pause(lookMs - elapsed());
-      if (signal?.aborted === true) return look;
+      await pause(pollAtMs - elapsed());
+      if (signal?.aborted === true) return sample;
     }
   } finally {
     contact.close();
