@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ConditionFailedError, UnknownOutcomeError } from '../../src/core/api/index.js';
 import type { Kv } from '../../src/core/api/index.js';
-import { KvHandle } from '../../src/core/api/kv-handle.js';
+import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
 import { FakeCluster, inTurn } from '../client/fake-cluster.js';
 
 function opened(): { readonly cluster: FakeCluster; readonly kv: Kv } {

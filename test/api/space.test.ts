@@ -7,7 +7,7 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 
 import type { Kv, Space, StandardSchema } from '../../src/core/api/index.js';
-import { KvHandle } from '../../src/core/api/kv-handle.js';
+import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
 import { FakeCluster } from '../client/fake-cluster.js';
 
 function opened(): {

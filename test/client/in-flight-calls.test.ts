@@ -5,10 +5,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { Call } from '../../src/core/client/call.js';
-import { CallList } from '../../src/core/client/call-list.js';
-import type { Exchange } from '../../src/core/client/exchange.js';
-import { InFlightCalls } from '../../src/core/client/in-flight-calls.js';
+import { Call, CallList } from '../../src/core/client/dispatch/call.js';
+import type { Exchange } from '../../src/core/client/exchanges/exchange.js';
+import { InFlightCalls } from '../../src/core/client/dispatch/in-flight-calls.js';
 import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../src/core/limits.js';
 
 const exchange = {} as Exchange;

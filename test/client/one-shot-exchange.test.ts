@@ -4,8 +4,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OneShotExchange } from '../../src/core/client/one-shot-exchange.js';
-import type { RequestId } from '../../src/core/client/request-id.js';
+import { OneShotExchange } from '../../src/core/client/exchanges/one-shot-exchange.js';
+import type { RequestId } from '../../src/core/client/exchanges/request-id.js';
 import type { CommandReply } from '../../src/core/kv/operations/command.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';
 

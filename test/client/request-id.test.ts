@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { formatRequestId, parseRequestId } from '../../src/core/client/request-id.js';
+import { formatRequestId, parseRequestId } from '../../src/core/client/exchanges/request-id.js';
 
 it('is read back as it was printed', () => {
   fc.assert(

@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { Session } from '../../src/core/client/session.js';
+import { Session } from '../../src/core/client/exchanges/session.js';
 import type { CommandReply } from '../../src/core/kv/operations/command.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';
 

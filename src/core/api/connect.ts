@@ -4,10 +4,10 @@
 
 import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
 import { findCluster } from '../cluster/directory/find-cluster.js';
-import { checkOptions } from './call-check.js';
-import type { ConnectOptions, Kv } from './kv.js';
-import { KvHandle } from './kv-handle.js';
-import { throwForProgram } from './program-error.js';
+import { checkOptions } from '../client/kv/call-check.js';
+import type { ConnectOptions, Kv } from '../client/kv/kv.js';
+import { KvHandle } from '../client/kv/kv-handle.js';
+import { throwForProgram } from '../client/kv/program-error.js';
 
 /**
  * A handle on the cluster around the working directory, or on the one that `dir` or `OMNIKV_DIR`

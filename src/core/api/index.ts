@@ -14,15 +14,15 @@ export type {
   ScanOptions,
   Space,
   Written,
-} from './kv.js';
-export { ConditionFailedError } from './program-error.js';
+} from '../client/kv/kv.js';
+export { ConditionFailedError } from '../client/kv/program-error.js';
 export type {
   InputOf,
   OutputOf,
   SchemaIssue,
   SchemaResult,
   StandardSchema,
-} from './standard-schema.js';
+} from '../client/kv/standard-schema.js';
 export {
   OmnikvError,
   UnknownOutcomeError,

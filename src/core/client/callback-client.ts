@@ -14,16 +14,16 @@ import { checkOperation, type Operation } from '../kv/operations/index.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_WAITING_CALLS } from '../limits.js';
 import type { ClientRequestBody } from '../wire/client-messages.js';
 import { isForLeader, type AnswerTo, type RequestKind } from '../wire/requests.js';
-import type { CallLimits, CallRoute } from './call.js';
-import { closedError, Dispatcher, type DispatcherOptions } from './dispatcher.js';
-import type { Exchange, Settle } from './exchange.js';
-import { OneShotExchange } from './one-shot-exchange.js';
+import type { CallLimits, CallRoute } from './dispatch/call.js';
+import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.js';
+import type { Exchange, Settle } from './exchanges/exchange.js';
+import { OneShotExchange } from './exchanges/one-shot-exchange.js';
 import type { CallOptions, ExecuteOptions, ReadOptions } from './options.js';
-import { abortedError } from './outcome.js';
-import { ReadExchange } from './read-exchange.js';
-import { parseRequestId } from './request-id.js';
-import { SessionExchange } from './session-exchange.js';
-import { SessionPool } from './session-pool.js';
+import { abortedError } from './dispatch/outcome.js';
+import { ReadExchange } from './exchanges/read-exchange.js';
+import { parseRequestId } from './exchanges/request-id.js';
+import { SessionExchange } from './exchanges/session-exchange.js';
+import { SessionPool } from './exchanges/session-pool.js';
 
 export interface CallbackClientOptions extends DispatcherOptions {
   readonly maxSessions: number;

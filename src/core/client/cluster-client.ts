@@ -15,7 +15,7 @@ import type { NodeStatus } from '../wire/node-status.js';
 import type { AnswerTo, RequestKind } from '../wire/requests.js';
 import type { Calls } from './callback-client.js';
 import type { Client, MadeSnapshot } from './client.js';
-import type { Settle } from './exchange.js';
+import type { Settle } from './exchanges/exchange.js';
 import type {
   CallOptions,
   ExecuteOptions,

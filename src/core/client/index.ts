@@ -11,13 +11,18 @@ import { CallbackClient } from './callback-client.js';
 import type { Client } from './client.js';
 import { ClusterClient } from './cluster-client.js';
 import type { HandleOptions } from './options.js';
-import { socketConnector } from './socket-connector.js';
+import { socketConnector } from './dispatch/socket-connector.js';
 
 export type { Client } from './client.js';
-export type { ConnectionHandlers, Connector, NodeConnection, NodeHello } from './connector.js';
+export type {
+  ClientPorts,
+  ConnectionHandlers,
+  Connector,
+  NodeConnection,
+  NodeHello,
+} from './dispatch/connector.js';
 export type {
   CallOptions,
-  ClientPorts,
   HandleOptions,
   ExecuteOptions,
   Found,
@@ -30,7 +35,7 @@ export type {
 } from './options.js';
 export { recordHistory, startRecording, type RecordHistoryOptions } from './recording-client.js';
 export { ConditionFailedError, expectReply } from './results.js';
-export { formatRequestId, parseRequestId, type RequestId } from './request-id.js';
+export { formatRequestId, parseRequestId, type RequestId } from './exchanges/request-id.js';
 export { checkKey, checkValue } from '../kv/model/validate.js';
 export { MAX_U64, parseU64, type Value } from '../kv/model/value.js';
 export type { OperationReply } from '../kv/operations/command.js';

@@ -5,21 +5,13 @@
 import type { Endpoints } from '../endpoint.js';
 import type { VersionedValue } from '../kv/model/value.js';
 import type { Consistency, ScanItem } from '../wire/client-messages.js';
-import type { Clock, Random, Scheduler } from '../platform/ports/index.js';
-import type { Connector } from './connector.js';
+import type { ClientPorts, Connector } from './dispatch/connector.js';
 
 declare global {
   /** A program may be compiled without the types of Node and of the DOM. */
   interface AbortSignal {
     readonly aborted: boolean;
   }
-}
-
-/** What a client needs of the machine. */
-export interface ClientPorts {
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly random: Random;
 }
 
 /** `deadlineMs` and `signal` are for the calls that name none of their own. */

@@ -24,7 +24,7 @@ import { systemError } from '../system-error.js';
 import type { Calls } from './callback-client.js';
 import type { Client } from './client.js';
 import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
-import type { Settle } from './exchange.js';
+import type { Settle } from './exchanges/exchange.js';
 
 export interface RecordHistoryOptions {
   /**

@@ -8,9 +8,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { nameOf } from '../api/call-check.js';
+import { nameOf } from '../client/kv/call-check.js';
 import type { Kv } from '../api/index.js';
-import { KvHandle } from '../api/kv-handle.js';
+import { KvHandle } from '../client/kv/kv-handle.js';
 import { startRecording, type Client } from '../client/index.js';
 import {
   CHAOS_KINDS,

@@ -13,7 +13,7 @@ import {
   type HistoryResult,
 } from '../../checker/index.js';
 import type { CallbackClient } from '../../client/callback-client.js';
-import type { Settle } from '../../client/exchange.js';
+import type { Settle } from '../../client/exchanges/exchange.js';
 import { errorIdOf, UnknownOutcomeError, type ErrorId, type OmnikvError } from '../../errors.js';
 import type { OperationReply } from '../../kv/operations/command.js';
 import type { Operation } from '../../kv/operations/index.js';

@@ -8,7 +8,7 @@
  */
 
 import { assert } from '../../assert.js';
-import type { ConnectionHandlers, NodeConnection } from '../../client/connector.js';
+import type { ConnectionHandlers, NodeConnection } from '../../client/dispatch/connector.js';
 import { OmnikvError } from '../../errors.js';
 import { MAX_CLIENT_FRAME_BYTES } from '../../limits.js';
 import type { Replica } from '../../replica/replica.js';

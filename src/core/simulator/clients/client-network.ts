@@ -2,7 +2,7 @@
  * How the simulated clients reach the nodes: a connector for each, over connections that may break.
  */
 
-import type { Connector } from '../../client/connector.js';
+import type { Connector } from '../../client/dispatch/connector.js';
 import { CLIENT_HIGH_WATER_BYTES } from '../../limits.js';
 import type { ReceivedRequest, ServerReplyBody } from '../../wire/index.js';
 import { describeClientFrame } from '../base/describe-message.js';

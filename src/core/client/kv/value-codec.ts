@@ -7,8 +7,8 @@
 
 import { types } from 'node:util';
 
-import type { Value } from '../client/index.js';
-import { reasonOf } from '../errors.js';
+import type { Value } from '../index.js';
+import { reasonOf } from '../../errors.js';
 import { nameOf } from './call-check.js';
 import type { KvValue } from './kv.js';
 import { invalidValue } from './program-error.js';

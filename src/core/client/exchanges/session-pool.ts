@@ -5,7 +5,7 @@
  * that is no longer usable leaves the pool; a new one takes its place when it is needed.
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../assert.js';
 import { Session } from './session.js';
 
 /** A call that needs a session. */

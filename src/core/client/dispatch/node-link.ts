@@ -6,9 +6,9 @@
  * given up if none comes.
  */
 
-import { OmnikvError } from '../errors.js';
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../limits.js';
-import type { ServerReply, ServerReplyBody } from '../wire/client-messages.js';
+import { OmnikvError } from '../../errors.js';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../limits.js';
+import type { ServerReply, ServerReplyBody } from '../../wire/client-messages.js';
 import type { Call } from './call.js';
 import { InFlightCalls } from './in-flight-calls.js';
 import type { ConnectionHandlers, Connector, NodeConnection, NodeHello } from './connector.js';

@@ -5,8 +5,8 @@
  * time. An exchange ends exactly once: by `answered` giving `settled`, or by `end`.
  */
 
-import type { OmnikvError } from '../errors.js';
-import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
+import type { OmnikvError } from '../../errors.js';
+import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
 
 export type ExchangeStep =
   /** The caller has its answer. */

@@ -9,9 +9,9 @@
  * whose request ended as unknown is never used again.
  */
 
-import { assert } from '../assert.js';
-import type { Command, CommandReply, OperationReply } from '../kv/operations/command.js';
-import type { Operation } from '../kv/operations/index.js';
+import { assert } from '../../assert.js';
+import type { Command, CommandReply, OperationReply } from '../../kv/operations/command.js';
+import type { Operation } from '../../kv/operations/index.js';
 
 export type SessionCommand = Extract<Command, { kind: 'register' | 'request' }>;
 

@@ -10,10 +10,10 @@
  * another nonce.
  */
 
-import { UnknownOutcomeError, type OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/operations/command.js';
-import { keysOf, type Operation } from '../kv/operations/index.js';
-import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
+import type { OperationReply } from '../../kv/operations/command.js';
+import { keysOf, type Operation } from '../../kv/operations/index.js';
+import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import { formatRequestId, type RequestId } from './request-id.js';
 

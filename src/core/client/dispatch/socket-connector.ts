@@ -2,13 +2,13 @@
  * Reaches nodes over their Unix sockets: the transport's connection as a connector.
  */
 
-import { bytesOfHex } from '../bytes.js';
-import type { Endpoint, Endpoints } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import type { Scheduler } from '../platform/ports/index.js';
-import { ClientConnection } from '../transport/client-connection.js';
-import { RELAY_VERSION } from '../wire/handshake-codec.js';
-import { REQUESTS } from '../wire/requests.js';
+import { bytesOfHex } from '../../bytes.js';
+import type { Endpoint, Endpoints } from '../../endpoint.js';
+import { OmnikvError } from '../../errors.js';
+import type { Scheduler } from '../../platform/ports/index.js';
+import { ClientConnection } from '../../transport/client-connection.js';
+import { RELAY_VERSION } from '../../wire/handshake-codec.js';
+import { REQUESTS } from '../../wire/requests.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
 
 export interface SocketConnectorOptions {

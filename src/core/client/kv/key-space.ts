@@ -5,7 +5,7 @@
  * for programs, whose stack names the caller.
  */
 
-import type { Client, Found } from '../client/index.js';
+import type { Client, Found } from '../index.js';
 import { checkKeyType, checkOptions, checkPutOptions } from './call-check.js';
 import type {
   CallOptions,

@@ -6,8 +6,8 @@
  * passed, even if others name it as the leader.
  */
 
-import type { OmnikvError } from '../errors.js';
-import type { Random } from '../platform/ports/index.js';
+import type { OmnikvError } from '../../errors.js';
+import type { Random } from '../../platform/ports/index.js';
 
 const CONNECT_BACKOFF_MIN_MS = 20;
 /** Low, so that a call over a dead cluster ends soon: two refusals of each node end it. */

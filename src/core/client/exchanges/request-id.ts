@@ -2,7 +2,7 @@
  * The request id that a person can repeat: `<nonce, 32 hex digits>@<floor index>`.
  */
 
-import { bytesOfHex, hexOf } from '../bytes.js';
+import { bytesOfHex, hexOf } from '../../bytes.js';
 
 export interface RequestId {
   readonly nonce: Uint8Array;

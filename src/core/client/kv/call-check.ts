@@ -2,7 +2,7 @@
  * Checks what types do not, or are not there to check, before anything is sent (C8).
  */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../errors.js';
 import type { PutOptions } from './kv.js';
 import { wrongCall } from './program-error.js';
 

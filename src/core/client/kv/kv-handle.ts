@@ -2,7 +2,7 @@
  * The handle of a program on a cluster: a client with plain values.
  */
 
-import { expectReply, type Client } from '../client/index.js';
+import { expectReply, type Client } from '../index.js';
 import { checkKeyType, checkOptions, nameOf } from './call-check.js';
 import { KeySpace } from './key-space.js';
 import type {

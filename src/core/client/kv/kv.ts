@@ -5,7 +5,7 @@
  * `UnknownOutcomeError`, the only "maybe": the change was sent, and no answer came.
  */
 
-import type { CallOptions, PutOptions, Written } from '../client/index.js';
+import type { CallOptions, PutOptions, Written } from '../index.js';
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
 
 export type { CallOptions, PutOptions, Written };

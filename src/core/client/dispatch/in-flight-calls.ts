@@ -5,8 +5,8 @@
  * leaves old tables behind, which keep finished calls alive through many collections.
  */
 
-import { assert } from '../assert.js';
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../limits.js';
+import { assert } from '../../assert.js';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../limits.js';
 import type { Call } from './call.js';
 
 const CAPACITY = MAX_CLIENT_INFLIGHT_REQUESTS;

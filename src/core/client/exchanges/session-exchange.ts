@@ -2,10 +2,10 @@
  * A change under a session. It waits for a free session, and returns it when it ends.
  */
 
-import type { OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/operations/command.js';
-import type { Operation } from '../kv/operations/index.js';
-import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
+import type { OmnikvError } from '../../errors.js';
+import type { OperationReply } from '../../kv/operations/command.js';
+import type { Operation } from '../../kv/operations/index.js';
+import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import type { Session } from './session.js';
 import type { SessionPool, SessionUser } from './session-pool.js';

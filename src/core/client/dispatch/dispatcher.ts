@@ -7,16 +7,13 @@
  * one timer for all, and only while calls are under way.
  */
 
-import { OmnikvError, UnknownOutcomeError } from '../errors.js';
-import type { Timer } from '../platform/ports/index.js';
-import type { ServerReplyBody } from '../wire/client-messages.js';
-import { AbortWatch } from './abort-watch.js';
-import { Call, type CallLimits, type CallRoute } from './call.js';
-import { CallList } from './call-list.js';
-import type { Connector, NodeHello } from './connector.js';
-import type { Exchange } from './exchange.js';
+import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
+import type { Timer } from '../../platform/ports/index.js';
+import type { ServerReplyBody } from '../../wire/client-messages.js';
+import { AbortWatch, Call, CallList, type CallLimits, type CallRoute } from './call.js';
+import type { ClientPorts, Connector, NodeHello } from './connector.js';
+import type { Exchange } from '../exchanges/exchange.js';
 import { NodeLink, type LinkEnd, type LinkOwner } from './node-link.js';
-import type { ClientPorts } from './options.js';
 import { abortedError, actionAfter, errorOf, isQuorumMissing, type Refusal } from './outcome.js';
 import { NOBODY, Routing } from './routing.js';
 
@@ -27,7 +24,7 @@ const MAX_HOPS = 4;
  * Longer than an election: if a majority refuses connections for this long, it will not be back
  * soon.
  */
-const NO_QUORUM_PATIENCE_MS = 1_500;
+const NO_QUORUM_TIMEOUT_MS = 1_500;
 
 /**
  * After this time, a call tries the leader itself again: there may be another one that can be
@@ -308,7 +305,7 @@ export class Dispatcher implements LinkOwner {
 
   #isWithoutQuorum(call: Call, nowMs: number): boolean {
     return (
-      nowMs - call.startedAtMs >= NO_QUORUM_PATIENCE_MS &&
+      nowMs - call.startedAtMs >= NO_QUORUM_TIMEOUT_MS &&
       call.exchange.isForLeader &&
       !call.exchange.isInDoubt &&
       isQuorumMissing(call.refusal) &&

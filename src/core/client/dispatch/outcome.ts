@@ -5,7 +5,7 @@
  * may have been. A refusal never fails a call in doubt: it ends with an answer, or as unknown.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../errors.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
 
 export interface Refusal {
   readonly code: ErrorId;

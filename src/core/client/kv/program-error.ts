@@ -5,8 +5,8 @@
  * what to tell errors apart by; a process may hold two copies of this module.
  */
 
-import { ConditionFailedError as ConditionFailedReply } from '../client/index.js';
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../errors.js';
+import { ConditionFailedError as ConditionFailedReply } from '../index.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
 import type { KvValue } from './kv.js';
 
 /** A condition of a change did not hold. Nothing was changed. */

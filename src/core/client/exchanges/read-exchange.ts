@@ -2,9 +2,9 @@
  * A question that changes no data, so it may be asked any number of times.
  */
 
-import type { OmnikvError } from '../errors.js';
-import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
-import { isForLeader, REQUESTS, type AnswerTo, type RequestKind } from '../wire/requests.js';
+import type { OmnikvError } from '../../errors.js';
+import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
+import { isForLeader, REQUESTS, type AnswerTo, type RequestKind } from '../../wire/requests.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 
 export class ReadExchange<Kind extends RequestKind> implements Exchange {

@@ -1,0 +1,139 @@
+/**
+ * A call on its way: its exchange, its deadline, and where it is now.
+ *
+ * Invariant: a call is in exactly one place: held (it needs a session), at a link (waiting to be
+ * sent, or sent), or parked until a certain time.
+ */
+
+import type { Exchange } from '../exchanges/exchange.js';
+import type { NodeLink } from './node-link.js';
+import type { Refusal } from './outcome.js';
+
+export interface CallRoute {
+  /** Only this node can answer. */
+  readonly only?: number | undefined;
+  /** The node to ask first. */
+  readonly first?: number | undefined;
+}
+
+/** What ends a call that gets no answer. */
+export interface CallLimits {
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export class Call {
+  readonly exchange: Exchange;
+  readonly route: CallRoute;
+  readonly startedAtMs: number;
+  readonly deadlineAtMs: number;
+  readonly signal: AbortSignal | undefined;
+
+  isEnded = false;
+  link: NodeLink | undefined;
+  /** The id of the request under way at the link; 0: none. */
+  requestId = 0;
+  /** When it is tried again; undefined: it is at a link, or held. */
+  wakeAtMs: number | undefined;
+  /** The node that refused last. Others are asked first. */
+  avoid: number | undefined;
+  /** Attempts that were refused or lost. */
+  failedAttempts = 0;
+  /** Redirects followed since the last pause. */
+  hopCount = 0;
+  /** Its neighbours among the calls of the handle (`CallList`). */
+  previous: Call | undefined;
+  next: Call | undefined;
+  /** The refusal that tells the most so far. A missing quorum is not replaced by later ones. */
+  refusal: Refusal | undefined;
+
+  constructor(exchange: Exchange, route: CallRoute, startedAtMs: number, limits: CallLimits) {
+    this.exchange = exchange;
+    this.route = route;
+    this.startedAtMs = startedAtMs;
+    this.deadlineAtMs = startedAtMs + limits.deadlineMs;
+    this.signal = limits.signal;
+  }
+}
+
+/**
+ * The calls of a handle that have not ended, oldest first. The calls themselves are the nodes of a
+ * linked list, so adding one allocates nothing.
+ */
+export class CallList {
+  #first: Call | undefined;
+  #last: Call | undefined;
+
+  get isEmpty(): boolean {
+    return this.#first === undefined;
+  }
+
+  add(call: Call): void {
+    call.previous = this.#last;
+    if (this.#last === undefined) this.#first = call;
+    else this.#last.next = call;
+    this.#last = call;
+  }
+
+  remove(call: Call): void {
+    const { previous, next } = call;
+    if (previous === undefined && this.#first !== call) return;
+    if (previous === undefined) this.#first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    call.previous = undefined;
+    call.next = undefined;
+  }
+
+  /** A copy, because calls may end while the caller goes through them. */
+  snapshot(): readonly Call[] {
+    const calls: Call[] = [];
+    for (let call = this.#first; call !== undefined; call = call.next) calls.push(call);
+    return calls;
+  }
+}
+
+interface Watched {
+  readonly calls: Set<Call>;
+  readonly listener: () => void;
+}
+
+/**
+ * Ends calls whose signal aborts. A signal gets one listener however many calls share it, and loses
+ * it with the last call, because a signal may live as long as the process.
+ */
+export class AbortWatch {
+  readonly #watched = new Map<AbortSignal, Watched>();
+  readonly #onAbort: (call: Call) => void;
+
+  constructor(onAbort: (call: Call) => void) {
+    this.#onAbort = onAbort;
+  }
+
+  add(call: Call, signal: AbortSignal): void {
+    const { calls } = this.#watched.get(signal) ?? this.#begin(signal);
+    calls.add(call);
+  }
+
+  remove(call: Call, signal: AbortSignal): void {
+    const watched = this.#watched.get(signal);
+    if (watched === undefined) return;
+    watched.calls.delete(call);
+    if (watched.calls.size > 0) return;
+    this.#watched.delete(signal);
+    signal.removeEventListener('abort', watched.listener);
+  }
+
+  #begin(signal: AbortSignal): Watched {
+    const calls = new Set<Call>();
+    const listener = () => {
+      // Newest first: ending an older call frees a session, which would send a waiting call.
+      for (const call of [...calls].toReversed()) this.#onAbort(call);
+    };
+    const watched = { calls, listener };
+    signal.addEventListener('abort', listener);
+    this.#watched.set(signal, watched);
+    return watched;
+  }
+}
