@@ -9,7 +9,7 @@ const PORTS = '^src/core/platform/ports/index[.]ts$';
 /** What can be wrong with a link: values and types, without imports. */
 const LINK_FAULT = '^src/core/wire/link-fault[.]ts$';
 const LEAVES =
-  '^src/core/(errors|error-ids|system-error|exit-status|limits|assert|membership|bytes|text|endpoint)[.]ts$';
+  '^src/core/(errors|package-path|error-ids|system-error|exit-status|limits|assert|membership|bytes|text|endpoint)[.]ts$';
 /** The order of ballots and logs: pure, and there must be one only. */
 const BALLOT = '^src/core/omnipaxos/model/ballot[.]ts$';
 const room = (name) => `^src/core/${name}/`;

@@ -56,7 +56,17 @@ const noPromise = [
 ];
 
 export default tseslint.config(
-  { ignores: ['**/dist/', 'coverage/', 'reports/', 'reference/', '**/node_modules/', '**/*.d.ts'] },
+  {
+    ignores: [
+      '**/dist/',
+      'build/',
+      'coverage/',
+      'reports/',
+      'reference/',
+      '**/node_modules/',
+      '**/*.d.ts',
+    ],
+  },
   {
     files: ['**/*.ts', '**/*.tsx', '**/*.js', '**/*.cjs'],
     linterOptions: { reportUnusedDisableDirectives: 'error' },

@@ -21,7 +21,7 @@ export default {
   timeoutMS: 10_000,
   timeoutFactor: 2,
   tempDirName: 'reports/stryker-tmp',
-  ignorePatterns: ['dist', 'reports', 'coverage', 'bench', 'docs/*.png'],
+  ignorePatterns: ['dist', '/build', 'reports', 'coverage', 'bench', 'docs/*.png'],
   reporters: ['dots', 'clear-text', 'json', 'html'],
   clearTextReporter: { allowColor: false, logTests: false, reportTests: false },
   jsonReporter: { fileName: `reports/mutation/${room}.json` },

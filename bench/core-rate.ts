@@ -6,9 +6,8 @@
  * has learned from one load would help or hinder the next.
  */
 
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import type * as Library from 'omnikv';
+import type * as Library from '../src/core/index.js';
+import { moduleUrl } from './omnikv/module-url.js';
 
 interface Server {
   readonly omniPaxos: Library.OmniPaxos<Uint8Array>;
@@ -20,7 +19,7 @@ const PIDS = [1, 2, 3];
 const ENTRY = new Uint8Array(8);
 const [checkoutPath = '', atATimeText, entriesText] = process.argv.slice(2);
 const [atATime, entryCount] = [Number(atATimeText), Number(entriesText)];
-const url = pathToFileURL(join(checkoutPath, 'dist/core/index.js')).href;
+const url = moduleUrl(checkoutPath, 'core/index.js');
 const { MemoryStorage, OmniPaxosConfig } = (await import(url)) as typeof Library;
 
 const servers = PIDS.map((pid): Server => {

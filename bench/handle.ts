@@ -6,7 +6,7 @@
  */
 
 import { connect } from 'omnikv/client';
-import { openHandle } from '#dist/core/client/index.js';
+import { openHandle } from '../src/core/client/index.js';
 import { readArguments } from './bench-options.js';
 import { runScript, withSystem } from './bench-run.js';
 import { nodesOf } from './omnikv/omnikv-system.js';

@@ -5,7 +5,7 @@
  * command's own start is part of the figure.
  */
 
-import { openHandle } from '#dist/core/client/index.js';
+import { openHandle } from '../src/core/client/index.js';
 import { nodeStartMs } from './node-start.js';
 import { nodesOf, runOmnikv, statusOf } from './omnikv/omnikv-system.js';
 import { untilReady } from './processes.js';

@@ -7,8 +7,8 @@
 
 import { cp, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { connectToCluster, findCluster } from '#dist/core/cluster/index.js';
-import { snapshotIdxOf } from '#dist/core/storage/directory/data-directory.js';
+import { connectToCluster, findCluster } from '../src/core/cluster/index.js';
+import { snapshotIdxOf } from '../src/core/storage/directory/data-directory.js';
 import { runOmnikv, statusOf } from './omnikv/omnikv-system.js';
 import { median } from './report.js';
 import { restartOne } from './restart-node.js';

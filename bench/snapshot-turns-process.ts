@@ -7,14 +7,14 @@
 
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { KvStateMachine } from '#dist/core/kv/kv-state-machine.js';
-import type { Value } from '#dist/core/kv/model/value.js';
-import { nodeClock } from '#dist/core/platform/node/node-clock.js';
-import { nodeScheduler } from '#dist/core/platform/node/node-scheduler.js';
-import { DEFAULT_TABLE_LIMITS } from '#dist/core/replica/requests/proposer.js';
-import { SnapshotLoader } from '#dist/core/replica/snapshot/snapshot-loader.js';
-import type { SnapshotReader } from '#dist/core/storage/snapshot/snapshot-store.js';
-import { SnapshotEncoder } from '#dist/core/wire/snapshot-codec.js';
+import { KvStateMachine } from '../src/core/kv/kv-state-machine.js';
+import type { Value } from '../src/core/kv/model/value.js';
+import { nodeClock } from '../src/core/platform/node/node-clock.js';
+import { nodeScheduler } from '../src/core/platform/node/node-scheduler.js';
+import { DEFAULT_TABLE_LIMITS } from '../src/core/replica/requests/proposer.js';
+import { SnapshotLoader } from '../src/core/replica/snapshot/snapshot-loader.js';
+import type { SnapshotReader } from '../src/core/storage/snapshot/snapshot-store.js';
+import { SnapshotEncoder } from '../src/core/wire/snapshot-codec.js';
 import { keyName } from './keys.js';
 
 const TEXT =

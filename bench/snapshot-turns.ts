@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { NODE_ARGUMENTS } from '#dist/core/cluster/processes/spawn-node.js';
+import { NODE_ARGUMENTS } from '../src/core/cluster/processes/spawn-node.js';
 import { median } from './report.js';
 
 const PROCESSES = 5;

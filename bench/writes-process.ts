@@ -5,7 +5,7 @@
  * of millions of times, would hold the callers for longer than the cluster ever does.
  */
 
-import { connectToCluster, findCluster } from '#dist/core/cluster/index.js';
+import { connectToCluster, findCluster } from '../src/core/cluster/index.js';
 import { keyName } from './keys.js';
 import { connect as connectToEtcd } from './peers/etcd-driver.js';
 import type { Driver } from './system.js';

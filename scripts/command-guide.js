@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { format } from 'prettier';
-import { COMMAND_GROUPS } from '../dist/cli/base/command-groups.js';
+import { COMMAND_GROUPS } from '../build/src/cli/base/command-groups.js';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const PAGE = 'docs/commands.md';

@@ -9,7 +9,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runClosedLoop } from '../dist/core/load/index.js';
+import { runClosedLoop } from '../build/src/core/load/index.js';
 import { connectTo } from './lab/cluster-client.js';
 import { createLab, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';

@@ -11,7 +11,7 @@ import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { openBrowser } from '../bench/dist/browser.js';
+import { openBrowser } from '../build/bench/browser.js';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const VIEW = { width: 1280, height: 940 };

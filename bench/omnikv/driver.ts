@@ -4,9 +4,9 @@
  * It comes from the checkout whose cluster is measured; its types are this one's.
  */
 
-import type * as ClientLibrary from '#dist/core/client/index.js';
-import type * as EndpointLibrary from '#dist/core/endpoint.js';
-import type { Endpoints } from '#dist/core/endpoint.js';
+import type * as ClientLibrary from '../../src/core/client/index.js';
+import type * as EndpointLibrary from '../../src/core/endpoint.js';
+import type { Endpoints } from '../../src/core/endpoint.js';
 import { existsSync } from 'node:fs';
 import type { Connect } from '../system.js';
 import { valueOf } from '../values.js';

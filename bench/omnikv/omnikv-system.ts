@@ -4,14 +4,15 @@
  * Of this checkout, or of another one that was built: then its client is the other one's, too.
  */
 
-import { unixEndpoint, type Endpoints } from '#dist/core/endpoint.js';
+import { unixEndpoint, type Endpoints } from '../../src/core/endpoint.js';
 import toml from '@iarna/toml';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { RunningNode, System } from '../system.js';
+import { moduleUrl } from './module-url.js';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -50,7 +51,7 @@ export async function statusOf(
 
 export const omnikv = omnikvOf('omnikv', ROOT);
 
-/** `rootPath` is a checkout with its `dist/`. */
+/** `rootPath` is a checkout that has been built. */
 export function omnikvOf(name: string, rootPath: string): System {
   const command = commandOf(rootPath);
   return {
@@ -64,7 +65,7 @@ export function omnikvOf(name: string, rootPath: string): System {
         return { name: `node ${pid}`, osPid, dataPath: join(directory, `data/node${pid}`) };
       };
       const nodes = (await statusOf(directory, command)).map(nodeOf);
-      const clientUrl = pathToFileURL(join(rootPath, 'dist/core/client/index.js')).href;
+      const clientUrl = moduleUrl(rootPath, 'core/client/index.js');
       const { clusterId, sockets } = await nodesOf(directory, nodeCount);
       return {
         address: JSON.stringify({ clientUrl, clusterId, sockets: [...sockets] }),

@@ -7,7 +7,7 @@
 import { execFile } from 'node:child_process';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { openHandle, recordHistory, type Client } from '#dist/core/client/index.js';
+import { openHandle, recordHistory, type Client } from '../../src/core/client/index.js';
 import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.js';
 import {
   CALL_DEADLINE_MS,

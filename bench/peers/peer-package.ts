@@ -6,8 +6,8 @@
 
 import { createRequire } from 'node:module';
 
-/** From `bench/dist/peers/` to `bench/peers/`. */
-const require = createRequire(new URL('../../peers/package.json', import.meta.url));
+/** From `build/bench/peers/` to `bench/peers/`. */
+const require = createRequire(new URL('../../../bench/peers/package.json', import.meta.url));
 
 /** The caller names the part of the package that it uses. */
 export function requirePeer(packageName: string): unknown {

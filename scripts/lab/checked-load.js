@@ -7,7 +7,7 @@
  * if it had one.
  */
 
-import { EXIT, OmnikvError } from '../../dist/core/errors.js';
+import { EXIT, OmnikvError } from '../../build/src/core/errors.js';
 import { Ledger } from './ledger.js';
 
 const KEYS_PER_WORKER = 4;

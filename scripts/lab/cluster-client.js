@@ -3,8 +3,8 @@
  */
 
 import { tmpdir } from 'node:os';
-import { findCluster } from '../../dist/core/cluster/index.js';
-import { openHandle } from '../../dist/core/client/index.js';
+import { findCluster } from '../../build/src/core/cluster/index.js';
+import { openHandle } from '../../build/src/core/client/index.js';
 
 /** @param {string} directory */
 export function clusterOf(directory) {

@@ -6,7 +6,11 @@
  */
 
 import { createConnection } from 'node:net';
-import { encodeClientRequest, encodeHello, PROTOCOL_VERSIONS } from '../../dist/core/wire/index.js';
+import {
+  encodeClientRequest,
+  encodeHello,
+  PROTOCOL_VERSIONS,
+} from '../../build/src/core/wire/index.js';
 
 const [path, clusterIdText, pid, key] = process.argv.slice(2);
 const CONNECT_AGAIN_MS = 50;

@@ -8,9 +8,10 @@
 import { readFileSync } from 'node:fs';
 import { typedNames } from '../core/admin/index.js';
 import { connectToCluster, openCluster, type LocalCluster } from '../core/cluster/index.js';
+import { packagePath } from '../core/package-path.js';
 import { splitLine } from './verbs/line-syntax.js';
 
-const MANIFEST = new URL('../../oclif.manifest.json', import.meta.url);
+const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
 const PATIENCE_MS = 250;
 

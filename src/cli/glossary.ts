@@ -7,8 +7,9 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { packagePath } from '../core/package-path.js';
 
-const PAGE = new URL('../../docs/glossary.md', import.meta.url);
+const PAGE = packagePath('docs/glossary.md');
 
 /** As `top` shows one, and as logs do: 4@1, c1.n4.p0@1. */
 const BALLOT = /^(?:c\d+\.n)?\d+(?:\.p\d+)?@\d+$/;

@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
+import { packagePath } from '../core/package-path.js';
 
 const INSTALL = {
   bash: "echo 'source <(omnikv completion bash)' >> ~/.bashrc",
@@ -39,8 +40,7 @@ export default class Completion extends BaseCommand {
   async run(): Promise<void> {
     const { args } = await this.parse(Completion);
     const shell = args.shell as keyof typeof INSTALL;
-    const path = new URL(`../../templates/completion.${shell}`, import.meta.url);
-    const script = readFileSync(path);
+    const script = readFileSync(packagePath(`templates/completion.${shell}`));
     this.output.bytes(script);
     this.output.success({ shell, install: INSTALL[shell], script: script.toString() });
   }

@@ -10,7 +10,7 @@ import type {
   RunAnswer,
   ScenesAnswer,
   WritersRequest,
-} from '#dist/core/dashboard/scene.js';
+} from '../core/dashboard/scene.js';
 
 /** The server answered, and refused. No contact at all is the browser's own `TypeError`. */
 export class RefusedError extends Error {

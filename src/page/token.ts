@@ -5,7 +5,7 @@
  * stays in this tab. A browser that the command opened got a code instead, which works once.
  */
 
-import type { CodeRequest, TokenAnswer } from '#dist/core/dashboard/scene.js';
+import type { CodeRequest, TokenAnswer } from '../core/dashboard/scene.js';
 
 const KEPT_AS = 'omnikv.token';
 const CODE = /^code=(.+)$/;

@@ -1,26 +1,18 @@
-/**
- * Builds `dist/` before the process tests when a source file is newer than the last build.
- *
- * The process tests run `bin/run.js`, as a user does: they must never test yesterday's build.
- */
+/** Rebuilds the package before tests that run it, if a source is newer than the last build. */
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-const BUILT = [
-  'dist/core/index.js',
-  'dist/core/server/main.bundle.cjs',
-  'dist/cjs/index.js',
-  'dist/short-path.js',
-  'dist/page/page.js',
-  'dist/command-line/cli/main.js',
-  'oclif.manifest.json',
-];
+/** The build writes this file last. */
+const MANIFEST = 'oclif.manifest.json';
+const OUTPUTS = [MANIFEST, 'dist', 'build'];
 const SOURCES = [
   'src',
-  'scripts/bundle.js',
+  'bench',
+  'scripts/build',
   'package.json',
+  'package-lock.json',
   'tsconfig.json',
   'tsconfig.build.json',
   'tsconfig.page.json',
@@ -29,16 +21,15 @@ const SOURCES = [
 function newestMs(path: string): number {
   const status = statSync(path);
   if (!status.isDirectory()) return status.mtimeMs;
-  const children = readdirSync(path).map((name) => newestMs(join(path, name)));
-  return Math.max(status.mtimeMs, ...children);
+  const names = readdirSync(path).filter((name) => name !== 'node_modules');
+  return Math.max(status.mtimeMs, ...names.map((name) => newestMs(join(path, name))));
 }
 
 function isStale(): boolean {
-  if (!BUILT.every((path) => existsSync(path))) return true;
-  const builtMs = Math.min(...BUILT.map((path) => statSync(path).mtimeMs));
-  return Math.max(...SOURCES.map(newestMs)) > builtMs;
+  if (!OUTPUTS.every((path) => existsSync(path))) return true;
+  return Math.max(...SOURCES.map(newestMs)) > statSync(MANIFEST).mtimeMs;
 }
 
 export function setup(): void {
-  if (isStale()) execFileSync('npm', ['run', '--silent', 'build'], { stdio: 'inherit' });
+  if (isStale()) execFileSync(process.execPath, ['scripts/build/main.js'], { stdio: 'inherit' });
 }

@@ -5,8 +5,8 @@
  * id, and holds its connections until it is told to end.
  */
 
-import { openHandle } from '../../dist/core/client/index.js';
-import { unixEndpoint } from '../../dist/core/endpoint.js';
+import { openHandle } from '../../build/src/core/client/index.js';
+import { unixEndpoint } from '../../build/src/core/endpoint.js';
 
 const [clusterId, pid, path, count] = process.argv.slice(2);
 const DEADLINE_MS = 8_000;

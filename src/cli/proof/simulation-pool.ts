@@ -6,6 +6,7 @@
  */
 
 import { Worker } from 'node:worker_threads';
+import { packagePath } from '../../core/package-path.js';
 import type { SeedJob, SeedResult } from './simulation-worker.js';
 
 export interface PoolOptions {
@@ -47,7 +48,7 @@ class SimulationPool {
 
   /** One thread, until there is no job or the thread is lost; gives the job to go on with. */
   async #runUntilItEnds(first: SeedJob): Promise<SeedJob | undefined> {
-    const worker = new Worker(new URL('./simulation-worker.js', import.meta.url));
+    const worker = new Worker(packagePath('dist/esm/simulation-worker.js'));
     const abort = () => void worker.terminate();
     this.#options.signal.addEventListener('abort', abort);
     try {

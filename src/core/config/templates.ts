@@ -17,6 +17,7 @@ import {
   MIN_SEGMENT_BYTES,
   TICK_MS,
 } from '../limits.js';
+import { packagePath } from '../package-path.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { NodeConfig } from './node-config.js';
 
@@ -105,10 +106,8 @@ export function renderClusterFile(options: {
   });
 }
 
-/** `src/core/config` and `dist/core/config` are equally deep: the package is three above. */
 function readTemplate(fileSystem: FileSystem, name: string): string {
-  const path = new URL(`../../../templates/${name}`, import.meta.url).pathname;
-  return new TextDecoder().decode(fileSystem.readFile(decodeURIComponent(path)));
+  return new TextDecoder().decode(fileSystem.readFile(packagePath(`templates/${name}`)));
 }
 
 function render(template: string, values: Readonly<Record<string, string>>): string {

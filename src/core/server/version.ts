@@ -4,10 +4,11 @@
 
 import { readFileSync } from 'node:fs';
 
-/** From `src/core/server` and from `dist/core/server` alike. */
-const PACKAGE_FILE = new URL('../../../package.json', import.meta.url);
+import { packagePath } from '../package-path.js';
 
 export function readVersion(): string {
-  const manifest = JSON.parse(readFileSync(PACKAGE_FILE, 'utf8')) as { version: string };
+  const manifest = JSON.parse(readFileSync(packagePath('package.json'), 'utf8')) as {
+    version: string;
+  };
   return manifest.version;
 }

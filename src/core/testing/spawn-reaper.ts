@@ -10,8 +10,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
-import { fileURLToPath } from 'node:url';
 
+import { packagePath } from '../package-path.js';
 import { systemError } from '../system-error.js';
 
 const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;
@@ -23,7 +23,8 @@ export interface Reaper {
 }
 
 export async function spawnReaper(directory: string): Promise<Reaper> {
-  const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', process.execPath, entry(), directory], {
+  const entry = packagePath('dist/esm/reaper.js');
+  const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', process.execPath, entry, directory], {
     cwd: '/',
     detached: true,
     // Options of Node were meant for the test: a debugger's port, a loader.
@@ -48,11 +49,4 @@ export async function spawnReaper(directory: string): Promise<Reaper> {
       await exit;
     },
   };
-}
-
-/** Seen from the sources, it is in the build. */
-function entry(): string {
-  const isSource = import.meta.url.endsWith('.ts');
-  const path = isSource ? '../../../dist/core/testing/reaper.js' : './reaper.js';
-  return fileURLToPath(new URL(path, import.meta.url));
 }

@@ -3,7 +3,7 @@
  * as the page takes in none of the server's.
  */
 
-import type { Scene } from '#dist/core/dashboard/scene.js';
+import type { Scene } from '../../core/dashboard/scene.js';
 
 export type {
   Deed,
@@ -13,7 +13,7 @@ export type {
   ScenesAnswer,
   WriterOutcome,
   WriterPicture,
-} from '#dist/core/dashboard/scene.js';
+} from '../../core/dashboard/scene.js';
 
 export type ClusterOverview = Scene['picture'];
 export type NodeOverview = ClusterOverview['nodes'][number];

@@ -9,10 +9,10 @@
 import type { Options } from 'execa';
 import { closeSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 import { encodeRunDirectoryFile } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
+import { packagePath } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
 import type { ProcessIdentity } from '../../platform/ports/processes.js';
 import {
@@ -119,7 +119,8 @@ function nodeEnvironment(): NodeJS.ProcessEnv {
 }
 
 function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
-  const words = [...NODE_ARGUMENTS, cluster.environment.serverEntry ?? serverEntry()];
+  const entry = cluster.environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
+  const words = [...NODE_ARGUMENTS, entry];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
   // Identifies the directory even after a move: not every system tells the working directory of a
   // process.
@@ -127,13 +128,4 @@ function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
   if (options.purpose === 'recover') words.push('--recover');
   if (options.channel === 'ipc') words.push('--ipc');
   return words;
-}
-
-/** Beside this file once built; seen from the sources, in the build. */
-function serverEntry(): string {
-  const isSource = import.meta.url.endsWith('.ts');
-  const path = isSource
-    ? '../../../../dist/core/server/main.bundle.cjs'
-    : '../../server/main.bundle.cjs';
-  return fileURLToPath(new URL(path, import.meta.url));
 }

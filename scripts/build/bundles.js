@@ -1,0 +1,134 @@
+/**
+ * Bundles src/ and its dependencies into dist/, because Node takes longer to find and link hundreds
+ * of small files than to run them. Entry points of one module format share chunks, so each format
+ * contains a dependency once.
+ */
+
+import { cpSync, readFileSync } from 'node:fs';
+import { build } from 'rolldown';
+
+import { inRoot, sourcesIn } from './files.js';
+
+/** The public entry points, as in `exports` of package.json. */
+export const LIBRARY = {
+  index: 'src/core/index.ts',
+  client: 'src/core/api/index.ts',
+  testing: 'src/core/testing/index.ts',
+};
+
+/** What bin/run.js and oclif load, and the scripts that omnikv starts as a thread or a process. */
+const PROGRAMS = {
+  'cli/main': 'src/cli/main.ts',
+  'cli/help': 'src/cli/help.ts',
+  'cli/command-not-found': 'src/cli/command-not-found.ts',
+  'simulation-worker': 'src/cli/proof/simulation-worker.ts',
+  reaper: 'src/core/testing/reaper.ts',
+};
+
+const COMMENTS = { legal: true, annotation: false, jsdoc: false };
+const NODE_COPY = '?node';
+
+const isDependency = (id) => id.includes('/node_modules/');
+
+/**
+ * Gives the node its own copy of omnikv's modules, so that it shares only dependencies with the
+ * library. Its code is then one file, without unused exports or calls across chunks.
+ */
+const nodeCopy = {
+  name: 'node-copy',
+  async resolveId(source, importer) {
+    if (source.endsWith(NODE_COPY)) return inRoot(source);
+    if (!importer?.endsWith(NODE_COPY)) return null;
+    const resolved = await this.resolve(source, importer.slice(0, -NODE_COPY.length));
+    if (resolved === null || resolved.external || isDependency(resolved.id)) return resolved;
+    return resolved.id + NODE_COPY;
+  },
+  load(id) {
+    if (!id.endsWith(NODE_COPY)) return null;
+    return { code: readFileSync(id.slice(0, -NODE_COPY.length), 'utf8'), moduleType: 'ts' };
+  },
+};
+
+/** V8 keeps a script's source, and one character outside Latin-1 doubles its size in memory. */
+const asciiOnly = {
+  name: 'ascii-only',
+  generateBundle(_options, files) {
+    const escape = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    for (const file of Object.values(files)) file.code = file.code.replace(/[^\0-\x7f]/g, escape);
+  },
+};
+
+/** Returns the ids of the bundled modules. */
+async function bundleForNode(input, output, plugins = []) {
+  const written = await build({
+    cwd: inRoot(),
+    input,
+    platform: 'node',
+    tsconfig: inRoot('tsconfig.json'),
+    // oclif loads typescript only for commands that are not compiled.
+    external: /^node:|^typescript$/,
+    plugins: [...plugins, asciiOnly],
+    // @iarna/toml uses eval to look for node:util. A dynamic import marks code that one entry
+    // point can defer, even if another imports it statically.
+    checks: { eval: false, ineffectiveDynamicImport: false },
+    // Importing one name from an index.ts must not load everything that it re-exports.
+    treeshake: { moduleSideEffects: false },
+    output: { comments: COMMENTS, ...output },
+  });
+  return written.output.flatMap(({ moduleIds }) => moduleIds);
+}
+
+function bundleEsm() {
+  const commands = sourcesIn('src/commands').map((path) => [/^src\/(.*)\.ts$/.exec(path)[1], path]);
+  return bundleForNode(
+    { ...LIBRARY, ...PROGRAMS, ...Object.fromEntries(commands) },
+    { format: 'esm', dir: 'dist/esm', chunkFileNames: 'chunks/[name]-[hash].js' },
+  );
+}
+
+/**
+ * Jest and CommonJS projects need the library in this format. The node uses it too, because Node
+ * loads CommonJS without starting its thread pool (S14).
+ */
+function bundleCjs() {
+  const library = Object.entries(LIBRARY).map(([name, path]) => [`cjs/${name}`, path]);
+  const node = ['core/server/main.bundle', `src/core/server/main.ts${NODE_COPY}`];
+  const output = {
+    format: 'cjs',
+    dir: 'dist',
+    entryFileNames: '[name].cjs',
+    chunkFileNames: 'cjs/chunks/[name]-[hash].cjs',
+    strict: true,
+    // Jest rejects import() in a CommonJS file.
+    dynamicImportInCjs: false,
+  };
+  return bundleForNode(Object.fromEntries([...library, node]), output, [nodeCopy]);
+}
+
+/** Plain forms of `get`, `put` and similar commands load this single file instead of oclif. */
+async function bundleShortPath() {
+  const output = { format: 'esm', file: 'dist/short-path.js', codeSplitting: false };
+  const moduleIds = await bundleForNode('src/cli/short-path.ts', output);
+  const dependencies = moduleIds.filter(isDependency);
+  if (dependencies.length > 0) throw new Error(`the short path loads ${dependencies.join(', ')}`);
+  return moduleIds;
+}
+
+async function bundlePage() {
+  const { output } = await build({
+    cwd: inRoot(),
+    input: 'src/page/main.tsx',
+    platform: 'browser',
+    tsconfig: inRoot('tsconfig.page.json'),
+    output: { file: 'dist/page/page.js', codeSplitting: false, minify: true, comments: COMMENTS },
+  });
+  for (const name of ['index.html', 'page.css', 'icon.svg']) {
+    cpSync(inRoot('src/page', name), inRoot('dist/page', name));
+  }
+  return output[0].moduleIds;
+}
+
+/** Returns the ids of all bundled modules. */
+export async function writeBundles() {
+  return (await Promise.all([bundleEsm(), bundleCjs(), bundleShortPath(), bundlePage()])).flat();
+}

@@ -1,0 +1,35 @@
+/**
+ * Builds the package into dist/, and unbundled modules for scripts and benchmarks into build/.
+ *
+ * The build does not check types; `npm run typecheck` does.
+ */
+
+import { Plugin } from '@oclif/core/config';
+import { rmSync } from 'node:fs';
+
+import { writeBundles } from './bundles.js';
+import { writeDeclarations } from './declarations.js';
+import { inRoot, writeOutput } from './files.js';
+import { writeLicences } from './licences.js';
+import { writeModules } from './modules.js';
+
+/** With a manifest, oclif starts a command without loading the others. */
+async function writeManifest() {
+  const plugin = new Plugin({
+    root: inRoot(),
+    type: 'core',
+    ignoreManifest: true,
+    errorOnManifestCreate: true,
+    respectNoCacheDefault: true,
+  });
+  await plugin.load();
+  writeOutput('oclif.manifest.json', `${JSON.stringify(plugin.manifest)}\n`);
+}
+
+for (const path of ['oclif.manifest.json', 'dist', 'build']) {
+  rmSync(inRoot(path), { recursive: true, force: true });
+}
+const [moduleIds] = await Promise.all([writeBundles(), writeDeclarations(), writeModules()]);
+writeLicences(moduleIds);
+// The manifest comes last, so its presence tells the tests that the build is complete.
+await writeManifest();
