@@ -13,15 +13,17 @@ import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
 import { AnsweredError } from './terminal/answered-error.js';
 import { givenDirectory } from './base/arguments.js';
 import { commandBegins, endProcess, watchStreams } from './terminal/end-process.js';
-import { GivenWords, argument } from './verbs/fields.js';
-import { answerOf, writeAnswer, type Answer } from './operations/operation-outcome.js';
+import { argument } from './verbs/fields.js';
+import { writeAnswer } from './operations/operation-outcome.js';
 import { Output } from './terminal/output.js';
-import { VERBS, type KeyOperation } from './verbs/index.js';
+import { verbOf } from './verbs/index.js';
+import { parseStatement } from './verbs/statement.js';
+import type { Answer, KeyOperation } from './verbs/verb.js';
 
 /** The answers that are errors of a command. */
 const ANSWERS: readonly number[] = [EXIT.notFound, EXIT.conditionFailed];
 
-const PATIENCE_MS = 250;
+const TIMEOUT_MS = 250;
 
 /** What was typed, if all of it is plain. */
 interface PlainCommand {
@@ -76,13 +78,9 @@ function readPlain([verb = '', ...rest]: readonly string[]): PlainCommand | unde
 }
 
 /** Undefined if a word is missing, too many or wrong: the command says so. */
-function parsePlain({ verb: name, words }: PlainCommand): KeyOperation | undefined {
-  const verb = VERBS.get(name);
-  if (verb === undefined || words.length < verb.minWords || words.length > verb.maxWords) {
-    return undefined;
-  }
+function parsePlain({ verb, words }: PlainCommand): KeyOperation | undefined {
   try {
-    return verb.parse(new GivenWords(verb, words.map(argument)));
+    return parseStatement([verb, ...words].map(argument));
   } catch (error) {
     if (error instanceof OmnikvError) return undefined;
     throw error;
@@ -91,10 +89,10 @@ function parsePlain({ verb: name, words }: PlainCommand): KeyOperation | undefin
 
 async function ask({ directory }: PlainCommand, operation: KeyOperation): Promise<Answer> {
   const { clusterId, layout } = findCluster({ directory });
-  const client = openHandle({ clusterId, nodes: layout.endpoints(), deadlineMs: PATIENCE_MS });
+  const client = openHandle({ clusterId, nodes: layout.endpoints(), deadlineMs: TIMEOUT_MS });
   try {
-    const options = { deadlineMs: PATIENCE_MS, changesAs: 'oneShots' } as const;
-    return await answerOf(client, operation, options);
+    const options = { deadlineMs: TIMEOUT_MS, changesAs: 'oneShots' } as const;
+    return await verbOf(operation).run(client, operation, options);
   } finally {
     client.close();
   }

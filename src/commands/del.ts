@@ -2,19 +2,19 @@
  * omnikv del: removes keys and prints how many of them had a value.
  */
 
-import { string } from '@oclif/core/args';
-import { boolean, string as text } from '@oclif/core/flags';
+import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { changeFlags, nullFlag } from '../cli/base/flags.js';
+import { nullFlag } from '../cli/base/flags.js';
 import { argument } from '../cli/verbs/fields.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import type { Client } from '../core/client/index.js';
 import { MAX_KEYS_PER_DELETE } from '../core/limits.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
+import { DEL } from '../cli/verbs/writes.js';
 
 type DelFlags = InferredFlags<typeof Del.flags>;
 
-export default class Del extends StoreCommand {
+export default class Del extends VerbCommand {
   static override summary = 'Remove keys; print how many of them had a value.';
   static override description =
     `Up to ${MAX_KEYS_PER_DELETE} keys are removed together or not at all; more of them go in ` +
@@ -25,19 +25,16 @@ export default class Del extends StoreCommand {
     '<%= config.bin %> del --prefix user:',
     "printf 'key\\nother\\n' | <%= config.bin %> del --stdin",
   ];
-  static override args = {
-    keys: string({ description: 'the keys', multiple: true, ignoreStdin: true }),
-  };
-  static override flags = {
-    prefix: text({ description: 'all keys that begin with it', helpValue: 'PREFIX' }),
+  static override args = argsOf(DEL, 'keys');
+  static override flags = flagsOf(DEL, {
+    prefix: string({ description: 'all keys that begin with it', helpValue: 'PREFIX' }),
     stdin: boolean({ description: 'read the keys from standard input, one a line' }),
     null: nullFlag({ description: 'a zero byte ends each key, and no line', needs: 'stdin' }),
-    ...changeFlags(),
-  };
+  });
 
-  async run(): Promise<void> {
+  override async run(): Promise<void> {
     const { args, flags } = await this.parse(Del);
-    const typed = args.keys ?? [];
+    const typed = [args.keys ?? []].flat();
     checkSources(typed, flags);
     if (typed.length > 0 && typed.length <= MAX_KEYS_PER_DELETE) {
       await this.runVerb(flags, typed);

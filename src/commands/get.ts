@@ -2,17 +2,16 @@
  * omnikv get: prints a value and nothing else.
  */
 
-import { string } from '@oclif/core/args';
-import { boolean, string as text } from '@oclif/core/flags';
-import { readFlags } from '../cli/base/flags.js';
+import { boolean } from '@oclif/core/flags';
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import { renderTable } from '../cli/terminal/output.js';
 import { valueToLine, versionedToJson } from '../cli/terminal/render-value.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
 import type { VersionedValue } from '../core/client/index.js';
 import { collectStatus } from '../core/admin/index.js';
+import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
+import { GET } from '../cli/verbs/reads.js';
 
-export default class Get extends StoreCommand {
+export default class Get extends VerbCommand {
   static override readonly effect = 'reads';
   static override summary = 'Print the value of a key.';
   static override description =
@@ -24,21 +23,19 @@ export default class Get extends StoreCommand {
     '<%= config.bin %> get counter --default 0',
     '<%= config.bin %> get key --consistency local --node 2',
   ];
-  static override args = {
-    key: string({ description: '1 to 1024 bytes', required: true, ignoreStdin: true }),
-  };
-  static override flags = {
-    default: text({ description: 'print this where the key has no value', helpValue: 'X' }),
-    meta: boolean({ description: 'print kind and version, and which nodes have it' }),
-    ...readFlags(),
-  };
+  static override args = argsOf(GET);
+  static override flags = flagsOf(
+    GET,
+    { meta: boolean({ description: 'print kind and version, and which nodes have it' }) },
+    'default',
+  );
 
-  async run(): Promise<void> {
+  override async run(): Promise<void> {
     const { args, flags } = await this.parse(Get);
-    const operation = this.parseVerb(flags, [args.key]);
+    const operation = readCommand(GET, flags, [args.key ?? '']);
     const answer = await this.answerTo(operation, flags);
-    if (flags.meta && answer.kind === 'value') {
-      this.#answerWithMeta(args.key, answer.found, await this.#nodesWith(answer.found, flags));
+    if (flags.meta && answer.found !== undefined) {
+      this.#answerWithMeta(operation.key, answer.found, await this.#nodesWith(answer.found, flags));
     } else writeAnswer(this.output, operation, answer);
   }
 

@@ -2,15 +2,14 @@
  * omnikv put: stores one value. It prints nothing.
  */
 
-import { string } from '@oclif/core/args';
-import { boolean, string as text } from '@oclif/core/flags';
-import { changeFlags, indexFlag } from '../cli/base/flags.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
+import { string } from '@oclif/core/flags';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { checked, decodeText } from '../cli/base/value-argument.js';
 import type { Value } from '../core/client/index.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
+import { PUT } from '../cli/verbs/writes.js';
 
-export default class Put extends StoreCommand {
+export default class Put extends VerbCommand {
   static override summary = 'Store a value: a number, a text, or the bytes of a file.';
   static override description =
     'What you type comes back exactly. Digits are a number, from 0 to 18446744073709551615; all else is ' +
@@ -21,33 +20,28 @@ export default class Put extends StoreCommand {
     '<%= config.bin %> put key 6 --if-version 12',
     'printf %s hello | <%= config.bin %> put blob -',
   ];
-  static override args = {
-    key: string({ description: '1 to 1024 bytes', required: true, ignoreStdin: true }),
-    value: string({ description: 'a number, a text, or -', ignoreStdin: true }),
-  };
-  static override flags = {
-    text: boolean({ description: 'the value is text, whatever it looks like' }),
-    file: text({ description: 'take the value from a file', helpValue: 'PATH' }),
-    'if-absent': boolean({ description: 'only where the key has no value' }),
-    'if-version': indexFlag({ description: 'only where the key has this version' }),
-    ...changeFlags(),
-  };
+  static override args = argsOf(PUT, 'value');
+  static override flags = flagsOf(
+    PUT,
+    { file: string({ description: 'take the value from a file', helpValue: 'PATH' }) },
+    'text',
+  );
 
-  async run(): Promise<void> {
+  override async run(): Promise<void> {
     const { args, flags } = await this.parse(Put);
-    const { value: typed } = args;
+    const { key = '', value: typed } = args;
     if (flags.file !== undefined && typed !== undefined) {
       throw usageError('put', 'put takes a value or --file, not both');
     }
     const path = typed === '-' ? '-' : flags.file;
     if (path === undefined) {
       if (typed === undefined) throw usageError('put', 'put needs a value: omnikv put KEY VALUE');
-      await this.runVerb(flags, [args.key, typed]);
+      await this.runVerb(flags, [key, typed]);
       return;
     }
     if (path === '-') this.askTerminalFor('the value');
-    const input = await readValue(path, flags.text);
-    await this.runVerb(flags, [args.key, '-'], input);
+    const input = await readValue(path, flags.text === true);
+    await this.runVerb(flags, [key, '-'], input);
   }
 }
 

@@ -2,16 +2,15 @@
  * omnikv scan: lists keys and values in the order of the keys.
  */
 
-import { string } from '@oclif/core/args';
-import { boolean, string as text } from '@oclif/core/flags';
-import { indexFlag, nullFlag, readFlags } from '../cli/base/flags.js';
+import { nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanLine } from '../cli/terminal/render-value.js';
 import { commandLine } from '../core/text.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
-import type { KeyOperation, ScanRequest } from '../cli/verbs/index.js';
+import type { ScanRequest } from '../cli/verbs/verb.js';
+import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
+import { SCAN } from '../cli/verbs/reads.js';
 
-export default class Scan extends StoreCommand {
+export default class Scan extends VerbCommand {
   static override readonly effect = 'reads';
   static override summary = 'List keys and values, one a line, in the order of the keys.';
   static override description =
@@ -24,34 +23,25 @@ export default class Scan extends StoreCommand {
     '<%= config.bin %> scan user: --keys --null | <%= config.bin %> del --stdin --null',
     '<%= config.bin %> scan --from a --to c --reverse --json',
   ];
-  static override args = {
-    prefix: string({ description: 'only keys that begin with it', ignoreStdin: true }),
-  };
-  static override flags = {
-    from: text({ description: 'the first key, inclusive', helpValue: 'KEY' }),
-    to: text({ description: 'the last key, exclusive', helpValue: 'KEY' }),
-    limit: indexFlag({ description: 'at most so many' }),
-    reverse: boolean({ description: 'from the last key down' }),
-    keys: boolean({ description: 'keys only' }),
-    null: nullFlag({ description: 'a zero byte behind each key, and no line', needs: 'keys' }),
-    ...readFlags(),
-  };
+  static override args = argsOf(SCAN);
+  static override flags = flagsOf(
+    SCAN,
+    { null: nullFlag({ description: 'a zero byte behind each key, and no line', needs: 'keys' }) },
+    'keys',
+  );
 
-  async run(): Promise<void> {
+  override async run(): Promise<void> {
     const { args, flags } = await this.parse(Scan);
-    const words = args.prefix === undefined ? [] : [args.prefix];
-    const { request } = this.parseVerb(flags, words) as KeyOperation & { readonly kind: 'scan' };
-    const { consistency, node, timeout: deadlineMs } = flags;
-    const options = { ...request, consistency, node, deadlineMs };
+    const options = { ...readCommand(SCAN, flags, [args.prefix ?? '']), deadlineMs: flags.timeout };
     const items: unknown[] = [];
     let count = 0;
     await this.withClient(flags, async (client) => {
       for await (const page of client.scanPages(options)) {
         count += page.items.length;
         for (const item of page.items) {
-          if (this.output.isJson) items.push(itemToJson(item, flags.keys));
+          if (this.output.isJson) items.push(itemToJson(item, options.isKeysOnly));
           else if (flags.null) this.output.bytes(Buffer.from(`${item.key}\0`));
-          else this.output.line(scanLine(item, flags.keys));
+          else this.output.line(scanLine(item, options.isKeysOnly));
         }
       }
     });

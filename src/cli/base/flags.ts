@@ -2,7 +2,7 @@
  * Flags that several commands share, each parsed in one way.
  */
 
-import { boolean, custom, option, string } from '@oclif/core/flags';
+import { boolean, custom } from '@oclif/core/flags';
 import { OmnikvError } from '../../core/errors.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
@@ -10,7 +10,7 @@ import {
   DEFAULT_START_TIMEOUT_MS,
 } from '../../core/limits.js';
 import { parseDuration } from './duration.js';
-import { parsePid, parseWholeNumber } from './value-argument.js';
+import { parseWholeNumber } from './value-argument.js';
 
 export const durationFlag = custom<number>({
   helpValue: 'TIME',
@@ -78,12 +78,6 @@ export function nullFlag(options: { readonly description: string; readonly needs
   return boolean({ char: 'z', description: options.description, dependsOn: [options.needs] });
 }
 
-const pid = custom<number>({ parse: async (text) => await Promise.resolve(parsePid(text)) });
-
-export function nodeFlag(options: { readonly description: string }) {
-  return pid({ helpValue: 'N', ...options });
-}
-
 const FIRST_FREE_PORT = 1_024;
 const LAST_PORT = 65_535;
 
@@ -99,28 +93,3 @@ export const portFlag = custom<number>({
     });
   },
 });
-
-/** How a key is changed. */
-export function changeFlags() {
-  return {
-    'request-id': string({
-      description: 'repeat the request with this id: it takes effect at most once',
-      helpValue: 'ID',
-    }),
-    node: nodeFlag({ description: 'the node to ask first' }),
-    timeout: timeoutFlag(),
-  };
-}
-
-/** How a key or many are read. */
-export function readFlags() {
-  return {
-    consistency: option({
-      options: ['linearizable', 'local'] as const,
-      default: 'linearizable' as const,
-      description: 'how fresh the answer must be',
-    })(),
-    node: nodeFlag({ description: 'the node to ask first' }),
-    timeout: timeoutFlag(),
-  };
-}

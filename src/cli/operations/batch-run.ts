@@ -15,7 +15,7 @@ import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
-import { keysOf, print, type KeyOperation } from '../verbs/index.js';
+import { keysOf, verbOf, type KeyOperation } from '../verbs/index.js';
 
 export interface BatchLine {
   readonly line: number;
@@ -300,17 +300,16 @@ export class BatchRun {
 /** Roughly what it weighs in a frame. */
 function sizeOf(operation: KeyOperation): number {
   let sizeBytes = 64;
-  for (const said of Object.values(print(operation))) {
-    if (said instanceof Array) sizeBytes += 64 * said.length;
-    else if (typeof said === 'object' && said.kind !== 'u64') sizeBytes += said.value.length;
+  for (const field of Object.values(verbOf(operation).valuesOf(operation))) {
+    if (field instanceof Array) sizeBytes += 64 * field.length;
+    else if (typeof field === 'object' && field.kind !== 'u64') sizeBytes += field.value.length;
   }
   return sizeBytes;
 }
 
 function sizeOfAnswer(outcome: Extract<Outcome, { kind: 'ok' }>): number {
-  const { answer } = outcome;
-  if (answer.kind !== 'value' || answer.found.value.kind === 'u64') return MIN_READ_BYTES;
-  return answer.found.value.value.length;
+  const value = outcome.answer.found?.value;
+  return value === undefined || value.kind === 'u64' ? MIN_READ_BYTES : value.value.length;
 }
 
 function exitOf(outcome: Outcome): number {

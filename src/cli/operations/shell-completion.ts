@@ -3,7 +3,8 @@
  */
 
 import { splitLine } from '../verbs/line-syntax.js';
-import { VERBS, VERB_NAMES, toFlag } from '../verbs/index.js';
+import { VERBS, VERB_NAMES } from '../verbs/index.js';
+import { toFlag } from '../verbs/fields.js';
 
 export const SHELL_WORDS = ['help', 'exit', 'quit'] as const;
 
@@ -25,9 +26,10 @@ export async function completeLine(
   const verb = VERBS.get(name);
   if (verb === undefined) return [[], typed];
   if (typed.startsWith('-')) {
-    return offer([...verb.switches, ...verb.options].map(toFlag), typed);
+    return offer(Object.keys(verb.flags).map(toFlag), typed);
   }
-  if (words.length > 1 && name !== 'del') return [[], typed];
+  const hasManyKeys = Object.values(verb.args).some(({ type }) => type === 'keys');
+  if (words.length > 1 && !hasManyKeys) return [[], typed];
   const keys = await findKeys(typed.replaceAll(/\\(.)/g, '$1'));
   // A control character cannot be written without quotes.
   const plain = keys.filter((key) => !/[\u0000-\u001f\u007f-\u009f]/.test(key));

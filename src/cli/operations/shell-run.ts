@@ -9,11 +9,12 @@ import type { Client } from '../../core/client/index.js';
 import { EXIT, OmnikvError } from '../../core/errors.js';
 import { parseOperation, splitOperations } from '../verbs/operation-line.js';
 import type { Statement } from '../verbs/line-syntax.js';
-import { outcomeToJson, printAnswer, runOperation } from './operation-outcome.js';
+import { outcomeToJson, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
 import type { Output } from '../terminal/output.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.js';
+import { usageOf } from '../verbs/verb.js';
 
 const HANDLE_AGE_MS = 5_000;
 const COMPLETED_KEYS = 50;
@@ -147,7 +148,7 @@ export class ShellRun {
     this.#line.isOver ||= outcome.kind === 'unknown';
     output.streamItem({ line, ...place, ...outcomeToJson(operation, outcome) });
     if (output.isJson) return;
-    if (outcome.kind === 'ok') printAnswer(output, outcome.answer);
+    if (outcome.kind === 'ok') outcome.answer.print?.(output);
     else {
       const isPlaced = place.column !== undefined && !this.#options.isTyped;
       if (isPlaced) output.note(`line ${line}, column ${place.column}:`);
@@ -171,7 +172,7 @@ function failed(error: OmnikvError): Outcome {
 function helpOf(name: string): readonly string[] {
   const verb = VERBS.get(name);
   const shown = verb === undefined ? [...VERBS.values()] : [verb];
-  const lines = shown.map(({ usage, summary }) => `${usage}\n  ${summary}`);
+  const lines = shown.map((each) => `${usageOf(each)}\n  ${each.summary}`);
   if (verb !== undefined) return lines;
   return [
     ...lines,

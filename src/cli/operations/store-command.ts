@@ -5,17 +5,16 @@
  * command that repeats it at most once (C5).
  */
 
-import type { Client, Value } from '../../core/client/index.js';
+import type { Client } from '../../core/client/index.js';
 import { connectToCluster, type Cluster } from '../../core/cluster/index.js';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { ClusterCommand } from '../base/cluster-command.js';
 import type { DirectoryFlags } from '../base/cluster-command.js';
-import { GivenWords, argument } from '../verbs/fields.js';
-import { answerOf, writeAnswer, type Answer } from './operation-outcome.js';
 import { commandLine } from '../../core/text.js';
 import { withNextStep } from '../base/unavailable-error.js';
-import { VERBS, toFlag, type KeyOperation } from '../verbs/index.js';
+import { verbOf } from '../verbs/index.js';
+import type { Answer, KeyOperation } from '../verbs/verb.js';
 
 export interface StoreFlags extends DirectoryFlags {
   readonly timeout: number;
@@ -49,41 +48,12 @@ export abstract class StoreCommand extends ClusterCommand {
     return this.#client;
   }
 
-  /** Runs the operation that the words and flags of this command are, and prints its answer. */
-  protected async runVerb(
-    flags: StoreFlags & Readonly<Record<string, unknown>>,
-    words: readonly string[],
-    input?: Value,
-  ): Promise<void> {
-    const operation = this.parseVerb(flags, words, input);
-    writeAnswer(this.output, operation, await this.answerTo(operation, flags));
-  }
-
-  protected parseVerb(
-    flags: Readonly<Record<string, unknown>>,
-    words: readonly string[],
-    input?: Value,
-  ): KeyOperation {
-    const verb = VERBS.get(this.commandName)!;
-    const valueOf = (name: string) => flags[toFlag(name).slice(2)];
-    const options = verb.options.flatMap((name) => {
-      const value = valueOf(name);
-      const isGiven = typeof value === 'string' || typeof value === 'number';
-      return isGiven ? [[name, argument(String(value))] as const] : [];
-    });
-    const switches = new Set(verb.switches.filter((name) => valueOf(name) === true));
-    const typed = words.map((word) => {
-      return { ...argument(word), isQuoted: input === undefined || word !== '-' };
-    });
-    return verb.parse(new GivenWords(verb, typed, { options: new Map(options), switches, input }));
-  }
-
   /** A change is one log entry; a repetition of it has no second effect (C5). */
   protected async answerTo(operation: KeyOperation, flags: StoreFlags): Promise<Answer> {
     const options = { deadlineMs: flags.timeout, changesAs: 'oneShots' } as const;
     try {
       return await this.withClient(flags, async (client) => {
-        return await answerOf(client, operation, options);
+        return await verbOf(operation).run(client, operation, options);
       });
     } catch (error) {
       if (error instanceof UnknownOutcomeError) throw this.#withRetry(error);

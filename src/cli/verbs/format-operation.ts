@@ -3,44 +3,47 @@
  */
 
 import type { Value } from '../../core/client/index.js';
-import type { Said } from './index.js';
-import { quoteWord } from './line-syntax.js';
 import { toJson } from '../terminal/output.js';
 import { isValue, valueToJson } from '../terminal/render-value.js';
-import { VERBS, print, toFlag, verbOf, type KeyOperation } from './index.js';
+import { toFlag, type FieldValue } from './fields.js';
+import { verbOf, type KeyOperation } from './index.js';
+import { quoteWord } from './line-syntax.js';
 
 const KIND_FLAGS = { u64: [], text: ['--text'], bytes: ['--base64'] } as const;
 
-/** Words; or an object, if values of different kinds stand in one operation. */
+/** Returns words, or a JSON object if the operation has values of different kinds. */
 export function formatOperation(operation: KeyOperation): string {
   const verb = verbOf(operation);
-  const said = print(operation);
-  const values = Object.values(said).filter(isValue);
-  const kinds = [...new Set(values.map(({ kind }) => kind))];
-  if (kinds.length > 1) return toJson(toObject(verb, said));
-  const { words, switches, options } = VERBS.get(verb)!;
-  const flags = [...switches, ...options].flatMap((name) => {
-    const value = said[name];
-    if (value === undefined || value === false || words.includes(name)) return [];
+  const values = verb.valuesOf(operation);
+  const kinds = [
+    ...new Set(
+      Object.values(values)
+        .filter(isValue)
+        .map(({ kind }) => kind),
+    ),
+  ];
+  if (kinds.length > 1) {
+    const fields = Object.entries(values).map(([name, value]) => [
+      name,
+      isValue(value) ? valueToJson(value) : value,
+    ]);
+    return toJson(Object.fromEntries([['op', verb.name], ...fields]));
+  }
+  const words = Object.keys(verb.args).flatMap((name) => toWords(values[name]));
+  const flags = Object.entries(verb.flags).flatMap(([name, { choices }]) => {
+    const value = values[name];
+    if (value === undefined || value === false || value === choices?.[0]) return [];
     return value === true ? [toFlag(name)] : [toFlag(name), ...toWords(value)];
   });
-  const typed = words.flatMap((name) => toWords(said[name]));
-  return [verb, ...typed, ...kinds.flatMap((kind) => KIND_FLAGS[kind]), ...flags].join(' ');
+  return [verb.name, ...words, ...kinds.flatMap((kind) => KIND_FLAGS[kind]), ...flags].join(' ');
 }
 
-function toWords(said: Said[string]): readonly string[] {
-  if (said === undefined) return [];
-  if (said instanceof Array) return said.map(quoteWord);
-  return [quoteWord(isValue(said) ? typed(said) : String(said))];
+function toWords(value: FieldValue | undefined): readonly string[] {
+  if (value === undefined) return [];
+  if (value instanceof Array) return value.map(quoteWord);
+  return [quoteWord(isValue(value) ? typed(value) : String(value))];
 }
 
 function typed({ kind, value }: Value): string {
   return kind === 'bytes' ? Buffer.from(value).toString('base64') : String(value);
-}
-
-function toObject(verb: string, said: Said): Readonly<Record<string, unknown>> {
-  const fields = Object.entries(said).map(([name, value]) => {
-    return [name, isValue(value) ? valueToJson(value) : value];
-  });
-  return { op: verb, ...(Object.fromEntries(fields) as object) };
 }

@@ -4,12 +4,13 @@
 
 import { COMMAND_GROUPS } from '../base/command-groups.js';
 import { nearest } from '../terminal/edit-distance.js';
-import { GivenWords } from './fields.js';
+import { toFlag } from './fields.js';
 import { LineError } from './line-error.js';
 import type { Statement, Word } from './line-syntax.js';
 import { OTHER_WORDS } from '../base/other-words.js';
 import { quoteForMessage } from '../terminal/output.js';
-import { VERBS, VERB_NAMES, toCamel, toFlag, type KeyOperation, type Verb } from './index.js';
+import { VERBS, VERB_NAMES } from './index.js';
+import { readWords, usageOf, type KeyOperation, type Verb } from './verb.js';
 
 /** `omnikv put …` is `put …`: what a message tells people to type can be pasted. LineError. */
 export function parseStatement(statement: Statement): KeyOperation {
@@ -23,7 +24,7 @@ export function parseStatement(statement: Statement): KeyOperation {
     const message = `there is no operation ${quoteForMessage(first.text)}`;
     throw new LineError(first.at, message, [nextFor(first.text)]);
   }
-  return verb.parse(sortWords(first, verb, words.slice(1)));
+  return readVerb(first, verb, words.slice(1));
 }
 
 function nextFor(word: string): string {
@@ -39,10 +40,9 @@ function verbList(): string {
   return `the operations are ${VERB_NAMES.join(', ')}`;
 }
 
-function sortWords(verbWord: Word, verb: Verb, typed: Statement): GivenWords {
+function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
   const words: Word[] = [];
-  const switches = new Set<string>();
-  const options = new Map<string, Word>();
+  const flags = new Map<string, Word>();
   let areFlagsOver = false;
   for (let at = 0; at < typed.length; at += 1) {
     const word = typed[at]!;
@@ -57,41 +57,48 @@ function sortWords(verbWord: Word, verb: Verb, typed: Statement): GivenWords {
       areFlagsOver = true;
       continue;
     }
-    const [, flag = '', value] = /^--([^=]*)(?:=([^]*))?$/.exec(word.text) ?? [];
-    const name = toCamel(flag);
-    if (verb.switches.includes(name) && value === undefined) switches.add(name);
-    else if (verb.options.includes(name)) {
-      if (value === undefined) at += 1;
-      const given = value === undefined ? typed[at] : { ...word, text: value };
-      if (given === undefined) throw usage(word, verb, `--${flag} needs a value`);
-      options.set(name, given);
-    } else throw unknownFlag(word, verb);
+    const [, flag, value] = /^([^=]*)(?:=([^]*))?$/.exec(word.text) ?? [];
+    // The JSON spelling, --ifAbsent, is accepted too.
+    const name = Object.keys(verb.flags).find(
+      (known) => flag === toFlag(known) || flag === `--${known}`,
+    );
+    if (name === undefined) throw unknownFlag(word, verb);
+    if (verb.flags[name]!.type === 'switch') {
+      if (value !== undefined) throw unknownFlag(word, verb);
+      flags.set(name, word);
+      continue;
+    }
+    const given = value === undefined ? typed[++at] : { ...word, text: value };
+    if (given === undefined) throw usage(word, verb, `${flag} needs a value`);
+    flags.set(name, given);
   }
   checkCount(verbWord, verb, words);
-  return new GivenWords(verb, words, { options, switches });
+  return readWords(verb, words, flags);
 }
 
 function unknownFlag(word: Word, verb: Verb): LineError {
-  const guess = nearest(word.text, [...verb.switches, ...verb.options].map(toFlag));
+  const guess = nearest(word.text, Object.keys(verb.flags).map(toFlag));
   const next = [
     ...(guess === undefined ? [] : [guess]),
     'quotes around a key or a value that begins with -',
-    verb.usage,
+    usageOf(verb),
   ];
   return new LineError(word.at, `there is no flag ${quoteForMessage(word.text)} here`, next);
 }
 
 function checkCount(verbWord: Word, verb: Verb, words: readonly Word[]): void {
-  const extra = words[verb.maxWords];
+  const args = Object.entries(verb.args);
+  const extra = args.at(-1)?.[1].type === 'keys' ? undefined : words[args.length];
   if (extra !== undefined) {
     const message = `one word too many: ${quoteForMessage(extra.text)}`;
-    throw new LineError(extra.at, message, ['put quotes around a word with spaces', verb.usage]);
+    throw new LineError(extra.at, message, ['put quotes around a word with spaces', usageOf(verb)]);
   }
-  if (words.length >= verb.minWords) return;
-  const missing = verb.words.slice(words.length, verb.minWords).join(' and ').toUpperCase();
+  const absent = args.slice(words.length).filter(([, { isRequired }]) => isRequired);
+  if (absent.length === 0) return;
+  const missing = absent.map(([name]) => name.toUpperCase()).join(' and ');
   throw usage(words.at(-1) ?? verbWord, verb, `${verbWord.text} needs ${missing}`);
 }
 
 function usage(word: Word, verb: Verb, message: string): LineError {
-  return new LineError(word.at, message, [verb.usage]);
+  return new LineError(word.at, message, [usageOf(verb)]);
 }

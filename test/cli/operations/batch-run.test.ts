@@ -13,7 +13,7 @@ import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Outcome } from '../../../src/cli/operations/operation-outcome.js';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
 
-const DONE: Outcome = { kind: 'ok', answer: { kind: 'stored', version: 1 } };
+const DONE: Outcome = { kind: 'ok', answer: { json: { version: 1 } } };
 const UNKNOWN: Outcome = { kind: 'unknown', error: new UnknownOutcomeError('?'), facts: {} };
 const DOWN: Outcome = {
   kind: 'failed',

@@ -59,7 +59,10 @@ describe('a line of words', () => {
       node: 2,
     });
     expect(operationOf('scan user: --limit 3 --reverse --keys')).toMatchObject({
-      request: { prefix: 'user:', limit: 3, isReverse: true, isKeysOnly: true },
+      prefix: 'user:',
+      limit: 3,
+      isReverse: true,
+      isKeysOnly: true,
     });
   });
 
@@ -189,14 +192,14 @@ describe('what is written is read back', () => {
     }),
     fc.record({
       kind: fc.constant('scan' as const),
-      request: fc.record({
-        prefix: fc.string({ unit: 'binary' }),
-        from: optional(key),
-        to: optional(key),
-        limit: optional(fc.integer({ min: 1 })),
-        isReverse: fc.boolean(),
-        isKeysOnly: fc.boolean(),
-      }),
+      prefix: fc.string({ unit: 'binary' }),
+      from: optional(key),
+      to: optional(key),
+      limit: optional(fc.integer({ min: 1 })),
+      isReverse: fc.boolean(),
+      isKeysOnly: fc.boolean(),
+      consistency: fc.constantFrom('linearizable' as const, 'local' as const),
+      node: optional(fc.integer({ min: 1, max: 9 })),
     }),
   );
 

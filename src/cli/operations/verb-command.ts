@@ -1,0 +1,87 @@
+/** The command of a verb: oclif's arguments and flags are derived from the verb's fields. */
+
+import { string } from '@oclif/core/args';
+import { boolean, custom } from '@oclif/core/flags';
+import type { Arg, Flag } from '@oclif/core/interfaces';
+import type { Value } from '../../core/client/index.js';
+import { timeoutFlag } from '../base/flags.js';
+import { FIELD_TYPES, argument, toFlag, type Field } from '../verbs/fields.js';
+import { VERBS } from '../verbs/index.js';
+import { readWords, type Verb } from '../verbs/verb.js';
+import { writeAnswer } from './operation-outcome.js';
+import { StoreCommand, type StoreFlags } from './store-command.js';
+
+type VerbFlags = Record<string, Flag<unknown>> & { timeout: ReturnType<typeof timeoutFlag> };
+type ParsedArgs = Readonly<Record<string, string | string[] | undefined>>;
+type ParsedFlags = Readonly<Record<string, unknown>>;
+
+export abstract class VerbCommand extends StoreCommand {
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse<StoreFlags & ParsedFlags, object, ParsedArgs>();
+    const words = Object.values(args).flatMap((word) => word ?? []);
+    await this.runVerb(flags, words);
+  }
+
+  /** Runs the operation that the words and flags describe, and prints its answer. */
+  protected async runVerb(
+    flags: StoreFlags & ParsedFlags,
+    words: readonly string[],
+    input?: Value,
+  ): Promise<void> {
+    const operation = readCommand(VERBS.get(this.commandName)!, flags, words, input);
+    writeAnswer(this.output, operation, await this.answerTo(operation, flags));
+  }
+}
+
+export function readCommand<R>(
+  verb: Verb<R>,
+  flags: ParsedFlags,
+  words: readonly string[],
+  input?: Value,
+): R {
+  const given = Object.keys(verb.flags).flatMap((name) => {
+    const value = flags[toFlag(name).slice(2)] as string | boolean | undefined;
+    return value === undefined || value === false ? [] : [[name, argument(String(value))] as const];
+  });
+  return readWords(verb, words.map(argument), new Map(given), input);
+}
+
+/** `optional` names an argument for which the command has another source. */
+export function argsOf<Name extends string>(
+  verb: { readonly args: Readonly<Record<Name, Field>> },
+  optional?: NoInfer<Name>,
+): Record<Name, Arg<string | undefined>> {
+  const args = Object.entries<Field>(verb.args).map(([name, { type, description, isRequired }]) => {
+    const required = isRequired === true && name !== optional;
+    return [name, string({ description, required, multiple: type === 'keys', ignoreStdin: true })];
+  });
+  return Object.fromEntries(args) as Record<Name, Arg<string | undefined>>;
+}
+
+/** The verb's flags and --timeout. Help lists the command's own flags after the flag `after`. */
+export function flagsOf<Own extends object>(
+  verb: Verb,
+  own?: Own,
+  after?: string,
+): Own & VerbFlags {
+  const flags: Record<string, unknown> = after === undefined ? { ...own } : {};
+  for (const [name, field] of Object.entries(verb.flags)) {
+    if (field.notIn?.includes('command') !== true) flags[toFlag(name).slice(2)] = flagOf(field);
+    if (name === after) Object.assign(flags, own);
+  }
+  return { ...flags, timeout: timeoutFlag() } as Own & VerbFlags;
+}
+
+function flagOf({ type, description, placeholder, choices }: Field): unknown {
+  if (type === 'switch') return boolean({ description });
+  return custom<string>({
+    description,
+    ...(placeholder === undefined ? {} : { helpValue: placeholder }),
+    ...(choices === undefined ? {} : { options: [...choices], default: choices[0]! }),
+    // The value is checked here because oclif adds the name of the flag to the error.
+    parse: async (text) => {
+      FIELD_TYPES[type].fromWord(argument(text), { words: [], flags: new Map(), input: undefined });
+      return await Promise.resolve(text);
+    },
+  })();
+}
