@@ -40,6 +40,9 @@ export default defineConfig({
           maxWorkers: '100%',
           // A process per file would cost more than most files do, so tests must clean up.
           isolate: false,
+          setupFiles: ['test/support/seed-properties.ts'],
+          // The simulations allocate fast, and a larger young generation saves them collections.
+          execArgv: ['--max-semi-space-size=64', '--min-semi-space-size=64'],
           sequence: { groupOrder: 0 },
         },
       },

@@ -34,6 +34,7 @@ export default defineConfig({
     // A callback that a mutant loses fails its test soon: no test of a room takes a second.
     testTimeout: 10_000,
     isolate: false,
+    setupFiles: ['test/support/seed-properties.ts'],
     fileParallelism: false,
     sequence: { sequencer: SeedsLast },
   },

@@ -87,7 +87,7 @@ it('a key that the cluster cannot remove now goes later, also in the next run', 
   await writers.set([1]);
   await pass(100);
   store.problem = new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');
-  const closed = writers.close(3_000);
+  const closed = writers.close(10);
   await pass(3_000);
   expect(await closed).toEqual(['omnikv.dashboard/1']);
   expect(store.keys.size).toBe(1);

@@ -10,7 +10,11 @@ import { sourceFiles } from '../style/sources.js';
 import { sweep } from '../support/sweep.js';
 import { fuzzFrames } from './fuzz-frames.js';
 
-const FRAMES = Number(process.env.OMNIKV_FUZZ_FRAMES ?? sweep({ part: 200_000, whole: 1_000_000 }));
+const FRAMES = Number(
+  process.env.OMNIKV_FUZZ_FRAMES ?? sweep({ part: 30_000, ci: 200_000, whole: 1_000_000 }),
+);
+/** This many frames reach every check of every decoder. */
+const ENOUGH_FRAMES = 200_000;
 const SEED = process.env.OMNIKV_FUZZ_SEED ?? '1';
 /** Generous, and yet nothing for a decoder whose work grows faster than its frame. */
 const TIMEOUT_MS = 60_000 + FRAMES / 5;
@@ -46,6 +50,7 @@ it(
     // Otherwise the mutants would be harmless, or so wild that they never get past the first check.
     expect(refused / FRAMES).toBeGreaterThan(0.5);
     expect(accepted / FRAMES).toBeGreaterThan(0.02);
+    if (FRAMES < ENOUGH_FRAMES) return;
     const reached = [...reasons.keys()];
     const patterns = refusals();
     expect(patterns.length).toBeGreaterThan(25);

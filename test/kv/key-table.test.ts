@@ -2,6 +2,7 @@
  * The hash table of keys against a Map, while its pages split, grow and lose keys.
  */
 
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
@@ -11,6 +12,7 @@ import { Rows } from '../../src/core/kv/table/rows.js';
 
 const VALUE = { kind: 'u64', value: 0n } as const;
 
+/** Checks each key with `assert`, which is far cheaper than `expect`. */
 class Tested {
   readonly rows = new Rows();
   readonly table: KeyTable;
@@ -25,7 +27,7 @@ class Tested {
   /** Adds the key where it is missing, else removes it. */
   toggle(key: string): void {
     const row = this.model.get(key);
-    expect(this.table.find(key)).toBe(row ?? NO_ROW);
+    assert.equal(this.table.find(key), row ?? NO_ROW, key);
     if (row === undefined) {
       const added = this.rows.add(key, VALUE, 0);
       this.table.add(key, added);
@@ -44,7 +46,7 @@ class Tested {
 
   check(keys: Iterable<string>): void {
     expect(this.table.size).toBe(this.model.size);
-    for (const key of keys) expect(this.table.find(key)).toBe(this.model.get(key) ?? NO_ROW);
+    for (const key of keys) assert.equal(this.table.find(key), this.model.get(key) ?? NO_ROW, key);
   }
 }
 

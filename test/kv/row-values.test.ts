@@ -10,6 +10,7 @@ import {
   type TextOrBytes,
 } from '../../src/core/kv/table/row-values.js';
 import { isEqualValue, valueSizeBytes } from '../../src/core/kv/model/value.js';
+import { sweep } from '../support/sweep.js';
 
 const SIZES = [0, 1, 8, 9, 1_024, 1_025, 1_100, 16_000, MAX_SLOT_VALUE_BYTES, 16_385];
 const MiB = 1_048_576;
@@ -18,7 +19,9 @@ const bytes = (size: number, mark: number): TextOrBytes => {
   return { kind: 'bytes', value: new Uint8Array(Buffer.alloc(size, `${mark},`)) };
 };
 
-it.each([1, 2, 3])('holds what a Map holds, while slabs fill and empty: seed %i', (seed) => {
+const SEEDS = [1, 2, 3].slice(0, sweep({ part: 1, ci: 1, whole: 3 }));
+
+it.each(SEEDS)('holds what a Map holds, while slabs fill and empty: seed %i', (seed) => {
   let state = seed;
   const below = (count: number): number => (state = (state * 48_271) % (2 ** 31 - 1)) % count;
   const values = new RowValues();
@@ -26,8 +29,9 @@ it.each([1, 2, 3])('holds what a Map holds, while slabs fill and empty: seed %i'
   for (const removedOfTen of [1, 9, 1, 5]) {
     for (let step = 0; step < 4_000; step++) {
       const [row, size] = [3 * below(1_500), SIZES[below(SIZES.length)]!];
-      const text = ''.padEnd(size, below(2) === 0 ? `${step},` : `\u{feff}ä€${step}`);
-      const value: TextOrBytes = below(2) === 0 ? bytes(size, step) : { kind: 'text', value: text };
+      const filler = below(2) === 0 ? `${step},` : `\u{feff}ä€${step}`;
+      const value: TextOrBytes =
+        below(2) === 0 ? bytes(size, step) : { kind: 'text', value: ''.padEnd(size, filler) };
       if (below(10) < removedOfTen) {
         values.remove(row);
         model.delete(row);

@@ -2,6 +2,7 @@
  * Rows give back what was put into them, beside neighbours that change.
  */
 
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
@@ -44,7 +45,7 @@ it('rows lie one beside the other over the ends of their pages, what no record h
     n % 1_000 === 0 ? `a key of many characters ${n}` : `k${n}`;
   const valueOf = (n: number): Value =>
     n % 1_001 === 0 ? { kind: 'text', value: `v${n}` } : { kind: 'u64', value: BigInt(n) };
-  for (let n = 0; n < count; n++) expect(rows.add(keyOf(n), valueOf(n), n)).toBe(n);
+  for (let n = 0; n < count; n++) assert.equal(rows.add(keyOf(n), valueOf(n), n), n);
   for (const end of [0, 8_192, 16_384, 131_072, count - 5]) {
     for (let n = Math.max(0, end - 3); n < end + 3; n++) {
       expect([rows.keyOf(n), rows.get(n)]).toEqual([keyOf(n), { value: valueOf(n), version: n }]);

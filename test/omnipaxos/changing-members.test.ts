@@ -7,9 +7,10 @@ import { describe, expect, test } from 'vitest';
 import type { Prng } from '../../src/core/simulator/base/prng.js';
 import { ChangingCluster } from '../support/changing-cluster.js';
 import type { ClusterNode } from '../support/cluster-node.js';
+import { sweep } from '../support/sweep.js';
 
 /** More of them: `OMNIKV_SEEDS=5000 OMNIKV_FIRST_SEED=100`. */
-const SEEDS = Number(process.env.OMNIKV_SEEDS ?? 40);
+const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 8, ci: 40, whole: 200 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);
 const FAULTY_MS = 10_000;
 const MAX_NODES = 14;
@@ -233,6 +234,9 @@ describe('members that change under faults', () => {
         met.lost += cluster.lost.size;
       }
       // The faults must not have stopped everything.
+      expect(met.changes).toBeGreaterThan(0);
+      // A few seeds need not meet the rarer events.
+      if (SEEDS < 40) return;
       for (const count of Object.values(met)) expect(count).toBeGreaterThan(SEEDS / 20);
     },
   );

@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
 import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.js';
 import { numbered, settledCluster } from '../support/scenarios.js';
+import { sweep } from '../support/sweep.js';
 
 /** E4: what a leader's crash may cost. */
 const ELECTION_BUDGET_MS = 4 * ELECTION_TIMEOUT_MS;
@@ -63,7 +64,7 @@ describe('E8: the pause of a hand-over', () => {
       });
       cluster.waitForLeader();
       cluster.runFor(3 * ELECTION_TIMEOUT_MS);
-      for (let i = 0; i < 5; i++) {
+      for (let i = 0; i < sweep({ part: 2, whole: 5 }); i++) {
         const leader = cluster.waitForLeader();
         const target = cluster.prng.pick(cluster.followersOf(leader));
         const quietMs = longestGapMs(cluster, 100 + i, () => undefined);

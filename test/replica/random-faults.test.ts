@@ -9,8 +9,9 @@ import type { Command, CommandReply } from '../../src/core/kv/operations/command
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { increment, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
+import { sweep } from '../support/sweep.js';
 
-const SEEDS = 30;
+const SEEDS = sweep({ part: 10, whole: 30 });
 const STEPS = 250;
 const NODE_COUNT = 3;
 

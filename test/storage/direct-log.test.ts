@@ -14,6 +14,7 @@ import { Prng } from '../../src/core/simulator/base/prng.js';
 import { bytesCodec } from '../../src/core/storage/index.js';
 import { until } from '../support/until.js';
 import { readSnapshot, writeSnapshot } from '../support/write-snapshot.js';
+import { sweep } from '../support/sweep.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-log-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -32,7 +33,7 @@ it.each([4_096, 4_104, 10_000, 65_536])('with segments of %i bytes', async (segm
     codec: bytesCodec,
   };
   const expected: Uint8Array[] = [];
-  for (let opening = 0; opening < 6; opening++) {
+  for (let opening = 0; opening < sweep({ part: 2, whole: 6 }); opening++) {
     const { storage } = await PersistentStorage.openOrCreate<Uint8Array>(config);
     expect(named(storage.entries(0, storage.state().acceptedIdx))).toEqual(named(expected));
     for (let step = 0; step < 25; step++) {

@@ -1,11 +1,24 @@
 /**
- * How far a sweep goes. `npm test` takes as much of it as a change has time for; `npm run test:long` runs
- * the same tests again, from the list in vitest.config.ts, and takes all of it.
+ * The size of a sweep, chosen by `OMNIKV_SWEEPS`: `part` for `npm test`, `ci` for `.ci/run`, and
+ * `whole` for `npm run test:long`.
  */
 
-const IS_WHOLE_SWEEP = process.env.OMNIKV_SWEEPS === 'whole';
+const SIZES = ['part', 'ci', 'whole'] as const;
 
-/** `part`: enough to notice what breaks often. */
-export function sweep({ part, whole }: { readonly part: number; readonly whole: number }): number {
-  return IS_WHOLE_SWEEP ? whole : part;
+const requested = process.env.OMNIKV_SWEEPS ?? 'part';
+const size = SIZES.find((name) => name === requested);
+
+interface Sweep {
+  /** Enough to notice what breaks often. */
+  readonly part: number;
+  /** Defaults to `whole`. */
+  readonly ci?: number;
+  readonly whole: number;
+}
+
+export function sweep({ part, whole, ci = whole }: Sweep): number {
+  if (size === undefined) {
+    throw new Error(`OMNIKV_SWEEPS must be one of ${SIZES.join(', ')}, not "${requested}"`);
+  }
+  return { part, ci, whole }[size];
 }

@@ -1,6 +1,6 @@
 /**
- * Waiting on the real clock. No other file of test/ reads it (test/style/house.test.ts): a test that
- * does soon judges speed, and fails on a machine that has other work.
+ * Waiting on the real clock. No other file of test/ reads it (a lint rule checks this): a test
+ * that reads the clock judges speed, and fails on a busy machine.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';

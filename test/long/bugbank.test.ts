@@ -1,0 +1,13 @@
+/** The simulator still notices every mutant that it once found within a few seeds. */
+
+import { expect, it } from 'vitest';
+
+import { MUTANTS } from '../bugbank/mutants.js';
+import { isNoticedBySimulator } from '../bugbank/noticed-by-simulator.js';
+import { SEEDS } from '../bugbank/seeds.js';
+
+const EASY = MUTANTS.filter(({ id }) => (SEEDS.get(id) ?? Infinity) <= 12);
+
+it.each(EASY)('the simulator notices mutant $id: $title', { timeout: 900_000 }, async ({ id }) => {
+  expect(await isNoticedBySimulator(id, 200), `npm run bugbank -- --only ${id}`).toBe(true);
+});
