@@ -175,8 +175,9 @@ const registry = {
   },
   OMNIKV_DISK_FULL: {
     exit: EXIT.ioError,
-    meaning: 'The disk is nearly full. New writes are refused; reads and deletes go on.',
-    next: 'Free space, or delete large values, for which a little room is kept. Writes then go on by themselves.',
+    meaning:
+      'The disk or the memory is nearly full. New writes are rejected; reads and deletes go on.',
+    next: 'Delete large values, or free space where the message says it is short. Writes then resume by themselves.',
   },
   OMNIKV_PATH_TOO_LONG: {
     exit: EXIT.invalidConfig,

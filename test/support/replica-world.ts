@@ -41,6 +41,7 @@ export class ReplicaNode implements ReplySink {
   readonly replica: Replica;
   isDown = false;
   diskRoom: DiskRoom = 'enough';
+  memoryBudget = { heapBytes: Infinity, totalBytes: Infinity };
   #lastRequest = 0;
 
   constructor(
@@ -61,6 +62,7 @@ export class ReplicaNode implements ReplySink {
       stateMachine: this.stateMachine,
       ports: { clock: world.scheduler, scheduler: world.scheduler, logger: silentLogger },
       diskRoom: () => this.diskRoom,
+      memoryBudget: () => this.memoryBudget,
       snapshots: { store: snapshots, clusterId: CLUSTER_ID, distances: world.distances },
       firstRelayId: ++lifeCount * 1_000_000,
       handlers: {

@@ -6,6 +6,7 @@ import type { Storage } from '../omnipaxos/model/storage-port.js';
 import type { DiskRoom } from '../storage/directory/disk-reserve.js';
 import type { SideMessage } from '../wire/relay-codec.js';
 import type { Consensus } from './ports/consensus.js';
+import type { MemoryBudget } from './requests/memory-guard.js';
 import type { TableLimits } from './requests/proposer.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';
@@ -36,6 +37,8 @@ export interface ReplicaOptions {
   readonly handlers: ReplicaHandlers;
   /** See D19. Default: always enough. */
   readonly diskRoom?: () => DiskRoom;
+  /** See R12. Default: memory is not limited. */
+  readonly memoryBudget?: () => MemoryBudget;
   /**
    * Must be far from the one of every earlier life of this node, so that no relayed id is used
    * twice (X7).

@@ -31,6 +31,7 @@ import { DecideDelay } from './decide-delay.js';
 import { HandOver, type HandOverRequest, type OnHandOver } from './requests/hand-over.js';
 import { dispositionOf, isAdopted, SERVE } from './requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './requests/proposer.js';
+import { MemoryGuard } from './requests/memory-guard.js';
 import { MessageGate } from './message-gate.js';
 import { ProtocolLog } from './protocol-log.js';
 import { Reader } from './requests/reader.js';
@@ -51,6 +52,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #consensus: Consensus;
   readonly #proposer: Proposer;
+  readonly #memoryGuard: MemoryGuard | undefined;
   readonly #reader: Reader;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots | undefined;
@@ -81,11 +83,14 @@ export class Replica {
     this.#consensus = consensus;
     this.#protocolLog = new ProtocolLog(options.ports);
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
+    const budget = options.memoryBudget;
+    this.#memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
     this.#proposer = new Proposer({
       consensus,
       stateMachine,
       sizeOf: (entry) => storage.sizeOf(entry),
       diskRoom: this.#diskRoom,
+      memoryGuard: this.#memoryGuard,
       tableLimits: options.tableLimits ?? DEFAULT_TABLE_LIMITS,
     });
     this.#reader = new Reader({
@@ -128,6 +133,11 @@ export class Replica {
   /** Where clients should go; 0: not known. */
   get leaderHint(): number {
     return this.#consensus.getCurrentLeader()?.pid ?? 0;
+  }
+
+  /** Conditions that an operator should know about, each with its remedy. */
+  get warnings(): readonly string[] {
+    return [this.#memoryGuard?.warning].filter((warning) => warning !== undefined);
   }
 
   get isDiskFull(): boolean {

@@ -33,6 +33,7 @@ import { ClientGateway } from './client-gateway.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
 import { LowPriorityStart } from './low-priority-start.js';
+import { memoryBudget, readMemoryLimits } from './memory-budget.js';
 import { openNodeStorage } from './node-storage.js';
 import {
   canRelayTo,
@@ -202,6 +203,7 @@ export class ServerNode {
       stopSigns: commandStopSigns,
     });
     consensus.failRecovery();
+    const memoryLimits = readMemoryLimits();
     return new Replica({
       pid,
       consensus,
@@ -209,6 +211,8 @@ export class ServerNode {
       stateMachine: this.#stateMachine,
       ports: { clock: nodeClock, scheduler: nodeScheduler, logger },
       diskRoom: () => this.#storage.diskRoom(),
+      memoryBudget: () =>
+        memoryBudget(memoryLimits, this.#replica.configuration?.members.length ?? 1),
       snapshots: { store: this.#storage.snapshots, clusterId: this.#options.clusterId },
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),
       canRelayTo: (to) => canRelayTo(this.#links, to),
@@ -359,6 +363,7 @@ export class ServerNode {
       isLoading,
       recovered: this.#recovered,
       isDiskFull: this.#replica.isDiskFull,
+      warnings: this.#replica.warnings,
       loopDelay: this.#loopDelay.summary(),
       disk: this.#storage.diskSpace,
       digest: isLoading ? undefined : this.#digest.read(this.#replica.isAtRest),

@@ -53,6 +53,8 @@ export interface NodeStatus {
   readonly recovered: RecoveredStatus | null;
   /** The disk is nearly full, and new writes are refused (D19). */
   readonly isDiskFull: boolean;
+  /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
+  readonly warnings?: readonly string[];
   /** Of the disk that holds the data, as last seen; below the reserve it counts as full. */
   readonly disk?: DiskSpace;
   /** How late the event loop was in the last minute (R8). */

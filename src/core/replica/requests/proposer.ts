@@ -22,6 +22,7 @@ import type { ClientCommand } from '../../wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+import type { MemoryGuard } from './memory-guard.js';
 import { PendingProposals, waitersOf } from './pending-proposals.js';
 import {
   answerUnknown,
@@ -38,6 +39,8 @@ export interface ProposerOptions {
   readonly stateMachine: StateMachine;
   readonly sizeOf: (entry: Uint8Array) => number;
   readonly diskRoom: () => DiskRoom;
+  /** Undefined: memory is not limited. */
+  readonly memoryGuard?: MemoryGuard | undefined;
   readonly tableLimits: TableLimits;
 }
 
@@ -234,8 +237,9 @@ export class Proposer {
   }
 
   #proposeNew(nowMs: number): void {
-    const { consensus } = this.#options;
+    const { consensus, memoryGuard } = this.#options;
     const room = this.#options.diskRoom();
+    memoryGuard?.begin(this.#pending.count);
     let canPropose = consensus.canReplicateMore;
     let lot: Proposal[] = [];
     let lotBytes = 0;
@@ -248,6 +252,14 @@ export class Proposer {
         else if (code === 'OMNIKV_OVERLOADED') this.#keep(proposal);
         else if (code !== undefined) refuse(proposal, this.#refusalOf(code));
         else {
+          const verdict = memoryGuard?.admit(proposal) ?? 'admitted';
+          if (verdict !== 'admitted') {
+            // Later writes wait too, so that they stay in order.
+            canPropose = verdict !== 'wait';
+            if (verdict === 'wait') this.#keep(proposal);
+            else refuse(proposal, verdict);
+            continue;
+          }
           this.#pending.add(proposal);
           lot.push(proposal);
           lotBytes += proposal.sizeBytes;
@@ -259,6 +271,7 @@ export class Proposer {
       }
     }
     if (lot.length > 0) this.#propose(lot);
+    memoryGuard?.end();
   }
 
   #propose(lot: readonly Proposal[]): void {

@@ -1,0 +1,163 @@
+/**
+ * Keeps the state within the memory of a node (R12). A decided entry must be applied on every node,
+ * and again after every restart, so the only safe place to say no is before the leader proposes it.
+ *
+ * A write is rejected when the applied state has reached the budget. Proposed writes are not in that
+ * state yet, so the guard reserves their worst case and lets further writes wait for the outcome.
+ */
+
+import { valueMemoryBytes } from '../../kv/model/heap-size.js';
+import type { Operation } from '../../kv/operations/index.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { Proposal, Refusal } from './request.js';
+
+/** A generous bound for a row and the headers of its key and value. */
+const WRITE_OVERHEAD_BYTES = 192;
+/** The sessions together cannot store enough replies of this size to matter. */
+const SMALL_REPLY_BYTES = 1_024;
+/** How much a new leader proposes before it has applied the log and knows the size of the state. */
+const BLIND_BYTES = 256 * 1_024;
+const WARNING_SHARE = 0.8;
+
+/** How much memory the state may take, as `MemoryUse` counts it. */
+export interface MemoryBudget {
+  readonly heapBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface MemoryGuardOptions {
+  readonly consensus: Pick<Consensus, 'getAcceptedIdx'>;
+  readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'memoryUse' | 'get'>;
+  readonly budget: () => MemoryBudget;
+}
+
+const REMEDIES = {
+  heap: 'restart the nodes with a larger heap (OMNIKV_NODE_OPTIONS=--max-old-space-size=MEGABYTES)',
+  memory: 'give the machine or container more memory and restart the nodes',
+} as const;
+
+interface Limit {
+  readonly name: keyof typeof REMEDIES;
+  readonly usedBytes: number;
+  readonly budgetBytes: number;
+}
+
+export class MemoryGuard {
+  readonly #options: MemoryGuardOptions;
+  /** One for each turn that proposed something, oldest first. It ends with the turn's last proposal. */
+  readonly #reservations: { readonly last: Proposal; readonly sizeBytes: number }[] = [];
+  #reservedBytes = 0;
+  /** The part of `#reservedBytes` that this turn added. */
+  #turnBytes = 0;
+  #lastAdmitted: Proposal | undefined;
+  #freeBytes = 0;
+  #freeReplyBytes = 0;
+  #reservableBytes = 0;
+
+  constructor(options: MemoryGuardOptions) {
+    this.#options = options;
+  }
+
+  /** What `status` shows when the state is near or at its budget. */
+  get warning(): string | undefined {
+    const limit = this.#nearestLimit();
+    if (limit.usedBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
+    const isFull = limit.usedBytes >= limit.budgetBytes;
+    return `${isFull ? 'writes are rejected' : 'writes will soon be rejected'}: ${describe(limit)}`;
+  }
+
+  /** Starts a turn. `pendingCount` is the number of this node's own unapplied proposals. */
+  begin(pendingCount: number): void {
+    const { consensus, stateMachine, budget } = this.#options;
+    const { appliedIdx, memoryUse } = stateMachine;
+    while (this.#reservations[0]?.last.isSettled === true) {
+      this.#reservedBytes -= this.#reservations.shift()!.sizeBytes;
+    }
+    const { heapBytes, totalBytes } = budget();
+    this.#freeBytes = Math.min(heapBytes - memoryUse.heapBytes, totalBytes - memoryUse.totalBytes);
+    // Deleting keys does not free stored replies, so replies alone must never fill the budget.
+    this.#freeReplyBytes = Math.min(heapBytes, totalBytes) / 2 - memoryUse.replyBytes;
+    const isBlind = consensus.getAcceptedIdx() - appliedIdx > pendingCount;
+    this.#reservableBytes = Math.min(this.#freeBytes, isBlind ? BLIND_BYTES : Infinity);
+  }
+
+  /** Reserves memory for the proposal if the answer is `admitted`. */
+  admit(proposal: Proposal): 'admitted' | 'wait' | Refusal {
+    const { command } = proposal;
+    if (command.kind === 'register' || command.operation.kind === 'delete') return 'admitted';
+    // The replies of requests without a session have a bound of their own.
+    const replyBytes = command.kind === 'request' ? this.#replyBytesOf(command.operation) : 0;
+    if (this.#freeBytes <= 0 && (replyBytes > 0 || this.#mayGrow(command.operation))) {
+      return outOfMemory(`the leader is out of memory: ${describe(this.#nearestLimit())}`);
+    }
+    if (replyBytes > 0 && this.#freeReplyBytes <= 0) {
+      return outOfMemory(
+        'the leader is out of memory for the replies of failed conditional writes to large values. ' +
+          `Write without a condition, or ${REMEDIES[this.#nearestLimit().name]}`,
+      );
+    }
+    const reservableBytes = Math.min(
+      this.#reservableBytes,
+      replyBytes > 0 ? this.#freeReplyBytes : Infinity,
+    );
+    if (this.#reservedBytes > 0 && this.#reservedBytes >= reservableBytes) return 'wait';
+    // One character above U+00FF doubles the size of a string.
+    const sizeBytes = 2 * proposal.sizeBytes + WRITE_OVERHEAD_BYTES + replyBytes;
+    this.#reservedBytes += sizeBytes;
+    this.#turnBytes += sizeBytes;
+    this.#lastAdmitted = proposal;
+    return 'admitted';
+  }
+
+  /** Ends a turn. */
+  end(): void {
+    if (this.#lastAdmitted === undefined) return;
+    this.#reservations.push({ last: this.#lastAdmitted, sizeBytes: this.#turnBytes });
+    this.#lastAdmitted = undefined;
+    this.#turnBytes = 0;
+  }
+
+  /** If a condition fails, the session stores the current value as its reply. */
+  #replyBytesOf(operation: Operation): number {
+    const isConditional =
+      operation.kind === 'compareAndSet' ||
+      (operation.kind === 'put' && operation.condition !== undefined);
+    const sizeBytes = isConditional ? (this.#storedBytesOf(operation.key) ?? 0) : 0;
+    return sizeBytes > SMALL_REPLY_BYTES ? sizeBytes : 0;
+  }
+
+  /** Counters, locks and values that shrink keep working on a full node. */
+  #mayGrow(operation: Operation): boolean {
+    if (operation.kind === 'increment') return this.#storedBytesOf(operation.key) === undefined;
+    if (operation.kind !== 'put' && operation.kind !== 'compareAndSet') return true;
+    const value = operation.kind === 'put' ? operation.value : operation.replacement;
+    const stored = this.#options.stateMachine.get(operation.key)?.value;
+    // A string moves to the heap what bytes kept outside it.
+    if (stored === undefined || (value.kind === 'text' && stored.kind !== 'text')) return true;
+    return valueMemoryBytes(value) > valueMemoryBytes(stored);
+  }
+
+  #storedBytesOf(key: string): number | undefined {
+    const stored = this.#options.stateMachine.get(key);
+    return stored && valueMemoryBytes(stored.value);
+  }
+
+  #nearestLimit(): Limit {
+    const use = this.#options.stateMachine.memoryUse;
+    const budget = this.#options.budget();
+    return use.heapBytes / budget.heapBytes > use.totalBytes / budget.totalBytes
+      ? { name: 'heap', usedBytes: use.heapBytes, budgetBytes: budget.heapBytes }
+      : { name: 'memory', usedBytes: use.totalBytes, budgetBytes: budget.totalBytes };
+  }
+}
+
+function describe({ name, usedBytes, budgetBytes }: Limit): string {
+  const [used, budget] = [usedBytes, budgetBytes].map((bytes) => Math.round(bytes / 1e6));
+  return `the data takes ${used} MB of the ${budget} MB of ${name} that a node has for it. Delete keys, or ${REMEDIES[name]}`;
+}
+
+/** Released clients fail on an id that they do not know. This one means "no space, do not retry". */
+function outOfMemory(message: string): Refusal {
+  return { code: 'OMNIKV_DISK_FULL', message, leader: 0 };
+}
