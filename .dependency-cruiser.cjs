@@ -12,6 +12,7 @@ const LEAVES =
   '^src/core/(errors|package-path|error-ids|system-error|exit-status|limits|assert|membership|bytes|text|endpoint)[.]ts$';
 /** The order of ballots and logs: pure, and there must be one only. */
 const BALLOT = '^src/core/omnipaxos/model/ballot[.]ts$';
+const CLOCK = '^src/core/platform/node/node-clock[.]ts$';
 const room = (name) => `^src/core/${name}/`;
 
 /** room → what it may import besides itself, the leaves and npm packages named in `packages`. */
@@ -51,17 +52,17 @@ const ROOMS = {
       room('wire'),
       room('kv/operations'),
       room('transport'),
-      // A handle can write down its history; the checker's words for it are the format.
-      room('checker'),
       PORTS,
       room('kv/model'),
       '^src/core/platform/node/node-(clock|random|scheduler)[.]ts$',
     ],
     types: [room('kv')],
+    // Recognizes bytes and promises from any realm.
+    node: ['util'],
   },
   admin: {
-    core: [room('config'), BALLOT, LINK_FAULT],
-    types: [room('wire'), room('client')],
+    core: [room('config'), room('client'), BALLOT, LINK_FAULT],
+    types: [room('wire')],
     node: ['timers'],
   },
   cluster: {
@@ -72,9 +73,11 @@ const ROOMS = {
     packages: ['execa', 'proper-lockfile'],
   },
   api: {
-    core: [room('client'), '^src/core/cluster/directory/(find-cluster|connect-to-cluster)[.]ts$'],
-    // Which values are bytes or promises, whatever realm they come from.
-    node: ['util'],
+    core: [
+      room('client'),
+      room('compat'),
+      '^src/core/cluster/directory/(find-cluster|connect-to-cluster)[.]ts$',
+    ],
   },
   dashboard: {
     core: [room('admin'), room('cluster'), room('client'), room('platform')],
@@ -98,7 +101,8 @@ const ROOMS = {
     node: ['path', 'timers'],
   },
   load: { core: [room('client'), PORTS], types: [room('kv')] },
-  checker: { types: [room('kv'), room('kv/operations')] },
+  // recording.ts wraps a client to record its history.
+  checker: { core: [room('client'), CLOCK], types: [room('kv'), room('wire'), PORTS] },
   simulator: {
     core: [
       ...['omnipaxos', 'kv', 'codec', 'wire', 'storage', 'replica', 'checker'].map(room),

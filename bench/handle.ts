@@ -7,6 +7,7 @@
 
 import { connect } from 'omnikv/client';
 import { openHandle } from '../src/core/client/index.js';
+import { LegacyHandle } from '../src/core/compat/client-handle.js';
 import { readArguments } from './bench-options.js';
 import { runScript, withSystem } from './bench-run.js';
 import { nodesOf } from './omnikv/omnikv-system.js';
@@ -66,7 +67,7 @@ await runScript('bench:handle', async () => {
   const load = { calls: given.count('calls'), concurrency: given.count('concurrency') };
   const rounds = given.count('repetitions');
   await withSystem(omnikvAlone, 3, async (_, directory) => {
-    const client = openHandle(await nodesOf(directory, 3));
+    const client = new LegacyHandle(openHandle(await nodesOf(directory, 3)).sender);
     const kv = await connect({ dir: directory });
     try {
       const puts = await compare(

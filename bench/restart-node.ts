@@ -5,7 +5,7 @@
  * command's own start is part of the figure.
  */
 
-import { openHandle } from '../src/core/client/index.js';
+import { nodeStatus, openHandle } from '../src/core/client/index.js';
 import { nodeStartMs } from './node-start.js';
 import { nodesOf, runOmnikv, statusOf } from './omnikv/omnikv-system.js';
 import { untilReady } from './processes.js';
@@ -32,7 +32,7 @@ export async function restartOne(directory: string, role: 'leader' | 'follower')
   const client = openHandle(await nodesOf(directory, 3));
   try {
     await untilReady(`node ${victim.pid}`, async () => {
-      const { appliedIdx } = await client.status(victim.pid);
+      const { appliedIdx } = await nodeStatus(client, victim.pid);
       return appliedIdx >= victim.appliedIdx;
     });
   } finally {

@@ -7,6 +7,7 @@
 
 import { cp, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { scanAll } from '../src/core/client/index.js';
 import { connectToCluster, findCluster } from '../src/core/cluster/index.js';
 import { snapshotIdxOf } from '../src/core/storage/directory/data-directory.js';
 import { runOmnikv, statusOf } from './omnikv/omnikv-system.js';
@@ -67,7 +68,9 @@ async function restartMsAt(directory: string, stop: string): Promise<number> {
   // Nodes at rest sort their keys, on the cores that the restart needs. A scan waits for that.
   const cluster = findCluster({ directory });
   const client = await connectToCluster(cluster, { deadlineMs: SORT_MS });
-  const scans = cluster.pids.map((node) => client.scan({ node, consistency: 'local', limit: 1 }));
+  const scans = cluster.pids.map((node) =>
+    scanAll(client, { node, consistency: 'local', limit: 1 }),
+  );
   await Promise.all(scans).finally(() => client.close());
   let leastMs = Infinity;
   for (let i = 0; i < RESTARTS; i++) {

@@ -6,6 +6,7 @@
  */
 
 import { connectToCluster, findCluster } from '../src/core/cluster/index.js';
+import { LegacyHandle } from '../src/core/compat/client-handle.js';
 import { keyName } from './keys.js';
 import { connect as connectToEtcd } from './peers/etcd-driver.js';
 import type { Driver } from './system.js';
@@ -37,7 +38,8 @@ async function connect(): Promise<Pick<Driver, 'put'>> {
     // Our client repeats by itself what a change of the leader has lost.
     return { put: (key, n) => etcd.put(key, n).catch(() => etcd.put(key, n)) };
   }
-  const client = await connectToCluster(findCluster({ directory }), { deadlineMs: 30_000 });
+  const { sender } = await connectToCluster(findCluster({ directory }), { deadlineMs: 30_000 });
+  const client = new LegacyHandle(sender);
   if (valueBytes === NUMBER_BYTES) return { put: (key, n) => client.put(key, BigInt(n)) };
   return { put: (key, n) => client.put(key, { kind: 'bytes', value: valueOf(valueBytes, n) }) };
 }

@@ -4,9 +4,9 @@
  * It comes from the checkout whose cluster is measured; its types are this one's.
  */
 
-import type * as ClientLibrary from '../../src/core/client/index.js';
-import type * as EndpointLibrary from '../../src/core/endpoint.js';
-import type { Endpoints } from '../../src/core/endpoint.js';
+import type { HandleOptions } from '../../src/core/client/index.js';
+import type * as Compat from '../../src/core/compat/client.js';
+import type { Client } from '../../src/core/compat/client-types.js';
 import { existsSync } from 'node:fs';
 import type { Connect } from '../system.js';
 import { valueOf } from '../values.js';
@@ -17,29 +17,31 @@ interface Address {
   readonly sockets: readonly (readonly [number, string])[];
 }
 
-/** What `openHandle` was called before; the gate measures against such checkouts. */
+/** In the second release, `connect` has another meaning and the same handle is called `openHandle`. */
 interface EarlierLibrary {
-  readonly connect?: typeof ClientLibrary.openHandle;
+  readonly connect?: typeof Compat.connect;
+  readonly openHandle: (options: HandleOptions) => Client;
 }
 
-/** Earlier checkouts have no endpoints: they take the path of a socket itself. */
-async function nodesFor({ clientUrl, sockets }: Address): Promise<Endpoints> {
-  const url = new URL('../endpoint.js', clientUrl);
-  if (!existsSync(url)) return new Map(sockets) as ReadonlyMap<number, unknown> as Endpoints;
-  const { unixEndpoint } = (await import(url.href)) as typeof EndpointLibrary;
-  return new Map(sockets.map(([pid, path]) => [pid, () => unixEndpoint(path)]));
+/** Opens the handle that every checkout has: one method per call, with tagged values. */
+async function openClient(
+  { clientUrl, clusterId, sockets }: Address,
+  maxSessions: number,
+): Promise<Client> {
+  const compatUrl = new URL('../compat/client.js', clientUrl);
+  const library = (await import(
+    existsSync(compatUrl) ? compatUrl.href : clientUrl
+  )) as EarlierLibrary;
+  if (library.connect !== undefined)
+    return library.connect({ clusterId, nodes: new Map(sockets), maxSessions });
+  const nodes = new Map(
+    sockets.map(([pid, path]) => [pid, () => ({ kind: 'unix', path }) as const]),
+  );
+  return library.openHandle({ clusterId, nodes, maxSessions });
 }
 
 export const connect: Connect = async ({ address, concurrency, valueBytes }) => {
-  const given = JSON.parse(address) as Address;
-  const { clientUrl, clusterId } = given;
-  const library = (await import(clientUrl)) as typeof ClientLibrary & EarlierLibrary;
-  const openHandle = library.connect ?? library.openHandle;
-  const client = openHandle({
-    clusterId,
-    nodes: await nodesFor(given),
-    maxSessions: concurrency,
-  });
+  const client = await openClient(JSON.parse(address) as Address, concurrency);
   return {
     put: (key, sequence) => {
       if (valueBytes === 8) return client.put(key, BigInt(sequence));

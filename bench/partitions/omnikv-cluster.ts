@@ -7,7 +7,9 @@
 import { execFile } from 'node:child_process';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { openHandle, recordHistory, type Client } from '../../src/core/client/index.js';
+import { startRecording } from '../../src/core/checker/recording.js';
+import { nodeStatus, openHandle, type Client } from '../../src/core/client/index.js';
+import { LegacyHandle } from '../../src/core/compat/client-handle.js';
 import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.js';
 import {
   CALL_DEADLINE_MS,
@@ -44,12 +46,13 @@ export const partitionedOmnikv: PartitionedSystem = {
           deadlineMs: CALL_DEADLINE_MS,
           maxSessions: MAX_SESSIONS,
         });
-        return await Promise.resolve(recordHistory(one, history.recording(node - 1)));
+        const { sender } = startRecording(history.recording(node - 1))(one);
+        return await Promise.resolve(new LegacyHandle(sender));
       },
       view: (node) => viewOf(admin, node),
       set: async (troubles) => {
         await writeLinks(directory, troubles);
-        await Promise.all(nodes.map((node) => admin.reloadFaults(node)));
+        await Promise.all(nodes.map((node) => admin.send({ kind: 'reloadFaults' }, { node })));
       },
       judge: async () => {
         history.close();
@@ -67,7 +70,7 @@ export const partitionedOmnikv: PartitionedSystem = {
 
 async function viewOf(admin: Client, node: number): Promise<NodeView | undefined> {
   try {
-    const { isServing, promise, decidedIdx } = await admin.status(node);
+    const { isServing, promise, decidedIdx } = await nodeStatus(admin, node);
     return { node, isLeading: isServing, round: roundOf(promise), decidedIdx };
   } catch {
     return undefined;

@@ -5,6 +5,7 @@
 import { tmpdir } from 'node:os';
 import { findCluster } from '../../build/src/core/cluster/index.js';
 import { openHandle } from '../../build/src/core/client/index.js';
+import { LegacyHandle } from '../../build/src/core/compat/client-handle.js';
 
 /** @param {string} directory */
 export function clusterOf(directory) {
@@ -22,7 +23,7 @@ export function clusterOf(directory) {
 export function connectTo(directory, options) {
   const cluster = clusterOf(directory);
   const nodes = cluster.layout.endpoints();
-  return openHandle({ clusterId: cluster.clusterId, nodes, ...options });
+  return new LegacyHandle(openHandle({ clusterId: cluster.clusterId, nodes, ...options }).sender);
 }
 
 /** Every u64 under a prefix. @returns {Promise<Map<string, bigint>>} */

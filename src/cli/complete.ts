@@ -7,6 +7,7 @@
 
 import { readFileSync } from 'node:fs';
 import { typedNames } from '../core/admin/index.js';
+import { scanAll } from '../core/client/scan-pages.js';
 import { connectToCluster, openCluster, type LocalCluster } from '../core/cluster/index.js';
 import { packagePath } from '../core/package-path.js';
 import { splitLine } from './verbs/line-syntax.js';
@@ -149,7 +150,7 @@ async function findKeys(words: readonly string[], prefix: string): Promise<reado
   const client = await connectToCluster(clusterOf(words));
   try {
     const scan = { prefix, limit: MAX_KEYS, isKeysOnly: true, deadlineMs: PATIENCE_MS };
-    const page = await client.scan({ ...scan, consistency: 'local' });
+    const page = await scanAll(client, { ...scan, consistency: 'local' });
     return page.items.map(({ key }) => key);
   } finally {
     client.close();

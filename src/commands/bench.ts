@@ -91,10 +91,12 @@ export default class Bench extends ClusterCommand {
   }
 
   async #measure(cluster: Cluster, flags: BenchFlags): Promise<LoadReport> {
-    const [{ openHandle, recordHistory }, { runClosedLoop, runRecordedLoop }] = await Promise.all([
-      import('../core/client/index.js'),
-      import('../core/load/index.js'),
-    ]);
+    const [{ openHandle }, { startRecording }, { runClosedLoop, runRecordedLoop }] =
+      await Promise.all([
+        import('../core/client/index.js'),
+        import('../core/checker/recording.js'),
+        import('../core/load/index.js'),
+      ]);
     // Opened before anything is called: a file that cannot be written costs no load.
     const file = flags.record === undefined ? undefined : new LineFile(flags.record);
     const client = openHandle({
@@ -112,7 +114,7 @@ export default class Bench extends ClusterCommand {
     };
     try {
       if (file === undefined) return await runClosedLoop(client, load, PORTS);
-      const recorded = recordHistory(client, { writeLine: (line) => file.write(line) });
+      const recorded = startRecording({ writeLine: (line) => file.write(line) })(client);
       return await runRecordedLoop(recorded, load, PORTS);
     } finally {
       client.close();

@@ -5,6 +5,7 @@
 import { nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanLine } from '../cli/terminal/render-value.js';
+import { scanPages } from '../core/client/index.js';
 import { commandLine } from '../core/text.js';
 import type { ScanRequest } from '../cli/verbs/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
@@ -36,7 +37,7 @@ export default class Scan extends VerbCommand {
     const items: unknown[] = [];
     let count = 0;
     await this.withClient(flags, async (client) => {
-      for await (const page of client.scanPages(options)) {
+      for await (const page of scanPages(client, options)) {
         count += page.items.length;
         for (const item of page.items) {
           if (this.output.isJson) items.push(itemToJson(item, options.isKeysOnly));

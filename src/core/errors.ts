@@ -28,7 +28,7 @@ export class OmnikvError extends Error {
     this.code = code;
     const { exit, next } = describeError(code);
     this.exit = exit;
-    this.suggestions = options.suggestions ?? [next];
+    this.suggestions = [...(options.suggestions ?? [next])];
   }
 }
 

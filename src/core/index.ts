@@ -10,6 +10,8 @@ export {
   type BuildOptions,
   type OmniPaxosConfigOptions,
 } from './config/omnipaxos-config.js';
+export { connect } from './compat/client.js';
+export type { Client, Value } from './compat/client-types.js';
 export {
   describeError,
   ERROR_IDS,

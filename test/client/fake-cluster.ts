@@ -3,13 +3,7 @@
  * be down, deaf, slow to say yes, or forgetful about its answers.
  */
 
-import type {
-  Client,
-  ConnectionHandlers,
-  Connector,
-  HandleOptions,
-} from '../../src/core/client/index.js';
-import { openHandle } from '../../src/core/client/index.js';
+import type { ConnectionHandlers, Connector, HandleOptions } from '../../src/core/client/index.js';
 import { OmnikvError, type ErrorId } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
 import type {
@@ -19,6 +13,7 @@ import type {
 } from '../../src/core/wire/client-messages.js';
 import { CountingRandom, VirtualTime } from './virtual-time.js';
 import { unixEndpoint } from '../../src/core/endpoint.js';
+import { openHandle, type Client } from '../support/handle.js';
 
 /** What a node does with a request, where it is not served. */
 export type Fault =

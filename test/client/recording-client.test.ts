@@ -9,7 +9,9 @@ import {
   parseHistory,
   type HistoryEntry,
 } from '../../src/core/checker/index.js';
-import { recordHistory, startRecording, type Client } from '../../src/core/client/index.js';
+import { startRecording } from '../../src/core/checker/recording.js';
+import { recordHistory } from '../../src/core/compat/client.js';
+import type { Client } from '../../src/core/compat/client-types.js';
 import { DrivenTime } from './driven-time.js';
 import { FakeCluster } from './fake-cluster.js';
 
@@ -143,7 +145,8 @@ describe('a recorded handle', () => {
       clock: { nowMs: () => cluster.time.nowMs() },
     });
     const handles = [record(cluster.connect()), record(cluster.connect())];
-    await Promise.all(handles.map(async (handle) => await handle.get('a')));
+    const get = { kind: 'get', key: 'a', consistency: 'linearizable' } as const;
+    await Promise.all(handles.map(async (handle) => await handle.send(get)));
     for (const handle of handles) handle.close();
     const history = parser.finish();
     const entries = history.ok ? history.entries : [];

@@ -4,13 +4,13 @@
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { openHandle, type Client } from '../../src/core/client/index.js';
 import { isEqualBytes, KvStateMachine } from '../../src/core/kv/index.js';
 import type { ClientGatewayConnection } from '../../src/core/transport/client-gateway-connection.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
 import { World } from '../transport/fixtures.js';
 import { endpointsOf } from '../support/endpoints.js';
+import { openHandle, type Client } from '../support/handle.js';
 
 const CLUSTER_ID = '07'.repeat(16);
 const STATUS = { pid: 1, osPid: 4_711 };

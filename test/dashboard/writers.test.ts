@@ -1,6 +1,7 @@
 /** Writers say how each write ended, and leave nothing behind. */
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { Request } from '../../src/core/client/index.js';
 import { Writers, type WritingClient } from '../../src/core/dashboard/writers.js';
 import { OmnikvError, UnknownOutcomeError } from '../../src/core/errors.js';
 
@@ -27,17 +28,19 @@ class Store {
       if (this.problem !== undefined) throw this.problem;
       return await Promise.resolve(change());
     };
-    return {
-      increment: async (key) =>
-        await attempt(() => {
-          const value = (this.keys.get(key) ?? 0n) + 1n;
-          this.keys.set(key, value);
-          return value;
-        }),
-      delete: async (keys) =>
-        await attempt(() => keys.filter((key) => this.keys.delete(key)).length),
-      close: () => (this.open -= 1),
+    const execute = (request: Extract<Request, { kind: 'increment' | 'delete' }>) => {
+      if (request.kind === 'delete') {
+        return {
+          kind: 'deleted',
+          count: request.keys.filter((key) => this.keys.delete(key)).length,
+        };
+      }
+      const value = (this.keys.get(request.key) ?? 0n) + 1n;
+      this.keys.set(request.key, value);
+      return { kind: 'number', value };
     };
+    const send = (request: Parameters<typeof execute>[0]) => attempt(() => execute(request));
+    return { send: send as WritingClient['send'], close: () => (this.open -= 1) };
   }
 }
 

@@ -5,11 +5,11 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openHandle, type Client } from '../../src/core/client/index.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
+import { openHandle, type Client } from '../support/handle.js';
 
 const FIRST_RESTORED = 2 ** 40;
 

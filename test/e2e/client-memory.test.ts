@@ -9,10 +9,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import type { Client } from '../../src/core/client/index.js';
 import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../src/core/limits.js';
 import { encodeClientRequest, encodeHello, PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
 import { ServerCluster } from '../support/server-process.js';
+import type { Client } from '../support/handle.js';
 
 const MiB = 1024 * 1024;
 const CLIENTS = 250;

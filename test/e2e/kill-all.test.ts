@@ -4,9 +4,9 @@
 
 import { tmpdir } from 'node:os';
 import { afterAll, expect, it } from 'vitest';
-import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
-import type { Client } from '../../src/core/client/index.js';
+import { findCluster } from '../../src/core/cluster/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { connectToCluster, type Client } from '../support/handle.js';
 
 const PUT_COUNT = 1_000;
 const CONCURRENCY = 16;

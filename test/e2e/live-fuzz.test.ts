@@ -11,7 +11,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import type { Client } from '../../src/core/client/index.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { encodeHello, FRAME_KIND } from '../../src/core/wire/index.js';
 import { ByteEditor } from '../fuzz/byte-editor.js';
@@ -19,6 +18,7 @@ import { createCorpus, type Sample } from '../fuzz/corpus.js';
 import { seal } from '../fuzz/frame-damage.js';
 import { mutate, noise } from '../fuzz/mutant.js';
 import { ServerCluster, type ServerProcess } from '../support/server-process.js';
+import type { Client } from '../support/handle.js';
 
 const CONNECTIONS = 400;
 const AT_ONCE = 8;

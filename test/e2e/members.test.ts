@@ -7,11 +7,11 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Client } from '../../src/core/client/index.js';
-import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
+import { findCluster } from '../../src/core/cluster/index.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
+import { connectToCluster, type Client } from '../support/handle.js';
 
 const WRITERS = 4;
 const READS = 500;

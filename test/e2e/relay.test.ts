@@ -5,10 +5,10 @@
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openHandle, type Client } from '../../src/core/client/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { during, until } from '../support/until.js';
 import { endpointsOf } from '../support/endpoints.js';
+import { openHandle, type Client } from '../support/handle.js';
 
 const cluster = new TempCluster();
 const clients: Client[] = [];

@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 
 import { parseHistory } from '../../src/core/checker/index.js';
-import { connectToCluster, discardCluster, findCluster } from '../../src/core/cluster/index.js';
+import { discardCluster, findCluster } from '../../src/core/cluster/index.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import {
   startCluster,
@@ -22,6 +22,7 @@ import {
 } from '../../src/core/testing/index.js';
 import { cliEnvironment } from '../support/cli.js';
 import { until } from '../support/until.js';
+import { connectToCluster } from '../support/handle.js';
 
 const UNCLOSED = fileURLToPath(new URL('../support/unclosed-cluster.js', import.meta.url));
 

@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import type { Client } from '../../src/core/client/index.js';
 import { ERROR_IDS } from '../../src/core/errors.js';
 import { MAX_CLIENT_CONNECTIONS, MAX_PENDING_HANDSHAKES } from '../../src/core/limits.js';
 import { ServerCluster } from '../support/server-process.js';
+import type { Client } from '../support/handle.js';
 
 const CONNECTIONS = 10_000;
 const MOST_IN_ONE_PROCESS = 2_500;

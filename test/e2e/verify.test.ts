@@ -5,13 +5,13 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readSnapshot } from '../../src/core/backup/index.js';
-import type { Client } from '../../src/core/client/index.js';
-import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
+import { findCluster } from '../../src/core/cluster/index.js';
 import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { snapshotFile } from '../../src/core/storage/index.js';
 import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
+import { connectToCluster, type Client } from '../support/handle.js';
 
 const LARGE = { kind: 'bytes', value: new Uint8Array(1_000_000) } as const;
 

@@ -1,7 +1,7 @@
 /** The closed loop against a client made of a virtual clock: nothing here waits. */
 
 import { describe, expect, it } from 'vitest';
-import type { ClientPorts } from '../../src/core/client/index.js';
+import type { ClientPorts, Request } from '../../src/core/client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../src/core/errors.js';
 import {
   runClosedLoop,
@@ -58,20 +58,13 @@ class FakeClient implements LoadClient {
     this.#outcome = outcome;
   }
 
-  async put(key: string, value: unknown) {
-    await this.#answer(`put ${key} ${typeof value}`);
-    return { version: 1 };
-  }
-
-  async get(key: string) {
-    await this.#answer(`get ${key}`);
-    return undefined;
-  }
-
-  async increment(key: string) {
-    await this.#answer(`incr ${key}`);
-    return 1n;
-  }
+  readonly send = (async (request: Extract<Request, { kind: 'put' | 'get' | 'increment' }>) => {
+    const { kind, key } = request;
+    if (kind === 'put') await this.#answer(`put ${key} ${typeof request.value.value}`);
+    else await this.#answer(`${kind === 'get' ? 'get' : 'incr'} ${key}`);
+    // The load reads only the response to an increment.
+    return { kind: 'number', value: 1n, version: 1 };
+  }) as LoadClient['send'];
 
   async #answer(call: string): Promise<void> {
     const outcome = this.#outcome(this.calls.push(call));

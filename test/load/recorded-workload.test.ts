@@ -4,7 +4,7 @@
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { checkHistory, parseHistory } from '../../src/core/checker/index.js';
-import { recordHistory } from '../../src/core/client/index.js';
+import { startRecording } from '../../src/core/checker/recording.js';
 import { RecordedWorkload } from '../../src/core/load/recorded-workload.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { DrivenTime } from '../client/driven-time.js';
@@ -17,10 +17,10 @@ async function record(operation: 'put' | 'get' | 'incr' | 'mixed', callCount: nu
   const cluster = new FakeCluster();
   driven.drive(cluster.time);
   const lines: string[] = [];
-  const client = recordHistory(cluster.connect(), {
+  const client = startRecording({
     writeLine: (line) => lines.push(line),
     clock: { nowMs: () => cluster.time.nowMs() },
-  });
+  })(cluster.connect());
   const prng = new Prng(operation);
   const random = {
     fraction: () => prng.fraction(),

@@ -6,6 +6,7 @@
  */
 
 import { openHandle } from '../../build/src/core/client/index.js';
+import { LegacyHandle } from '../../build/src/core/compat/client-handle.js';
 import { unixEndpoint } from '../../build/src/core/endpoint.js';
 
 const [clusterId, pid, path, count] = process.argv.slice(2);
@@ -32,7 +33,7 @@ async function occupy(client) {
 
 async function ask() {
   while (clients.length < Number(count)) {
-    const client = openHandle({ clusterId, nodes });
+    const client = new LegacyHandle(openHandle({ clusterId, nodes }).sender);
     clients.push(client);
     ends.push(await occupy(client));
   }

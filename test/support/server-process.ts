@@ -13,8 +13,8 @@ import { parseFailureFile, parseRunFile } from '../../src/core/config/run-file.j
 import type { FailureFile, RunFile } from '../../src/core/config/run-file.js';
 import { unixEndpoint } from '../../src/core/endpoint.js';
 import { initCluster } from '../../src/core/cluster/index.js';
-import { openHandle, type Client } from '../../src/core/client/index.js';
 import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { openHandle, type Client } from './handle.js';
 
 const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.cjs', import.meta.url));
 const WAIT = { timeout: 60_000, interval: 10 };

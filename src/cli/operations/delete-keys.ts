@@ -5,8 +5,7 @@
  * earlier ones have done: a key that is deleted again does no harm.
  */
 
-import type { Client } from '../../core/client/index.js';
-import { checkKey } from '../../core/client/index.js';
+import { checkKey, expectReply, scanPages, type Client } from '../../core/client/index.js';
 import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/errors.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/limits.js';
 import { readLines, type ReadLinesOptions } from './line-reader.js';
@@ -20,7 +19,7 @@ export interface DeleteOptions {
 
 /** How many of the keys had a value. Throws `OMNIKV_PARTLY_DONE` once a request was done. */
 export async function deleteKeys(
-  client: Pick<Client, 'delete'>,
+  client: Pick<Client, 'send'>,
   keys: Keys,
   options: DeleteOptions,
 ): Promise<number> {
@@ -28,7 +27,8 @@ export async function deleteKeys(
   let foundCount = 0;
   try {
     for await (const group of groupsOf(keys)) {
-      foundCount += await client.delete(group, options);
+      const reply = await client.send({ kind: 'delete', keys: group }, options);
+      foundCount += expectReply(reply, 'deleted', group[0]!).count;
       doneCount += group.length;
     }
   } catch (error) {
@@ -63,11 +63,11 @@ async function* groupsOf(keys: Keys): AsyncGenerator<readonly string[], void> {
 
 /** All keys that begin so, page by page. */
 export async function* keysWithPrefix(
-  client: Pick<Client, 'scanPages'>,
+  client: Pick<Client, 'send'>,
   prefix: string,
   options: DeleteOptions,
 ): AsyncGenerator<string, void> {
-  for await (const page of client.scanPages({ ...options, prefix, isKeysOnly: true })) {
+  for await (const page of scanPages(client, { ...options, prefix, isKeysOnly: true })) {
     for (const { key } of page.items) yield key;
   }
 }

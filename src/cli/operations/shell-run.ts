@@ -5,7 +5,7 @@
  * shell outlives restarts. A one-shot of an old handle could be taken for one long forgotten (K7).
  */
 
-import type { Client } from '../../core/client/index.js';
+import { scanAll, type Client } from '../../core/client/index.js';
 import { EXIT, OmnikvError } from '../../core/errors.js';
 import { parseOperation, splitOperations } from '../verbs/operation-line.js';
 import type { Statement } from '../verbs/line-syntax.js';
@@ -78,7 +78,7 @@ export class ShellRun {
     if (this.isBusy) return [];
     const client = await this.#handle();
     const scan = { prefix, limit: COMPLETED_KEYS, isKeysOnly: true, deadlineMs: COMPLETION_MS };
-    const page = await client.scan({ ...scan, consistency: 'local' });
+    const page = await scanAll(client, { ...scan, consistency: 'local' });
     return page.items.map(({ key }) => key);
   }
 

@@ -1,6 +1,6 @@
 /** The verbs that read. */
 
-import type { ScanItem } from '../../core/client/index.js';
+import { scanPages, type ScanItem } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import { itemToJson, scanLine } from '../terminal/render-value.js';
 import type { Fields } from './fields.js';
@@ -62,7 +62,7 @@ export const GET = readVerb({
     node,
   }),
   run: async (client, { key, fallback, consistency, node }, { deadlineMs }) => {
-    const found = await client.get(key, { consistency, node, deadlineMs });
+    const { found } = await client.send({ kind: 'get', key, consistency }, { node, deadlineMs });
     if (found !== undefined) return valueAnswer(found);
     if (fallback !== undefined)
       return { json: { value: null, default: fallback }, print: (output) => output.line(fallback) };
@@ -103,7 +103,7 @@ export const SCAN = readVerb({
     let length = 0;
     // One item beyond the maximum shows that there are more.
     const options = { ...request, deadlineMs, limit: Math.min(limit, MAX_ITEMS + 1) };
-    for await (const page of client.scanPages(options)) {
+    for await (const page of scanPages(client, options)) {
       for (const item of page.items) {
         if (items.length === MAX_ITEMS || length > MAX_ITEMS_LENGTH)
           return itemsAnswer(items, isKeysOnly, true);

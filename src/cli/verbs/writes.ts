@@ -65,10 +65,8 @@ function writeVerb<K extends Operation['kind'], const A extends Fields, const F 
     }),
     run: async (client, { operation, requestId, node }, { deadlineMs, changesAs }) => {
       // A session always talks to the leader, so a request for one node cannot use it.
-      const hasSession = changesAs === 'sessions' && requestId === undefined && node === undefined;
-      const reply = hasSession
-        ? await client.change(operation, { deadlineMs })
-        : await client.execute(operation, { deadlineMs, requestId, node });
+      const isOneShot = changesAs === 'oneShots' || requestId !== undefined || node !== undefined;
+      const reply = await client.send(operation, { isOneShot, requestId, node, deadlineMs });
       return write.answer(operation as OperationOf<K>, reply);
     },
   };

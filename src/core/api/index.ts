@@ -1,21 +1,15 @@
-/**
- * `omnikv/client`: the store for programs.
- */
+/** The entry point of `omnikv/client`. */
 
-export { connect } from './connect.js';
+export { connect, type ConnectOptions } from './connect.js';
 export type {
-  CallOptions,
-  ConnectOptions,
+  DirectoryOptions,
   Entry,
   Kv,
+  KvReadOptions,
+  KvScanOptions,
   KvValue,
-  PutOptions,
-  ReadOptions,
-  ScanOptions,
   Space,
-  Written,
 } from '../client/kv/kv.js';
-export { ConditionFailedError } from '../client/kv/program-error.js';
 export type {
   InputOf,
   OutputOf,
@@ -23,6 +17,14 @@ export type {
   SchemaResult,
   StandardSchema,
 } from '../client/kv/standard-schema.js';
+export type {
+  CallOptions,
+  PutOptions,
+  ReadOptions,
+  ScanOptions,
+  Written,
+} from '../client/options.js';
+export { ConditionFailedError } from '../client/results.js';
 export {
   OmnikvError,
   UnknownOutcomeError,
@@ -31,3 +33,36 @@ export {
   type OmnikvErrorOptions,
   type UnknownOutcomeErrorOptions,
 } from '../errors.js';
+
+export {
+  checkKey,
+  checkValue,
+  formatRequestId,
+  MAX_U64,
+  parseRequestId,
+  parseU64,
+  recordHistory,
+} from '../compat/client.js';
+export type {
+  Client,
+  ClientPorts,
+  Condition,
+  ConnectionHandlers,
+  Connector,
+  Consistency,
+  ExecuteOptions,
+  Found,
+  MoveLeaderOptions,
+  NodeConnection,
+  NodeHello,
+  NodeStatus,
+  Operation,
+  OperationReply,
+  RecordHistoryOptions,
+  RequestId,
+  ScanItem,
+  ScanPage,
+  SocketOptions,
+  Value,
+  VersionedValue,
+} from '../compat/client-types.js';

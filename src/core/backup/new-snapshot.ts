@@ -47,6 +47,6 @@ async function makeSnapshot(
   client: Client,
   options: CallOptions,
 ): Promise<string> {
-  const { node, snapshotIdx } = await client.snapshot(options);
+  const { node, snapshotIdx } = await client.send({ kind: 'snapshot' }, options);
   return snapshotFile(layout.nodeDataDirectory(node), snapshotIdx);
 }

@@ -1,7 +1,7 @@
 /**
  * The client between an operation and its outcome, without a promise: calls in, callbacks out.
  *
- * `ClusterClient` wraps it in promises, and the simulator runs the same code on virtual time. It
+ * `Client` wraps it in promises, and the simulator runs the same code on virtual time. It
  * gives each call its exchange and its limits; dispatcher.ts carries it to nodes, outcome.ts says
  * what may be concluded. Each call ends in exactly one of the two callbacks of its `Settle`.
  */
@@ -13,12 +13,13 @@ import { checkKey, type Violation } from '../kv/model/validate.js';
 import { checkOperation, type Operation } from '../kv/operations/index.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_WAITING_CALLS } from '../limits.js';
 import type { ClientRequestBody } from '../wire/client-messages.js';
-import { isForLeader, type AnswerTo, type RequestKind } from '../wire/requests.js';
+import { isForLeader, REQUESTS, type AnswerTo } from '../wire/requests.js';
 import type { CallLimits, CallRoute } from './dispatch/call.js';
+import type { Query, Request, ResponseTo, Sender } from './client.js';
 import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.js';
 import type { Exchange, Settle } from './exchanges/exchange.js';
 import { OneShotExchange } from './exchanges/one-shot-exchange.js';
-import type { CallOptions, ExecuteOptions, ReadOptions } from './options.js';
+import type { CallOptions, SendOptions } from './options.js';
 import { abortedError } from './dispatch/outcome.js';
 import { ReadExchange } from './exchanges/read-exchange.js';
 import { parseRequestId } from './exchanges/request-id.js';
@@ -31,10 +32,7 @@ export interface CallbackClientOptions extends DispatcherOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a handle is made of. */
-export type Calls = Pick<CallbackClient, 'change' | 'execute' | 'ask' | 'close'>;
-
-export class CallbackClient {
+export class CallbackClient implements Sender {
   readonly #dispatcher: Dispatcher;
   readonly #pool: SessionPool;
   readonly #newNonce: () => Uint8Array;
@@ -49,6 +47,14 @@ export class CallbackClient {
     };
     this.#dispatcher = new Dispatcher(options);
     this.#pool = new SessionPool({ maxSessions: options.maxSessions, newNonce: this.#newNonce });
+  }
+
+  send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
+    // Each exchange checks that the response has the kind that belongs to its request.
+    const settleAny = settle as Settle<unknown>;
+    if (isQuery(request)) this.ask(request, options, settleAny);
+    else if (options.isOneShot === true) this.execute(request as Operation, options, settleAny);
+    else this.change(request as Operation, options, settleAny);
   }
 
   /** One change under a session. */
@@ -67,7 +73,7 @@ export class CallbackClient {
   }
 
   /** One change without a session, or the repetition of one. */
-  execute(operation: Operation, options: ExecuteOptions, settle: Settle<OperationReply>): void {
+  execute(operation: Operation, options: SendOptions, settle: Settle<OperationReply>): void {
     const { requestId, node } = options;
     const repeated = requestId === undefined ? undefined : parseRequestId(requestId);
     const isReadable = requestId === undefined || repeated !== undefined;
@@ -82,9 +88,9 @@ export class CallbackClient {
   }
 
   /** A question that changes no data. */
-  ask<Kind extends Exclude<RequestKind, 'execute'>>(
+  ask<Kind extends Query['kind']>(
     question: ClientRequestBody & { readonly kind: Kind },
-    options: ReadOptions,
+    options: SendOptions,
     settle: Settle<AnswerTo<Kind>>,
   ): void {
     const { node } = options;
@@ -142,6 +148,10 @@ export class CallbackClient {
     if (waitingCount < MAX_CLIENT_WAITING_CALLS) return undefined;
     return new OmnikvError('OMNIKV_OVERLOADED', `${waitingCount} calls of this handle are waiting`);
   }
+}
+
+export function isQuery(request: Request): request is Query {
+  return request.kind in REQUESTS;
 }
 
 function refusalOf(operation: Operation): OmnikvError | undefined {

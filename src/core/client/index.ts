@@ -1,6 +1,4 @@
-/**
- * The door of the client room: a handle on a running cluster.
- */
+/** The client for code inside omnikv. Programs use `omnikv/client`, whose entry point is api/. */
 
 import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_SESSIONS } from '../limits.js';
@@ -8,12 +6,11 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { CallbackClient } from './callback-client.js';
-import type { Client } from './client.js';
-import { ClusterClient } from './cluster-client.js';
+import { Client } from './client.js';
 import type { HandleOptions } from './options.js';
 import { socketConnector } from './dispatch/socket-connector.js';
 
-export type { Client } from './client.js';
+export type { Client, Request, ResponseTo } from './client.js';
 export type {
   ClientPorts,
   ConnectionHandlers,
@@ -21,20 +18,9 @@ export type {
   NodeConnection,
   NodeHello,
 } from './dispatch/connector.js';
-export type {
-  CallOptions,
-  HandleOptions,
-  ExecuteOptions,
-  Found,
-  MoveLeaderOptions,
-  PutOptions,
-  ReadOptions,
-  ScanOptions,
-  ScanPage,
-  Written,
-} from './options.js';
-export { recordHistory, startRecording, type RecordHistoryOptions } from './recording-client.js';
-export { ConditionFailedError, expectReply } from './results.js';
+export type { CallOptions, HandleOptions, ScanOptions, SendOptions } from './options.js';
+export { ConditionFailedError, expectReply, nodeStatus } from './results.js';
+export { scanAll, scanPages, type ScanPage } from './scan-pages.js';
 export { formatRequestId, parseRequestId, type RequestId } from './exchanges/request-id.js';
 export { checkKey, checkValue } from '../kv/model/validate.js';
 export { MAX_U64, parseU64, type Value } from '../kv/model/value.js';
@@ -60,7 +46,7 @@ export function openHandle(options: HandleOptions): Client {
   };
   const { clusterId, nodes, deadlineMs, signal } = options;
   const { scheduler } = ports;
-  const calls = new CallbackClient({
+  const sender = new CallbackClient({
     findNodes: () => {
       try {
         return findNodes();
@@ -75,5 +61,5 @@ export function openHandle(options: HandleOptions): Client {
     deadlineMs,
     signal,
   });
-  return new ClusterClient(calls, ports.clock);
+  return new Client(sender);
 }

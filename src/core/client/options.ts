@@ -3,8 +3,6 @@
  */
 
 import type { Endpoints } from '../endpoint.js';
-import type { VersionedValue } from '../kv/model/value.js';
-import type { Consistency, ScanItem } from '../wire/client-messages.js';
 import type { ClientPorts, Connector } from './dispatch/connector.js';
 
 declare global {
@@ -46,51 +44,47 @@ export interface PutOptions extends CallOptions {
   readonly ifVersion?: number;
 }
 
+/** How recent a response must be. */
 export interface ReadOptions extends CallOptions {
-  /** `local` reads the state of one node, however old it is (Q6). Default: `linearizable`. */
-  readonly consistency?: Consistency;
-  /** The node to ask; with `linearizable` the one to ask first. */
+  /**
+   * A `linearizable` read (the default) sees every write that was acknowledged before the call. A
+   * `local` read sees the state of one node, however old it is.
+   */
+  readonly consistency?: 'linearizable' | 'local';
+  /** The node to ask; with `linearizable`, the one to ask first. `Kv` does not accept this option. */
   readonly node?: number;
 }
 
+/** Which keys a scan returns, and in which order. */
 export interface ScanOptions extends ReadOptions {
+  /** Only keys that begin with this string. */
   readonly prefix?: string;
-  /** First key, inclusive. */
+  /** The first key, inclusive. */
   readonly from?: string;
-  /** Last key, exclusive. */
+  /** The last key, exclusive. */
   readonly to?: string;
-  /** Items altogether. Default: unlimited. */
+  /** The maximum number of entries. Default: unlimited. */
   readonly limit?: number;
-  /** From the last key down. */
+  /** Returns the keys in descending order. */
   readonly isReverse?: boolean;
-  /** Leaves the values empty. */
+  /** Leaves the values empty. `Kv` does not accept this option. */
   readonly isKeysOnly?: boolean;
 }
 
-export interface ExecuteOptions extends CallOptions {
-  /** Repeats an earlier request whose outcome was unknown, as its error named it. */
-  readonly requestId?: string;
-  /** The node to ask first. OMNIKV_UNKNOWN_NODE. */
+export interface SendOptions extends CallOptions {
+  /** The node to ask; the one to ask first if only the leader can answer. A write under a session ignores it. */
   readonly node?: number;
-}
-
-export interface MoveLeaderOptions extends CallOptions {
-  /** The node that should lead. Default: the one that can take over soonest. */
-  readonly to?: number;
+  /**
+   * Sends an operation with an idempotency key instead of a session, which saves a round trip on a
+   * new handle. An `UnknownOutcomeError` then has a `requestId`.
+   */
+  readonly isOneShot?: boolean;
+  /** With `isOneShot`, retries that request, from any process. It takes effect at most once. */
+  readonly requestId?: string;
 }
 
 /** The answer to a change. */
 export interface Written {
   /** The version that the key has now; it grows with each change. */
   readonly version: number;
-}
-
-export interface Found extends VersionedValue {
-  /** How many log entries the state had applied that the answer was read from. */
-  readonly appliedIdx: number;
-}
-
-export interface ScanPage {
-  readonly items: readonly ScanItem[];
-  readonly appliedIdx: number;
 }

@@ -2,22 +2,38 @@
  * Turns an answer into the result of a call, or into an error.
  */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError, type OmnikvErrorOptions } from '../errors.js';
 import type { OperationReply } from '../kv/operations/command.js';
-import type { VersionedValue } from '../kv/model/value.js';
+import type { Value } from '../kv/model/value.js';
 import type { NodeStatus } from '../wire/node-status.js';
+import type { Client } from './client.js';
+import type { CallOptions } from './options.js';
 
-/** The error of a change whose condition did not hold; it brings what the key holds instead. */
+/** A `Kv` handle reports a plain value, the deprecated `Client` a tagged one. Code for either must compile. */
+type ActualValue = Value['value'] & Value;
+
+/** The condition of a write did not hold. Nothing was changed. */
 export class ConditionFailedError extends OmnikvError {
   override readonly name = 'ConditionFailedError';
-  /** What the key held when the condition was judged; undefined: no value. */
-  readonly actual: VersionedValue | undefined;
+  /**
+   * What the key held, or undefined if it had no value. `value` is a `KvValue`. It has the fields
+   * `kind` and `value` only if the error comes from the deprecated `Client`.
+   */
+  readonly actual: { readonly value: ActualValue; readonly version: number } | undefined;
 
-  constructor(message: string, actual: VersionedValue | undefined) {
-    super('OMNIKV_CONDITION_FAILED', message);
-    this.actual = actual;
+  /** Calls with a condition create this error. */
+  constructor(
+    message: string,
+    actual: { readonly value: Value['value'] | Value; readonly version: number } | undefined,
+    options: OmnikvErrorOptions = { suggestions: [RETRY_WITH_VERSION] },
+  ) {
+    super('OMNIKV_CONDITION_FAILED', message, options);
+    this.actual = actual as ConditionFailedError['actual'];
   }
 }
+
+const RETRY_WITH_VERSION =
+  'Look at `actual` of the error, or read the key with entry(), and try again with its version.';
 
 type ReplyKind = OperationReply['kind'];
 
@@ -32,14 +48,17 @@ export function expectReply<K extends ReplyKind>(
 }
 
 /** Nothing was changed, in each of these cases. Keys are printed as JSON: they may hold anything. */
-function errorOfReply(reply: OperationReply, key: string): OmnikvError {
+export function errorOfReply(reply: OperationReply, key: string): OmnikvError {
   const name = JSON.stringify(key);
   switch (reply.kind) {
     case 'conditionFailed': {
       const { actual } = reply;
       const holds =
         actual === undefined ? 'has no value' : `holds another value (version ${actual.version})`;
-      return new ConditionFailedError(`${name} ${holds}`, actual);
+      return new ConditionFailedError(
+        `${name} ${holds}`,
+        actual && { value: actual.value.value, version: actual.version },
+      );
     }
     case 'notANumber':
       return new OmnikvError('OMNIKV_NOT_A_NUMBER', `${name} does not hold a number`);
@@ -53,8 +72,13 @@ function errorOfReply(reply: OperationReply, key: string): OmnikvError {
   }
 }
 
-/** It comes as JSON, of a program that may be another version. */
-export function parseNodeStatus(json: string, pid: number): NodeStatus {
+/** Asks one node for its status. The node may run another version, so the JSON is checked. */
+export async function nodeStatus(
+  client: Pick<Client, 'send'>,
+  pid: number,
+  options: CallOptions = {},
+): Promise<NodeStatus> {
+  const { json } = await client.send({ kind: 'status' }, { ...options, node: pid });
   let status: unknown;
   try {
     status = JSON.parse(json);

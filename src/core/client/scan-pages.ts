@@ -1,32 +1,54 @@
 /**
- * A scan of any length as pages: each is one read, the next begins behind the last key of it.
- *
- * The pages together are no snapshot: a key changed between two pages shows as its page saw it.
+ * Reads a range of any length in pages. Each page is one read, so the pages together are not a
+ * snapshot: a key that changes during the scan appears as its page saw it.
  */
 
 import { OmnikvError } from '../errors.js';
 import { checkScanBounds } from '../kv/model/validate.js';
 import { MAX_SCAN_LIMIT } from '../limits.js';
-import type { ScanRange, ServerReplyBody } from '../wire/client-messages.js';
-import type { ScanOptions, ScanPage } from './options.js';
+import type { ScanItem, ScanRange } from '../wire/client-messages.js';
+import type { Client } from './client.js';
+import type { ScanOptions } from './options.js';
 
-type Answer = Extract<ServerReplyBody, { kind: 'items' }>;
+export interface ScanPage {
+  readonly items: readonly ScanItem[];
+  readonly appliedIdx: number;
+}
 
-export async function* readPages(
+/** Joins all pages. `appliedIdx` is that of the last one. */
+export async function scanAll(
+  client: Pick<Client, 'send'>,
   options: ScanOptions,
-  read: (range: ScanRange) => Promise<Answer>,
+): Promise<ScanPage> {
+  const items = [];
+  let appliedIdx = 0;
+  for await (const page of scanPages(client, options)) {
+    for (const item of page.items) items.push(item);
+    appliedIdx = page.appliedIdx;
+  }
+  return { items, appliedIdx };
+}
+
+export async function* scanPages(
+  client: Pick<Client, 'send'>,
+  options: ScanOptions,
 ): AsyncGenerator<ScanPage, void> {
+  const { consistency = 'linearizable' } = options;
   let left = options.limit ?? Number.MAX_SAFE_INTEGER;
   let range = firstRange(options, left);
   const violation = checkScanBounds({ ...range, limit: left });
   if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
   for (;;) {
-    const { items, appliedIdx, hasMore } = await read(range);
+    const { items, appliedIdx, hasMore } = await client.send(
+      { kind: 'scan', range, consistency },
+      options,
+    );
     left -= items.length;
+    // The caller owns the page, and may change it before it asks for the next one.
+    const lastKey = items.at(-1)?.key;
     yield { items, appliedIdx };
-    const last = items.at(-1);
-    if (!hasMore || last === undefined || left <= 0) return;
-    range = { ...rangeBehind(range, last.key), limit: Math.min(left, MAX_SCAN_LIMIT) };
+    if (!hasMore || lastKey === undefined || left <= 0) return;
+    range = { ...rangeAfter(range, lastKey), limit: Math.min(left, MAX_SCAN_LIMIT) };
   }
 }
 
@@ -41,7 +63,7 @@ function firstRange(options: ScanOptions, limit: number): ScanRange {
   };
 }
 
-/** No key lies between a key and the same with a zero byte behind it. */
-function rangeBehind(range: ScanRange, lastKey: string): ScanRange {
+/** The successor of a key is that key with a zero byte appended. */
+function rangeAfter(range: ScanRange, lastKey: string): ScanRange {
   return range.isReverse ? { ...range, to: lastKey } : { ...range, from: `${lastKey}\0` };
 }

@@ -8,7 +8,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Client } from '../client/index.js';
+import { expectReply, type Client } from '../client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../errors.js';
 import type { WriterOutcome, WriterPicture } from './scene.js';
 
@@ -18,7 +18,7 @@ const DEADLINE_MS = 1_000;
 const KEPT_OUTCOMES = 30;
 const RETRY_MS = 1_000;
 
-export type WritingClient = Pick<Client, 'increment' | 'delete' | 'close'>;
+export type WritingClient = Pick<Client, 'send' | 'close'>;
 
 export interface WritersOptions {
   /** A client that knows one node alone; of the whole cluster if none is named. */
@@ -99,7 +99,7 @@ export class Writers {
       if (nodes.length === 0) break;
       for (const node of nodes) this.#keys.set(node, 'beingRemoved');
       const areGone = await isDone(
-        client.delete(nodes.map(writerKey), { deadlineMs: DEADLINE_MS }),
+        client.send({ kind: 'delete', keys: nodes.map(writerKey) }, { deadlineMs: DEADLINE_MS }),
       );
       // A writer that was started meanwhile has its key again.
       for (const node of this.#keysThatAre('beingRemoved')) {
@@ -163,7 +163,12 @@ class Writer {
 
   async #increment(): Promise<WriterOutcome> {
     try {
-      await this.#client.increment(this.#key, 1n, { deadlineMs: DEADLINE_MS });
+      const key = this.#key;
+      const reply = await this.#client.send(
+        { kind: 'increment', key, by: 1n },
+        { deadlineMs: DEADLINE_MS },
+      );
+      expectReply(reply, 'number', key);
       return 'done';
     } catch (error) {
       if (error instanceof UnknownOutcomeError) return 'unknown';

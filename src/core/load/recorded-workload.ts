@@ -11,7 +11,7 @@ import { unreachable } from '../assert.js';
 import { hexOf } from '../bytes.js';
 import { OmnikvError } from '../errors.js';
 import type { Random } from '../platform/ports/index.js';
-import type { LoadOperation } from './workload.js';
+import { increment, type LoadOperation } from './workload.js';
 
 export interface RecordedWorkloadOptions {
   /** `mixed` is everything: puts, gets, incrs, cas and deletes. The others are mixed with gets. */
@@ -21,7 +21,7 @@ export interface RecordedWorkloadOptions {
   readonly valueSizeBytes: number;
 }
 
-export type RecordedLoadClient = Pick<Client, 'put' | 'get' | 'increment' | 'delete' | 'change'>;
+export type RecordedLoadClient = Pick<Client, 'send'>;
 
 type Call = 'put' | 'get' | 'incr' | 'cas' | 'del';
 
@@ -81,13 +81,13 @@ export class RecordedWorkload {
         await this.#get(client, key);
         return;
       case 'incr':
-        await client.increment(key);
+        await increment(client, key);
         return;
       case 'cas':
         await this.#compareAndSet(client, key);
         return;
       case 'del':
-        await client.delete([key]);
+        await client.send({ kind: 'delete', keys: [key] });
         return;
       default:
         unreachable(call);
@@ -111,7 +111,7 @@ export class RecordedWorkload {
   async #isRead(client: RecordedLoadClient, key: string): Promise<boolean> {
     for (let attempt = 1; attempt <= MAX_READ_ATTEMPTS; attempt++) {
       try {
-        await client.get(key);
+        await client.send({ kind: 'get', key, consistency: 'linearizable' });
         return true;
       } catch (error) {
         if (!(error instanceof OmnikvError)) throw error;
@@ -122,19 +122,19 @@ export class RecordedWorkload {
 
   async #put(client: RecordedLoadClient, key: string): Promise<void> {
     const value = this.#newValue();
-    await client.put(key, value);
+    await client.send({ kind: 'put', key, value, condition: undefined });
     this.#lastSeen.set(key, value);
   }
 
   async #get(client: RecordedLoadClient, key: string): Promise<void> {
-    const found = await client.get(key);
+    const { found } = await client.send({ kind: 'get', key, consistency: 'linearizable' });
     if (found !== undefined) this.#lastSeen.set(key, found.value);
   }
 
   async #compareAndSet(client: RecordedLoadClient, key: string): Promise<void> {
     const replacement = this.#newValue();
     const expected = this.#lastSeen.get(key) ?? replacement;
-    const reply = await client.change({ kind: 'compareAndSet', key, expected, replacement });
+    const reply = await client.send({ kind: 'compareAndSet', key, expected, replacement });
     if (reply.kind === 'swapped') this.#lastSeen.set(key, replacement);
   }
 

@@ -5,7 +5,7 @@
  * earlier load that stored text under a key does not make every incr fail. Randomness is a port.
  */
 
-import type { Client, Value } from '../client/index.js';
+import { expectReply, type Client, type Value } from '../client/index.js';
 import { unreachable } from '../assert.js';
 import type { Random } from '../platform/ports/index.js';
 
@@ -20,7 +20,11 @@ export interface WorkloadOptions {
 }
 
 /** What a load needs of a client: a test brings less than the real one. */
-export type LoadClient = Pick<Client, 'put' | 'get' | 'increment'>;
+export type LoadClient = Pick<Client, 'send'>;
+
+export async function increment(client: LoadClient, key: string): Promise<void> {
+  expectReply(await client.send({ kind: 'increment', key, by: 1n }), 'number', key);
+}
 
 export class Workload {
   readonly #options: WorkloadOptions;
@@ -37,7 +41,7 @@ export class Workload {
   }
 
   async fill(client: LoadClient, index: number): Promise<void> {
-    await client.put(`bench-${index}`, this.#value());
+    await this.#put(client, index);
   }
 
   call(client: LoadClient): Promise<unknown> {
@@ -45,11 +49,11 @@ export class Workload {
     const operation = this.#operation();
     switch (operation) {
       case 'put':
-        return client.put(`bench-${index}`, this.#value());
+        return this.#put(client, index);
       case 'get':
-        return client.get(`bench-${index}`);
+        return client.send({ kind: 'get', key: `bench-${index}`, consistency: 'linearizable' });
       case 'incr':
-        return client.increment(`bench-count-${index}`);
+        return increment(client, `bench-count-${index}`);
       default:
         return unreachable(operation);
     }
@@ -61,9 +65,20 @@ export class Workload {
     return this.#random.fraction() < 0.5 ? 'put' : 'get';
   }
 
-  #value(): bigint | Value {
+  #put(client: LoadClient, index: number): Promise<unknown> {
+    return client.send({
+      kind: 'put',
+      key: `bench-${index}`,
+      value: this.#value(),
+      condition: undefined,
+    });
+  }
+
+  #value(): Value {
     const { valueSizeBytes } = this.#options;
-    if (valueSizeBytes === 8) return BigInt(Math.floor(this.#random.fraction() * 2 ** 53));
+    if (valueSizeBytes === 8) {
+      return { kind: 'u64', value: BigInt(Math.floor(this.#random.fraction() * 2 ** 53)) };
+    }
     const value = new Uint8Array(valueSizeBytes);
     value.fill(Math.floor(this.#random.fraction() * 256));
     return { kind: 'bytes', value };

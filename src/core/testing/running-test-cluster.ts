@@ -11,7 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nameOf } from '../client/kv/call-check.js';
 import type { Kv } from '../api/index.js';
 import { KvHandle } from '../client/kv/kv-handle.js';
-import { startRecording, type Client } from '../client/index.js';
+import { startRecording } from '../checker/recording.js';
+import type { Client } from '../client/index.js';
 import {
   CHAOS_KINDS,
   connectToCluster,

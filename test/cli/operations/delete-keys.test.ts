@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { deleteKeys, keysWithPrefix, readKeys } from '../../../src/cli/operations/delete-keys.js';
+import type { Client } from '../../../src/core/client/index.js';
 import { UnknownOutcomeError } from '../../../src/core/errors.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/limits.js';
 
@@ -11,14 +12,12 @@ const many = Array.from({ length: 2 * MAX_KEYS_PER_DELETE + 3 }, (_, at) => `key
 /** Every second key has a value; the request of number `failing` ends unknown. */
 function fakeClient(failing = Infinity) {
   const requests: (readonly string[])[] = [];
-  return {
-    requests,
-    delete: async (keys: readonly string[]): Promise<number> => {
-      requests.push(keys);
-      if (requests.length === failing) throw new UnknownOutcomeError('no answer');
-      return await Promise.resolve(Math.floor(keys.length / 2));
-    },
+  const send = async ({ keys }: { readonly keys: readonly string[] }) => {
+    requests.push(keys);
+    if (requests.length === failing) throw new UnknownOutcomeError('no answer');
+    return await Promise.resolve({ kind: 'deleted', count: Math.floor(keys.length / 2) });
   };
+  return { requests, send: send as Client['send'] };
 }
 
 async function keysIn(bytes: string | Buffer, end: 'newline' | 'zero'): Promise<readonly string[]> {
@@ -57,13 +56,12 @@ describe('any number of keys', () => {
   });
 
   it('is found by its prefix, over all pages', async () => {
-    const pages = [['a1', 'a2'], [], ['a3']];
+    const pages = [['a1', 'a2'], ['a3'], []];
     const client = {
-      async *scanPages() {
-        for (const keys of pages) {
-          const items = keys.map((key) => ({ key, value: { kind: 'u64', value: 1n }, version: 1 }));
-          yield await Promise.resolve({ items, appliedIdx: 1 } as const);
-        }
+      send: () => {
+        const value = { kind: 'u64', value: 1n };
+        const items = pages.shift()!.map((key) => ({ key, value, version: 1 }));
+        return Promise.resolve({ items, appliedIdx: 1, hasMore: pages.length > 0 });
       },
     };
     const keys: string[] = [];

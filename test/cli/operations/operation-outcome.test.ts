@@ -14,7 +14,7 @@ it('a change that the cluster no longer remembers is unknown, and only a read te
     code: 'OMNIKV_REQUEST_EXPIRED',
     requestId: `${'ab'.repeat(16)}@1`,
   });
-  const client = { execute: () => Promise.reject(expired) } as unknown as Client;
+  const client = { send: () => Promise.reject(expired) } as unknown as Client;
   const operation = { kind: 'increment', key: 'n', by: 1n } as const;
   const outcome = await runOperation(
     client,
@@ -42,7 +42,7 @@ it.each<readonly [Operation, Value, message: string, next: string]>([
   [cas(five, six), six, '"k" holds 6 at version 9, and 5 was asked for', 'omnikv get k --meta'],
 ])('a condition that does not hold says what is there', async (operation, value, ...told) => {
   const reply = { kind: 'conditionFailed', actual: { value, version: 9 } };
-  const client = { execute: () => Promise.resolve(reply) } as unknown as Client;
+  const client = { send: () => Promise.resolve(reply) } as unknown as Client;
   const change = { kind: 'change', operation, requestId: undefined, node: undefined } as const;
   const outcome = await runOperation(client, change, { deadlineMs: 100, changesAs: 'oneShots' });
   const { error } = outcome as Exclude<Outcome, { kind: 'ok' }>;

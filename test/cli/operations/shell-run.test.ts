@@ -3,9 +3,8 @@
 import { expect, it } from 'vitest';
 
 import { ShellRun } from '../../../src/cli/operations/shell-run.js';
-import type { Client } from '../../../src/core/client/index.js';
+import type { Client, Request } from '../../../src/core/client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
-import type { Operation } from '../../../src/core/kv/operations/index.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 /** Each get waits until the client is closed; each put ends unknown. */
@@ -14,13 +13,14 @@ function shellOf(deleted: (readonly string[])[]) {
   const open = (): Promise<Client> => {
     let close = (): void => undefined;
     const client = {
-      get: () =>
-        new Promise((_, reject) => {
-          close = () => reject(new OmnikvError('OMNIKV_SHUTTING_DOWN', 'closed'));
-        }),
-      execute: (operation: Operation) => {
-        if (operation.kind !== 'delete') return Promise.reject(new UnknownOutcomeError('late'));
-        deleted.push(operation.keys);
+      send: (request: Request) => {
+        if (request.kind === 'get') {
+          return new Promise((_, reject) => {
+            close = () => reject(new OmnikvError('OMNIKV_SHUTTING_DOWN', 'closed'));
+          });
+        }
+        if (request.kind !== 'delete') return Promise.reject(new UnknownOutcomeError('late'));
+        deleted.push(request.keys);
         return Promise.resolve({ kind: 'deleted', count: 1 });
       },
       close: () => close(),

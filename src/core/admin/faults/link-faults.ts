@@ -128,7 +128,7 @@ export async function tellNodes(
 
 async function tell(client: Client, pid: number): Promise<readonly UnreachedNode[]> {
   try {
-    await client.reloadFaults(pid, { deadlineMs: RELOAD_TIMEOUT_MS });
+    await client.send({ kind: 'reloadFaults' }, { node: pid, deadlineMs: RELOAD_TIMEOUT_MS });
     return [];
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;

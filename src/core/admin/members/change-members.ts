@@ -274,7 +274,7 @@ class Change {
         if (inForce === undefined || isChanged || leader === undefined || !areUp) return undefined;
         if (this.#isAnyApplying(answers)) return undefined;
         await this.#propose(inForce, (next) =>
-          client.reconfigure(next, { deadlineMs: ATTEMPT_MS }),
+          client.send({ kind: 'reconfigure', ...next }, { deadlineMs: ATTEMPT_MS }),
         );
         return undefined;
       });
@@ -318,7 +318,7 @@ class Change {
       readonly ends: number;
       readonly members: readonly number[];
       readonly flexibleQuorum: FlexibleQuorum | undefined;
-    }) => Promise<void>,
+    }) => Promise<unknown>,
   ): Promise<void> {
     const staying = inForce.members.filter((pid) => !this.#change.removed.includes(pid));
     const members = [...staying, ...this.#added];

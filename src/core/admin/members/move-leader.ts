@@ -37,7 +37,10 @@ export async function moveLeader(
         to,
       ]);
     }
-    const leader = await client.moveLeader({ to, deadlineMs: leftMs() });
+    const { leader } = await client.send(
+      { kind: 'handOver', to: to ?? 0 },
+      { deadlineMs: leftMs() },
+    );
     // So that the next command finds it ready; it leads whether or not it says so in time.
     await askUntil(cluster, leftMs(), (answers, isOver) => {
       const isServing = answers.some(({ pid, status }) => pid === leader && status?.isServing);

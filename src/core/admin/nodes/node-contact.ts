@@ -7,6 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Client } from '../../client/index.js';
+import { nodeStatus } from '../../client/results.js';
 import { OmnikvError } from '../../errors.js';
 import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
 
@@ -84,7 +85,7 @@ export class NodeContact {
     try {
       const client = await (this.#client ??= this.#cluster.connect());
       const options = { deadlineMs: timeoutMs, signal: ended.signal };
-      return { pid, process, status: await client.status(pid, options), problem: undefined };
+      return { pid, process, status: await nodeStatus(client, pid, options), problem: undefined };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       if (!ended.signal.aborted) return { ...silent, problem: error.message };
@@ -98,7 +99,9 @@ export class NodeContact {
   async requestDigests(pids: readonly number[], atIdx: number): Promise<void> {
     const client = await (this.#client ??= this.#cluster.connect());
     const options = { deadlineMs: MAX_ASK_MS };
-    await Promise.allSettled(pids.map((pid) => client.requestDigest(pid, atIdx, options)));
+    await Promise.allSettled(
+      pids.map((pid) => client.send({ kind: 'digest', atIdx }, { ...options, node: pid })),
+    );
   }
 
   close(): void {

@@ -3,7 +3,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
-import type { PutOptions } from './kv.js';
+import type { PutOptions } from '../options.js';
 import { wrongCall } from './program-error.js';
 
 interface OptionRule {

@@ -5,17 +5,14 @@
  * for programs, whose stack names the caller.
  */
 
-import type { Client, Found } from '../index.js';
+import type { Value, VersionedValue } from '../../kv/model/value.js';
+import { conditionOf } from '../arguments.js';
+import type { Client } from '../client.js';
+import type { CallOptions, PutOptions, ReadOptions, ScanOptions, Written } from '../options.js';
+import { expectReply } from '../results.js';
+import { scanPages } from '../scan-pages.js';
 import { checkKeyType, checkOptions, checkPutOptions } from './call-check.js';
-import type {
-  CallOptions,
-  Entry,
-  PutOptions,
-  ReadOptions,
-  ScanOptions,
-  Space,
-  Written,
-} from './kv.js';
+import type { Entry, Space } from './kv.js';
 import { throwForProgram } from './program-error.js';
 import type { ValueCodec } from './value-codec.js';
 
@@ -45,11 +42,10 @@ export class KeySpace<In, Out> implements Space<In, Out> {
       checkPutOptions(options);
       const name = this.#nameOf(key);
       const stored = this.#codec.encode(value, name);
-      const written =
-        'then' in stored
-          ? stored.then((checked) => this.#client.put(name, checked, options))
-          : this.#client.put(name, stored, options);
-      return written.then(undefined, throwForProgram);
+      if (!('then' in stored)) return this.#put(name, stored, options);
+      // The caller may change its options while the schema runs.
+      const own = { ...options };
+      return stored.then((checked) => this.#put(name, checked, own), throwForProgram);
     } catch (error) {
       return rejected(error as Error);
     }
@@ -60,13 +56,27 @@ export class KeySpace<In, Out> implements Space<In, Out> {
       checkOptions('delete', options);
       const list: readonly unknown[] = Array.isArray(keys) ? keys : [keys];
       const names = list.map((key) => this.#nameOf(key));
-      return names.length === 0 ? 0 : await this.#client.delete(names, options);
+      if (names.length === 0) return 0;
+      const reply = await this.#client.send({ kind: 'delete', keys: names }, options);
+      return expectReply(reply, 'deleted', names[0]!).count;
     } catch (error) {
       throwForProgram(error);
     }
   }
 
-  async *scan(options: ScanOptions = {}): AsyncGenerator<Entry<Out>, void, undefined> {
+  scan(options: ScanOptions = {}): AsyncGenerator<Entry<Out>, void, undefined> {
+    // A generator starts at its first `next()`, and the caller may change its options before that.
+    const isObject = typeof options === 'object' && (options as object | null) !== null;
+    return this.#scan(isObject ? { ...options } : options);
+  }
+
+  #put(key: string, value: Value, options: PutOptions | undefined): Promise<Written> {
+    return this.#client
+      .send({ kind: 'put', key, value, condition: conditionOf(options) }, options)
+      .then((reply) => ({ version: expectReply(reply, 'stored', key).version }), throwForProgram);
+  }
+
+  async *#scan(options: ScanOptions): AsyncGenerator<Entry<Out>, void, undefined> {
     try {
       checkOptions('scan', options);
       const { prefix = '', from, to } = options;
@@ -76,7 +86,7 @@ export class KeySpace<In, Out> implements Space<In, Out> {
         from: from === undefined ? undefined : this.#prefix + from,
         to: to === undefined ? undefined : this.#prefix + to,
       };
-      for await (const { items } of this.#client.scanPages(range)) {
+      for await (const { items } of scanPages(this.#client, range)) {
         for (const { key: name, value: stored, version } of items) {
           const value = await this.#codec.decode(stored, name);
           yield { key: name.slice(this.#prefix.length), value, version };
@@ -91,14 +101,17 @@ export class KeySpace<In, Out> implements Space<In, Out> {
     call: 'get' | 'entry',
     key: string,
     options: ReadOptions | undefined,
-    convert: (found: Found, name: string) => T | Promise<T>,
+    convert: (found: VersionedValue, name: string) => T | Promise<T>,
   ): Promise<T | undefined> {
     try {
       checkOptions(call, options);
       const name = this.#nameOf(key);
       return this.#client
-        .get(name, options)
-        .then((found) => found && convert(found, name), throwForProgram);
+        .send(
+          { kind: 'get', key: name, consistency: options?.consistency ?? 'linearizable' },
+          options,
+        )
+        .then(({ found }) => found && convert(found, name), throwForProgram);
     } catch (error) {
       return rejected(error as Error);
     }

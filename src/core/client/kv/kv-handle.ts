@@ -2,54 +2,25 @@
  * The handle of a program on a cluster: a client with plain values.
  */
 
-import { expectReply, type Client } from '../index.js';
+import type { Client } from '../client.js';
+import type { CallOptions, Written } from '../options.js';
+import { expectReply } from '../results.js';
 import { checkKeyType, checkOptions, nameOf } from './call-check.js';
 import { KeySpace } from './key-space.js';
-import type {
-  CallOptions,
-  Entry,
-  Kv,
-  KvValue,
-  PutOptions,
-  ReadOptions,
-  ScanOptions,
-  Space,
-  Written,
-} from './kv.js';
+import type { Kv, KvValue, Space } from './kv.js';
 import { invalidValue, throwForProgram, wrongCall } from './program-error.js';
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
 import { jsonCodec, plainCodec, plainValue, schemaCodec, type ValueCodec } from './value-codec.js';
 
 type SpaceOptions = { readonly json: true } | { readonly schema: StandardSchema };
 
-export class KvHandle implements Kv {
+export class KvHandle extends KeySpace<KvValue, KvValue> implements Kv {
   readonly #client: Client;
-  readonly #all: KeySpace<KvValue, KvValue>;
 
-  /** The client is the handle's own from now on: closed with it. */
+  /** The handle takes ownership of the client, and closes it. */
   constructor(client: Client) {
+    super(client, '', plainCodec);
     this.#client = client;
-    this.#all = new KeySpace(client, '', plainCodec);
-  }
-
-  get(key: string, options?: ReadOptions): Promise<KvValue | undefined> {
-    return this.#all.get(key, options);
-  }
-
-  entry(key: string, options?: ReadOptions): Promise<Entry<KvValue> | undefined> {
-    return this.#all.entry(key, options);
-  }
-
-  put(key: string, value: KvValue, options?: PutOptions): Promise<Written> {
-    return this.#all.put(key, value, options);
-  }
-
-  delete(keys: string | readonly string[], options?: CallOptions): Promise<number> {
-    return this.#all.delete(keys, options);
-  }
-
-  scan(options?: ScanOptions): AsyncIterableIterator<Entry<KvValue>> {
-    return this.#all.scan(options);
   }
 
   async increment(key: string, by = 1n, options?: CallOptions): Promise<bigint> {
@@ -59,7 +30,8 @@ export class KvHandle implements Kv {
       if (typeof by !== 'bigint') {
         throw invalidValue(`increment adds a bigint, such as 1n, not ${nameOf(by)}`);
       }
-      return await this.#client.increment(key, by, options);
+      const reply = await this.#client.send({ kind: 'increment', key, by }, options);
+      return expectReply(reply, 'number', key).value;
     } catch (error) {
       throwForProgram(error);
     }
@@ -76,12 +48,8 @@ export class KvHandle implements Kv {
       checkKeyType(key);
       const [held, replacement] = [plainValue(expected, key), plainValue(value, key)];
       const operation = { kind: 'compareAndSet', key, expected: held, replacement } as const;
-      const { version } = expectReply(
-        await this.#client.change(operation, options),
-        'swapped',
-        key,
-      );
-      return { version };
+      const reply = await this.#client.send(operation, options);
+      return { version: expectReply(reply, 'swapped', key).version };
     } catch (error) {
       throwForProgram(error);
     }

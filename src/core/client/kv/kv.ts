@@ -5,10 +5,8 @@
  * `UnknownOutcomeError`, the only "maybe": the change was sent, and no answer came.
  */
 
-import type { CallOptions, PutOptions, Written } from '../index.js';
+import type { CallOptions, PutOptions, ReadOptions, ScanOptions, Written } from '../options.js';
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
-
-export type { CallOptions, PutOptions, Written };
 
 declare global {
   /** A program may be compiled without the types of `await using`. */
@@ -17,7 +15,7 @@ declare global {
 
 /**
  * A text, a whole number from 0n to 2n ** 64n - 1n, or bytes. The text '5' and the number 5n are two
- * values. Leave bytes unchanged until the call has ended.
+ * values. A call copies the bytes, so the caller may reuse its buffer at once.
  */
 export type KvValue = string | bigint | Uint8Array;
 
@@ -29,35 +27,17 @@ export interface Entry<V> {
   readonly version: number;
 }
 
-/** How new an answer has to be. */
-export interface ReadOptions extends CallOptions {
-  /**
-   * `linearizable` (the default) sees every change that was acknowledged before the call. `local` is
-   * whatever one node knows, however old.
-   */
-  readonly consistency?: 'linearizable' | 'local';
-}
-
-/** Which keys, and in which order. */
-export interface ScanOptions extends ReadOptions {
-  /** Only keys that begin with it. */
-  readonly prefix?: string;
-  /** The first key, inclusive. */
-  readonly from?: string;
-  /** Where to stop; this key is not included. */
-  readonly to?: string;
-  /** At most so many entries. */
-  readonly limit?: number;
-  /** From the last key to the first. */
-  readonly isReverse?: boolean;
-}
+/** The options that `Kv` accepts for a read. */
+export type KvReadOptions = Omit<ReadOptions, 'node'>;
+/** The options that `Kv` accepts for a scan. */
+export type KvScanOptions = Omit<ScanOptions, 'node' | 'isKeysOnly'>;
 
 /** Keys with a common prefix, which the program neither writes nor sees. */
 export interface Space<In, Out = In> {
   /** The value of a key; undefined if it has none. */
-  get(key: string, options?: ReadOptions): Promise<Out | undefined>;
+  get(key: string, options?: KvReadOptions): Promise<Out | undefined>;
   /** The value with its version; undefined if the key has none. */
-  entry(key: string, options?: ReadOptions): Promise<Entry<Out> | undefined>;
+  entry(key: string, options?: KvReadOptions): Promise<Entry<Out> | undefined>;
   /** Stores a value. OMNIKV_CONDITION_FAILED if `ifAbsent` or `ifVersion` does not hold. */
   put(key: string, value: In, options?: PutOptions): Promise<Written>;
   /** Removes one key or up to 1,024 at once, and says how many of them had a value. */
@@ -66,7 +46,7 @@ export interface Space<In, Out = In> {
    * The entries in the order of their keys. They are read in pages while you iterate: each page is
    * one consistent read with a deadline of its own, all pages together are not.
    */
-  scan(options?: ScanOptions): AsyncIterableIterator<Entry<Out>>;
+  scan(options?: KvScanOptions): AsyncIterableIterator<Entry<Out>>;
 }
 
 /** A handle on a cluster. An idle one does not keep the process alive. */
@@ -100,7 +80,7 @@ export interface Kv extends Space<KvValue>, AsyncDisposable {
 }
 
 /** `deadlineMs` and `signal` are for the calls that name none of their own. */
-export interface ConnectOptions extends CallOptions {
+export interface DirectoryOptions extends CallOptions {
   /**
    * The directory of the cluster. Default: `OMNIKV_DIR`; without it the working directory, or the
    * nearest one above it that holds a cluster.

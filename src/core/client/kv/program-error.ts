@@ -5,22 +5,8 @@
  * what to tell errors apart by; a process may hold two copies of this module.
  */
 
-import { ConditionFailedError as ConditionFailedReply } from '../index.js';
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
-import type { KvValue } from './kv.js';
-
-/** A condition of a change did not hold. Nothing was changed. */
-export class ConditionFailedError extends OmnikvError {
-  override readonly name = 'ConditionFailedError';
-  /** What the key held then, as it is stored; undefined if it had no value. */
-  readonly actual: { readonly value: KvValue; readonly version: number } | undefined;
-
-  /** Made by the calls that have a condition. */
-  constructor(message: string, actual: ConditionFailedError['actual']) {
-    super('OMNIKV_CONDITION_FAILED', message, nextStep('OMNIKV_CONDITION_FAILED'));
-    this.actual = actual;
-  }
-}
+import { ConditionFailedError } from '../results.js';
 
 /** For errors whose advice in the registry is meant for the command line. */
 const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
@@ -40,8 +26,6 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
     'If the program closed the handle, connect() gives a new one. If the nodes stop, call again later.',
   OMNIKV_UNKNOWN_OUTCOME:
     'Read the key before you decide. A put with ifVersion can be repeated: only one of the two can take effect.',
-  OMNIKV_CONDITION_FAILED:
-    'Look at `actual` of the error, or read the key with entry(), and try again with its version.',
   OMNIKV_NOT_A_NUMBER: 'increment() is for keys that hold a bigint; put(key, 0n) makes it one.',
   OMNIKV_OVERFLOW: 'put(key, 0n) starts again.',
 };
@@ -56,11 +40,7 @@ export function throwForProgram(error: unknown): never {
 
 function forProgram(error: OmnikvError): OmnikvError {
   const { code, message, cause } = error;
-  if (error instanceof ConditionFailedReply) {
-    const { actual } = error;
-    const held = actual && { value: actual.value.value, version: actual.version };
-    return new ConditionFailedError(message, held);
-  }
+  if (error instanceof ConditionFailedError) return error;
   const options = { cause, suggestions: error.suggestions, ...nextStep(code) };
   if (error instanceof UnknownOutcomeError) return new UnknownOutcomeError(message, options);
   return new OmnikvError(code, message, options);

@@ -7,8 +7,9 @@
 
 import { types } from 'node:util';
 
-import type { Value } from '../index.js';
 import { reasonOf } from '../../errors.js';
+import type { Value } from '../../kv/model/value.js';
+import { copyBytes } from '../arguments.js';
 import { nameOf } from './call-check.js';
 import type { KvValue } from './kv.js';
 import { invalidValue } from './program-error.js';
@@ -36,9 +37,9 @@ export const jsonCodec: ValueCodec<unknown, unknown> = {
  * back as a text, and a schema that wants a Date says so before anything is sent.
  */
 export function schemaCodec(schema: StandardSchema): ValueCodec<unknown, unknown> {
-  const { validate } = schema['~standard'];
+  const standard = schema['~standard'];
   const checked = (value: unknown, key: string): unknown => {
-    const result = validate(value);
+    const result = standard.validate(value);
     return types.isPromise(result)
       ? result.then((settled) => outputOf(settled, key))
       : outputOf(result, key);
@@ -61,7 +62,7 @@ export function plainValue(value: KvValue, key: string): Value {
       return { kind: 'u64', value };
     default:
       // Not `instanceof`: a test runner may have a Uint8Array of its own.
-      if (types.isUint8Array(value)) return { kind: 'bytes', value };
+      if (types.isUint8Array(value)) return { kind: 'bytes', value: copyBytes(value) };
       throw invalidValue(
         `${JSON.stringify(key)} cannot hold ${nameOf(value)}: ${adviceFor(value)}`,
       );

@@ -5,10 +5,9 @@ import type { Cluster } from './find-cluster.js';
 
 export async function connectToCluster(
   cluster: Cluster,
-  options: CallOptions = {},
+  { deadlineMs, signal }: CallOptions = {},
 ): Promise<Client> {
   const { openHandle } = await import('../../client/index.js');
   const { clusterId, layout } = cluster;
-  const { deadlineMs, signal } = options;
   return openHandle({ clusterId, nodes: layout.endpoints(), deadlineMs, signal });
 }

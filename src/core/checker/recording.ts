@@ -6,25 +6,20 @@
  * effect may lie before their call.
  */
 
-import {
-  formatHistoryEvent,
-  HISTORY_HEADER,
-  HistoryRecorder,
-  historyOperationsOf,
-  historyResultOf,
-  type HistoryOperation,
-  type HistoryResult,
-} from '../checker/index.js';
+import { isQuery } from '../client/callback-client.js';
+import { Client, type Request, type Sender } from '../client/client.js';
+import type { Settle } from '../client/exchanges/exchange.js';
 import { EXIT, OmnikvError } from '../errors.js';
 import type { OperationReply } from '../kv/operations/command.js';
 import type { Operation } from '../kv/operations/index.js';
 import { nodeClock } from '../platform/node/node-clock.js';
 import type { Clock } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
-import type { Calls } from './callback-client.js';
-import type { Client } from './client.js';
-import type { AnswerBody, ClientRequestBody } from '../wire/client-messages.js';
-import type { Settle } from './exchanges/exchange.js';
+import type { AnswerTo } from '../wire/requests.js';
+import type { HistoryOperation, HistoryResult } from './data/history.js';
+import { formatHistoryEvent, HISTORY_HEADER } from './history-lines.js';
+import { HistoryRecorder } from './history-recorder.js';
+import { historyOperationsOf, historyResultOf } from './store-history.js';
 
 export interface RecordHistoryOptions {
   /**
@@ -38,11 +33,6 @@ export interface RecordHistoryOptions {
 
 /** Errors after which nobody knows whether the change was executed. */
 const TELL_NOTHING: readonly string[] = ['OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL'];
-
-/** The same handle; each call of it is recorded. One recording a file. */
-export function recordHistory(client: Client, options: RecordHistoryOptions): Client {
-  return startRecording(options)(client);
-}
 
 /**
  * One recording of several handles: all that it is given are written down together. Two recordings
@@ -62,33 +52,30 @@ export function startRecording(options: RecordHistoryOptions): (client: Client) 
     },
   });
   const callers = new Callers(recorder);
-  return (client) => client.through((calls) => recorded(calls, callers));
+  return (client) => new Client(recorded(client.sender, callers));
 }
 
-function recorded(calls: Calls, callers: Callers): Calls {
+function recorded(sender: Sender, callers: Callers): Sender {
   return {
-    change: (operation, options, settle) => {
-      calls.change(operation, options, callers.beginChange(operation, settle));
+    send: (typedRequest, options, typedSettle) => {
+      const request: Request = typedRequest;
+      const settle = typedSettle as Settle<unknown>;
+      if (request.kind === 'get' && request.consistency !== 'local') {
+        const read = { kind: 'get', key: request.key } as const;
+        sender.send(request, options, callers.begin([read], settle, resultOfRead));
+      } else if (
+        isQuery(request) ||
+        (options.isOneShot === true && options.requestId !== undefined)
+      ) {
+        sender.send(request, options, settle);
+      } else sender.send(request, options, callers.beginChange(request, settle));
     },
-    execute: (operation, options, settle) => {
-      const isRepeat = options.requestId !== undefined;
-      calls.execute(operation, options, isRepeat ? settle : callers.beginChange(operation, settle));
-    },
-    ask: (question, options, settle) => {
-      const body: ClientRequestBody = question;
-      if (body.kind !== 'get' || body.consistency === 'local') {
-        calls.ask(question, options, settle);
-        return;
-      }
-      const read = { kind: 'get', key: body.key } as const;
-      calls.ask(question, options, callers.begin([read], settle, resultOfRead));
-    },
-    close: () => calls.close(),
+    close: () => sender.close(),
   };
 }
 
-function resultOfRead(answer: AnswerBody): HistoryResult | undefined {
-  return answer.kind === 'value' ? { kind: 'value', value: answer.found?.value } : undefined;
+function resultOfRead({ found }: AnswerTo<'get'>): HistoryResult {
+  return { kind: 'value', value: found?.value };
 }
 
 /** Gives each call under way a number, the lowest that is free: callers, as a reader sees them. */

@@ -1,0 +1,81 @@
+/** The functions of the first client API. */
+
+import { startRecording } from '../checker/recording.js';
+import {
+  Client as SendingClient,
+  type Request,
+  type ResponseTo,
+  type Sender,
+} from '../client/client.js';
+import * as requestIds from '../client/exchanges/request-id.js';
+import { openHandle } from '../client/index.js';
+import type { SendOptions } from '../client/options.js';
+import { unixEndpoint } from '../endpoint.js';
+import * as validate from '../kv/model/validate.js';
+import * as values from '../kv/model/value.js';
+import { LegacyHandle } from './client-handle.js';
+import type { Client, Operation, RecordHistoryOptions, SocketOptions } from './client-types.js';
+
+/**
+ * Returns a handle that connects on its first call.
+ *
+ * @deprecated Use `await connect({ dir })` of `omnikv/client`.
+ */
+export function connect(options: SocketOptions): Client {
+  const { clusterId, deadlineMs, ports, connector, maxSessions } = options;
+  const nodes = new Map([...options.nodes].map(([pid, path]) => [pid, () => unixEndpoint(path)]));
+  const { sender } = openHandle({ clusterId, nodes, deadlineMs, ports, connector, maxSessions });
+  return new LegacyHandle(sender, ports?.clock);
+}
+
+/**
+ * Wraps a handle so that its writes and linearizable reads are recorded for `omnikv check`.
+ *
+ * @deprecated Use `startCluster({ record: true })` of `omnikv/testing`.
+ */
+export function recordHistory(client: Client, options: RecordHistoryOptions): Client {
+  const { sender } = startRecording(options)(new SendingClient(senderOver(client)));
+  const recorded: Client = new LegacyHandle(sender);
+  // A history contains none of these calls.
+  recorded.scan = (...args) => client.scan(...args);
+  recorded.scanPages = (...args) => client.scanPages(...args);
+  recorded.status = (...args) => client.status(...args);
+  recorded.ping = (...args) => client.ping(...args);
+  recorded.reloadFaults = (...args) => client.reloadFaults(...args);
+  recorded.moveLeader = (...args) => client.moveLeader(...args);
+  return recorded;
+}
+
+/** Sends gets and operations through the public methods, because a program may pass its own `Client`. */
+function senderOver(client: Client): Sender {
+  const send = async (request: Request, options: SendOptions): Promise<ResponseTo<Request>> => {
+    if (request.kind !== 'get') {
+      const method = options.isOneShot === true ? 'execute' : 'change';
+      return await client[method](request as Operation, options);
+    }
+    const found = await client.get(request.key, options);
+    return { kind: 'value', found, appliedIdx: found?.appliedIdx ?? 0 };
+  };
+  return {
+    send: (request, options, { resolve, reject }) => {
+      send(request, options).then(
+        (response) => resolve(response as ResponseTo<typeof request>),
+        reject,
+      );
+    },
+    close: () => client.close(),
+  };
+}
+
+/** @deprecated Write `2n ** 64n - 1n`. */
+export const MAX_U64 = values.MAX_U64;
+/** @deprecated Use `BigInt(text)`. */
+export const parseU64 = values.parseU64;
+/** @deprecated Every call checks its key. */
+export const checkKey = validate.checkKey;
+/** @deprecated Every call checks its value. */
+export const checkValue = validate.checkValue;
+/** @deprecated Only `Client` uses request ids. */
+export const formatRequestId = requestIds.formatRequestId;
+/** @deprecated Only `Client` uses request ids. */
+export const parseRequestId = requestIds.parseRequestId;
