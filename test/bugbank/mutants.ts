@@ -15,7 +15,7 @@ import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 
-export const INCIDENT_COUNT = 76;
+export const INCIDENT_COUNT = 77;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,

@@ -7,28 +7,34 @@ import { expect, it } from 'vitest';
 import { SERVED_PATIENCE_MS, MAX_LOG_BEHIND_SERVED_BYTES } from '../../src/core/limits.js';
 import { SnapshotSource } from '../../src/core/replica/snapshot/snapshot-source.js';
 import type { ChunkMessage } from '../../src/core/wire/relay-codec.js';
+import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 import { MemorySnapshots } from '../support/memory-snapshots.js';
 
+const encoder = new SnapshotEncoder(9);
+const CHUNKS = [encoder.encode({ kind: 'sessions', sessions: [] }).slice(), encoder.end().slice()];
+const FILE = Uint8Array.from(Buffer.concat(CHUNKS));
 const SNAPSHOT = {
-  info: { snapshotIdx: 9, layout: 1, digest: 7, chunkCount: 2, sizeBytes: 5 },
+  info: { snapshotIdx: 9, layout: 1, digest: 7, chunkCount: 2, sizeBytes: FILE.length },
   loggedBytes: 1_000,
-  positions: [0, 2],
+  positions: [0, CHUNKS[0]!.length],
 };
 const REQUEST = { kind: 'chunkRequest', snapshotIdx: 9, digest: 7, number: 1 } as const;
 
 function newSource(canSendTo = (): boolean => true) {
   const scheduler = new ManualScheduler();
   const store = new MemorySnapshots(scheduler, () => 9);
-  store.files.set(9, Uint8Array.of(1, 2, 3, 4, 5));
+  store.files.set(9, FILE.slice());
+  const damages: string[] = [];
   const sent: ChunkMessage[] = [];
   const source = new SnapshotSource({
     ...{ store, canSendTo },
     send: (_to, message) => sent.push(message),
+    onDamage: (reason) => damages.push(reason),
     onFailure: () => expect.unreachable(),
   });
   source.offer(SNAPSHOT);
-  return { scheduler, sent, source };
+  return { scheduler, sent, source, store, damages };
 }
 
 it('gives the chunk that is asked for, and says so if it has another snapshot', () => {
@@ -40,8 +46,18 @@ it('gives the chunk that is asked for, and says so if it has another snapshot', 
   expect(sent.map(({ number, bytes }) => [number, bytes])).toEqual([
     [1, undefined],
     [2, undefined],
-    [1, Uint8Array.of(3, 4, 5)],
+    [1, CHUNKS[1]],
   ]);
+});
+
+it('D42: sends no chunk with a flipped bit, in its header, its body or its padding', () => {
+  for (let at = SNAPSHOT.positions[1]!; at < FILE.length; at++) {
+    const { scheduler, sent, source, store, damages } = newSource();
+    store.files.get(9)![at]! ^= 1;
+    source.handle(2, REQUEST, 0);
+    scheduler.runDeferred();
+    expect([sent.length, damages.length], `byte ${at}`).toEqual([0, 1]);
+  }
 });
 
 it('waits while much is under way to the node that asks, so that heartbeats are not late', () => {

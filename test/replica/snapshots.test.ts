@@ -7,6 +7,9 @@ import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { SERVED_PATIENCE_MS, TICK_MS } from '../../src/core/limits.js';
+import { FetchBackoff } from '../../src/core/replica/snapshot/fetch-backoff.js';
+import { MIN_SCRUB_INTERVAL_MS } from '../../src/core/replica/snapshot/snapshot-scrubber.js';
+import { RECLAIM_DELAY_MS } from '../../src/core/replica/snapshot/snapshotter.js';
 import { SERVE } from '../../src/core/replica/requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, Proposer } from '../../src/core/replica/requests/proposer.js';
 import type { ClientCommand } from '../../src/core/wire/client-messages.js';
@@ -399,4 +402,99 @@ describe('a full disk (D35)', () => {
     expect(() => fill(world, 100)).toThrow(/not reached/);
     expect(node.fatal).toHaveLength(1);
   });
+});
+
+describe.each([
+  ['has a flipped bit', damage],
+  [
+    'is truncated',
+    ({ snapshots: { files } }: ReplicaNode): void => {
+      for (const [idx, file] of files) files.set(idx, file.subarray(0, 100));
+    },
+  ],
+  ['is deleted', ({ snapshots }: ReplicaNode): void => snapshots.files.clear()],
+])('D42: if the snapshot of a running node %s', (_, spoil) => {
+  function expectRepaired(world: ReplicaWorld, node: ReplicaNode): void {
+    expect(node.replica.warnings).toEqual([expect.stringContaining('has been replaced')]);
+    world.crash(node.pid);
+    world.restart(node.pid);
+    world.until(() => world.node(node.pid).stateMachine.appliedIdx >= node.replica.appliedIdx);
+    expect(world.node(node.pid).stateMachine.digest()).toBe(node.stateMachine.digest());
+    expect(world.nodes.flatMap(({ fatal }) => fatal)).toEqual([]);
+  }
+
+  it('a lagging node still catches up from it, and the two form a majority', () => {
+    const world = new ReplicaWorld(3, DISTANCES);
+    const leader = world.elect();
+    const [behind, other] = world.followers(leader);
+    world.crash(behind!.pid);
+    fill(world, 100);
+    world.ticks(10);
+    world.crash(other!.pid);
+    spoil(leader);
+    world.restart(behind!.pid);
+    world.until(() => world.node(behind!.pid).replica.appliedIdx > 100);
+    fill(world, 1);
+    expectRepaired(world, leader);
+  });
+
+  it('a backup gets an intact file, although nothing was written since the last one', () => {
+    const world = new ReplicaWorld(1, DISTANCES);
+    fill(world, 10);
+    const node = world.elect();
+    const backUp = (): Buffer => {
+      const id = node.ask({ kind: 'snapshot' });
+      world.until(() => node.replies.has(id));
+      return Buffer.from(node.snapshots.files.get(node.replica.appliedIdx)!);
+    };
+    const first = backUp();
+    spoil(node);
+    expect(backUp()).toEqual(first);
+    expectRepaired(world, node);
+  });
+
+  it('an idle node notices by itself', () => {
+    const world = new ReplicaWorld(1, DISTANCES);
+    fill(world, 60);
+    world.ticks(10);
+    spoil(world.node(1));
+    world.scheduler.advance(MIN_SCRUB_INTERVAL_MS);
+    world.ticks(30);
+    expectRepaired(world, world.node(1));
+  });
+});
+
+it('waits longer after each failed fetch of a snapshot, but fetches another one at once', () => {
+  const backoff = new FetchBackoff();
+  const failing = { snapshotIdx: 9, layout: 1, digest: 7, chunkCount: 2, sizeBytes: 64 };
+  const delays = Array.from({ length: 7 }, () => backoff.unavailable(failing, 0));
+  expect(delays).toEqual([100, 200, 400, 800, 1_600, 2_000, 2_000]);
+  expect([1_999, 2_000].map((nowMs) => backoff.allows(failing, nowMs))).toEqual([false, true]);
+  expect(backoff.allows({ ...failing, digest: 8 }, 0)).toBe(true);
+});
+
+it.each([
+  ['keys are deleted', (key: string): Operation => ({ kind: 'delete', keys: [key] })],
+  ['values shrink', (key: string): Operation => put(key, '')],
+])('D43: all nodes replace a large snapshot by the same small one when %s', (_, shrink) => {
+  const world = new ReplicaWorld(3, DISTANCES);
+  const leader = world.elect();
+  const run = session(world, leader);
+  const forEachKey = (operationOn: (key: string) => Operation): void => {
+    for (let i = 0; i < 10; i++) {
+      const id = run(operationOn(`key ${i}`));
+      world.until(() => leader.replies.has(id));
+      world.ticks(5);
+    }
+  };
+  const files = (): Uint8Array[] =>
+    world.nodes.flatMap((node) => [...node.snapshots.files.values()]);
+  forEachKey((key) => put(key, 'x'.repeat(3_300)));
+  world.ticks(20);
+  expect(files()[0]!.length).toBeGreaterThan(15_000);
+  forEachKey(shrink);
+  world.ticks(RECLAIM_DELAY_MS / TICK_MS + 20);
+  const [first] = files();
+  expect(first!.length).toBeLessThan(1_000);
+  expect(files()).toEqual([first, first, first]);
 });

@@ -145,7 +145,7 @@ describe('a snapshot', () => {
     expect(snapshotNames()).toEqual(['0000000000000003.snap']);
   });
 
-  it('may be written again until the log names it', async () => {
+  it('may be written again until the log names a later one', async () => {
     await writeSnapshot(log.snapshots, 3, [entry('received, and not needed')]);
     const writer = log.snapshots.create(3);
     expect(() => submitSnapshot(3)).toThrow(/on the disk before/);
@@ -153,7 +153,21 @@ describe('a snapshot', () => {
     await ended((done) => writer.finish(done));
     submitSnapshot(3);
     expect(Buffer.from(await readSnapshot(log.snapshots, 3)).toString()).toBe('our own');
-    expect(() => log.snapshots.create(3)).toThrow(/names this snapshot already/);
+    expect(() => log.snapshots.create(2)).toThrow(/names a later snapshot/);
+  });
+
+  it('D42: that the log names is always whole while it is replaced, even if that is abandoned', async () => {
+    await writeSnapshot(log.snapshots, 3, [entry('old')]);
+    submitSnapshot(3);
+    await log.flush();
+    const found = new Set<string>();
+    for (let calls = 0; calls < 12; calls++) {
+      await giveUpAtEnd(calls);
+      await settle();
+      found.add(Buffer.from(await readSnapshot(log.snapshots, 3)).toString());
+    }
+    const textOf = (text: string): string => Buffer.from(entry(text)).toString();
+    expect([...found]).toEqual([textOf('old'), textOf('given up').repeat(20)]);
   });
 
   it('is read back before it counts: a disk that returns something else ends the storage (D28)', async () => {

@@ -5,6 +5,7 @@
  */
 
 import type { Scheduler } from '../../src/core/platform/ports/index.js';
+import { missingSnapshot } from '../../src/core/storage/format/storage-errors.js';
 import type {
   SnapshotReader,
   SnapshotStore,
@@ -48,7 +49,7 @@ export class MemorySnapshots implements SnapshotStore {
 
   open(snapshotIdx: number): SnapshotReader {
     const file = this.files.get(snapshotIdx);
-    if (file === undefined) throw new Error(`there is no snapshot ${snapshotIdx}`);
+    if (file === undefined) throw missingSnapshot(`snapshot ${snapshotIdx}`);
     return {
       sizeBytes: file.length,
       read: (position, length, done) => {

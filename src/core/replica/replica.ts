@@ -137,7 +137,8 @@ export class Replica {
 
   /** Conditions that an operator should know about, each with its remedy. */
   get warnings(): readonly string[] {
-    return [this.#memoryGuard?.warning].filter((warning) => warning !== undefined);
+    const warnings = [this.#memoryGuard?.warning, this.#snapshots?.warning];
+    return warnings.filter((warning) => warning !== undefined);
   }
 
   get isDiskFull(): boolean {

@@ -36,6 +36,7 @@ export const OF_LOG_EVENTS: Readonly<Record<string, Mark>> = {
   'quorum-back': 'quorum back',
   'decided-transfer': 'decided transfer installed',
   'storage.tornTailCut': 'torn tail cut',
+  'snapshot-damaged': 'damaged snapshot noticed',
   'snapshot-ended': 'snapshot ended by a full disk',
 };
 

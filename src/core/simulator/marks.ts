@@ -37,6 +37,8 @@ export const MARKS = [
   'short write',
   'disk full',
   'damage at rest',
+  'snapshot damaged under a running node',
+  'damaged snapshot noticed',
   'other quorums refused over data',
   'other quorums refused in a handshake',
   'sector dropped at a power cut',

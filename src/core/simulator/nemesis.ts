@@ -67,6 +67,10 @@ export class Nemesis {
     this.#repeat('edit', plan.editEveryMs, (prng) => this.#edit(prng));
     this.#repeat('hand-over', plan.handOverEveryMs, (prng) => this.#handOver(prng));
     this.#repeat('damage', plan.damageEveryMs, (prng) => this.#damage(prng));
+    this.#repeat('snapshot damage', plan.damageEveryMs, (prng) => {
+      const pid = this.#pick(prng, ['running', 'stopped']);
+      if (pid !== undefined && victim.needed.canSpare(pid)) victim.damageSnapshot(pid);
+    });
     const changes = new MemberChanges({
       world: victim,
       onProposed: (prng, pid) => this.#disturb(prng, pid),

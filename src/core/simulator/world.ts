@@ -50,6 +50,7 @@ import {
   type ClientRequest,
   type SideMessage,
 } from '../wire/index.js';
+import { decodeChunk } from '../wire/snapshot-codec.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 
 export interface WorldOptions {
@@ -280,6 +281,18 @@ export class World {
     return true;
   }
 
+  /** Damages the snapshot of a running node (D42). False if it has none. */
+  damageSnapshot(pid: number): boolean {
+    const node = this.node(pid);
+    const damage = node.disk.damageSnapshot();
+    if (damage === undefined) return false;
+    // If the node stops before it has replaced the file, it cannot start again.
+    node.isDamaged = true;
+    this.marks.hit('snapshot damaged under a running node');
+    this.#say(pid, `is damaged while it runs: ${damage}`);
+    return true;
+  }
+
   /** Takes effect with its next start. Undefined: what the cluster was made with (M12). */
   editQuorum(pid: number, flexibleQuorum = this.#options.plan.cluster.flexibleQuorum): void {
     const node = this.node(pid);
@@ -370,6 +383,12 @@ export class World {
   }
 
   #sendRelay(node: SimulatedNode, to: number, message: SideMessage): void {
+    if (message.kind === 'chunk' && message.bytes !== undefined && !decodeChunk(message.bytes).ok) {
+      this.violation ??= {
+        title: 'a node sends only intact chunks of a snapshot',
+        message: `node ${node.pid} sent chunk ${message.number} of snapshot ${message.snapshotIdx} damaged`,
+      };
+    }
     const frame = encodeRelay(message);
     this.#relayMarks.sent(node.pid, to, message);
     const { kind } = message;

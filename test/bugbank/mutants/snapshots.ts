@@ -8,6 +8,7 @@ import type * as Kv from '../../../src/core/kv/index.js';
 import type { Command } from '../../../src/core/kv/operations/command.js';
 import type { Operation } from '../../../src/core/kv/operations/index.js';
 import type * as CrashStates from '../../support/crash-states.js';
+import type * as Replicas from '../../support/replica-world.js';
 import type * as Bench from '../../support/storage-bench.js';
 import type * as Snapshots from '../../support/write-snapshot.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -291,6 +292,34 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       node.input(() => node.omniPaxos.compact(info, 2)).sent();
       node.receive(3, promise(n));
       assert.equal(node.sentOf('snapshotOffer', 3).length, 1);
+    },
+  },
+  {
+    id: 77,
+    title: 'a node sends its damaged snapshot again and again, and a lagging node never catches up',
+    takenFrom: 'D42',
+    edits: [
+      {
+        file: 'src/core/replica/snapshot/stored-snapshot.ts',
+        find: `else if (isIntactChunk(bytes, info.snapshotIdx, number)) done(bytes);`,
+        replace: `else if (bytes.length > 0) done(bytes);`,
+      },
+    ],
+    async kill(load) {
+      const replicas = await load<typeof Replicas>('test/support/replica-world.ts');
+      const world = new replicas.ReplicaWorld(3, { pointBytes: 400, keptBytes: 100 });
+      const leader = world.elect();
+      const [behind, other] = world.followers(leader);
+      world.crash(behind!.pid);
+      for (let i = 1; i <= 40; i++) {
+        leader.oneShot(i, put(`k${i}`));
+        world.ticks(3);
+      }
+      world.ticks(20);
+      world.crash(other!.pid);
+      for (const file of leader.snapshots.files.values()) file[40]! ^= 1;
+      world.restart(behind!.pid);
+      world.until(() => world.node(behind!.pid).stateMachine.keyCount === 40);
     },
   },
 ];

@@ -18,14 +18,9 @@ import type { Configuration } from '../../membership.js';
 import type { SnapshotOffer } from '../../omnipaxos/model/messages.js';
 import type { SnapshotStore, SnapshotWriter } from '../../storage/snapshot/snapshot-store.js';
 import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
-import {
-  CHUNK_HEADER_BYTES,
-  decodeChunk,
-  nextDigest,
-  readChunkHeader,
-} from '../../wire/snapshot-codec.js';
-import { crc32OfRange } from '../../codec/checksum.js';
+import { decodeChunk, nextDigest, readChunkHeader } from '../../wire/snapshot-codec.js';
 import { ChunkRun } from './chunk-run.js';
+import { isIntactChunk } from './stored-snapshot.js';
 
 export interface SnapshotFetcherOptions {
   readonly store: SnapshotStore;
@@ -145,7 +140,7 @@ export class SnapshotFetcher {
     const { number, bytes } = chunk;
     this.#asked.delete(number);
     this.#silent.delete(from);
-    if (bytes === undefined || !isChunk(bytes, { snapshotIdx, number })) this.#without.add(from);
+    if (bytes === undefined || !isIntactChunk(bytes, snapshotIdx, number)) this.#without.add(from);
     else if (number >= this.#takenCount) {
       this.#early.set(number, bytes);
       this.#givenBy = from;
@@ -265,18 +260,4 @@ export class SnapshotFetcher {
     this.end();
     this.#options.onGone(error);
   }
-}
-
-function isChunk(
-  bytes: Uint8Array,
-  expected: { readonly snapshotIdx: number; readonly number: number },
-): boolean {
-  const header = bytes.length < CHUNK_HEADER_BYTES ? undefined : readChunkHeader(bytes);
-  return (
-    header?.sizeBytes === bytes.length &&
-    header.snapshotIdx === expected.snapshotIdx &&
-    header.number === expected.number &&
-    crc32OfRange(bytes, CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES + header.bodyBytes) ===
-      header.bodyCrc
-  );
 }

@@ -7,16 +7,14 @@
  */
 
 import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_PATIENCE_MS } from '../../limits.js';
-import type { SnapshotReader, SnapshotStore } from '../../storage/snapshot/snapshot-store.js';
 import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
 import type { FinishedSnapshot } from './snapshotter.js';
+import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.js';
 
-export interface SnapshotSourceOptions {
-  readonly store: SnapshotStore;
+export interface SnapshotSourceOptions extends StoredSnapshotOptions {
   readonly send: (to: number, message: ChunkMessage) => void;
   /** False while so much waits in the link that heartbeats would be late. */
   readonly canSendTo: (to: number) => boolean;
-  readonly onFailure: (error: Error) => void;
 }
 
 interface Asked {
@@ -27,7 +25,7 @@ interface Asked {
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   #snapshot: FinishedSnapshot | undefined;
-  #reader: SnapshotReader | undefined;
+  #file: StoredSnapshot | undefined;
   #isReading = false;
   #waiting: Asked[] = [];
   #askedAtMs = -Infinity;
@@ -95,24 +93,17 @@ export class SnapshotSource {
   /** Also forgets who has asked: they ask again. */
   close(): void {
     this.#waiting = [];
-    this.#reader?.close();
-    this.#reader = undefined;
+    this.#file?.close();
+    this.#file = undefined;
     this.#isReading = false;
     this.#snapshot = undefined;
   }
 
-  #give({ from, request }: Asked, { info, positions }: FinishedSnapshot): void {
-    const reader = (this.#reader ??= this.#options.store.open(info.snapshotIdx));
-    const position = positions[request.number]!;
-    const end = positions[request.number + 1] ?? info.sizeBytes;
+  #give({ from, request }: Asked, snapshot: FinishedSnapshot): void {
+    this.#file ??= new StoredSnapshot(snapshot, this.#options);
     this.#isReading = true;
-    reader.read(position, end - position, (error, bytes) => {
-      if (this.#reader !== reader) return;
+    this.#file.read(request.number, (bytes) => {
       this.#isReading = false;
-      if (error !== undefined) {
-        this.#options.onFailure(error);
-        return;
-      }
       this.#options.send(from, { ...request, kind: 'chunk', bytes });
       this.look();
     });

@@ -6,7 +6,7 @@
  */
 
 import { errorIdOf } from '../../errors.js';
-import { FETCH_RETRY_MS, LOG_PATIENCE_MS } from '../../limits.js';
+import { LOG_PATIENCE_MS } from '../../limits.js';
 import type { SnapshotInfo, SnapshotOffer } from '../../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../../omnipaxos/omnipaxos.js';
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';
@@ -15,9 +15,11 @@ import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
 import { SNAPSHOT_LAYOUT } from '../../wire/snapshot-codec.js';
+import { FetchBackoff } from './fetch-backoff.js';
 import { SnapshotDigests } from './snapshot-digests.js';
 import { SnapshotFetcher } from './snapshot-fetcher.js';
 import { SnapshotLoader } from './snapshot-loader.js';
+import { SnapshotScrubber } from './snapshot-scrubber.js';
 import { SnapshotSource } from './snapshot-source.js';
 import {
   DEFAULT_DISTANCES,
@@ -60,15 +62,20 @@ interface LogSource {
   missingCount: number | undefined;
 }
 
+/** How long `status` still mentions a damaged snapshot after it was replaced. */
+const DAMAGE_WARNING_MS = 24 * 60 * 60 * 1_000;
+
 export class Snapshots {
   readonly digests: SnapshotDigests;
   readonly #options: SnapshotsOptions;
   readonly #snapshotter: Snapshotter;
   readonly #source: SnapshotSource;
+  readonly #scrubber: SnapshotScrubber;
+  readonly #backoff = new FetchBackoff();
   #loader: SnapshotLoader | undefined;
   #fetcher: SnapshotFetcher | undefined;
   #loadingIdx = 0;
-  #fetchAgainAtMs = 0;
+  #lastDamage: { readonly reason: string; readonly atMs: number } | undefined;
   #logSource: LogSource | undefined;
   /** What was offered last, if the disk had no room for it. */
   #tooLarge: SnapshotInfo | undefined;
@@ -77,17 +84,21 @@ export class Snapshots {
     const { settings, onFailure } = options;
     const { store, clusterId, distances = DEFAULT_DISTANCES } = settings;
     this.#options = options;
+    const onDamage = (reason: string): void => options.input(() => this.#replaceDamaged(reason));
+    const { scheduler } = options.ports;
+    this.#scrubber = new SnapshotScrubber({ store, scheduler, onDamage, onFailure });
     this.#source = new SnapshotSource({
       store,
       send: options.send,
       canSendTo: options.canSendTo,
+      onDamage,
       onFailure,
     });
     this.#snapshotter = new Snapshotter({
       ...{ pid: options.pid, clusterId, store, distances, ports: options.ports, onFailure },
       ...{ consensus: options.consensus, stateMachine: options.stateMachine },
       isOnHold: (loggedBytes, canWait) => {
-        if (this.#fetcher !== undefined) return true;
+        if (this.#fetcher !== undefined || this.isLoading) return true;
         if (!canWait) return false;
         this.#keepLogForFollowers();
         return this.#source.isServing(options.ports.clock.nowMs(), loggedBytes, true);
@@ -128,6 +139,17 @@ export class Snapshots {
     return snapshotIdx > this.#options.consensus.getDecidedIdx() ? sizeBytes : undefined;
   }
 
+  /** What `status` shows after the snapshot file was found damaged (D42). */
+  get warning(): string | undefined {
+    const damage = this.#lastDamage;
+    if (damage === undefined) return undefined;
+    if (this.#snapshotter.isDamaged) {
+      return `its snapshot is damaged (${damage.reason}). Do not stop the node before it has written a new one`;
+    }
+    if (this.#options.ports.clock.nowMs() - damage.atMs > DAMAGE_WARNING_MS) return undefined;
+    return `its snapshot was damaged (${damage.reason}) and has been replaced. Check the disk`;
+  }
+
   /** Loads the snapshot that the log names: without it, the first entries are missing. */
   start({ snapshotIdx, compactedIdx }: StoredState): void {
     if (snapshotIdx > 0) this.#load(snapshotIdx, compactedIdx);
@@ -141,7 +163,10 @@ export class Snapshots {
 
   /** See `Snapshotter.request`. */
   request(atLeastIdx: number, done: Requested['done']): void {
-    this.#snapshotter.request({ atLeastIdx, done });
+    const request = (): void => this.#snapshotter.request({ atLeastIdx, done });
+    // The existing file will be the answer, and it may have been damaged since it was written.
+    if (this.#snapshotter.covers(atLeastIdx)) this.#scrubber.verify(request);
+    else request();
   }
 
   /** Somebody lacks the entries from here on. One that follows the log from far behind must still find it (X9). */
@@ -166,7 +191,7 @@ export class Snapshots {
     this.#fetcher?.offered(event.from, event.offer);
     if (!event.isNeeded) return;
     const isFree = this.#fetcher?.givesWayTo(event.offer) !== false && !this.isLoading;
-    const mayFetch = this.#options.ports.clock.nowMs() >= this.#fetchAgainAtMs;
+    const mayFetch = this.#backoff.allows(event.offer.snapshot, this.#options.ports.clock.nowMs());
     if (isFree && mayFetch && !this.#isLogComing(event)) this.#fetchIfRoom(event.from, event.offer);
   }
 
@@ -231,16 +256,49 @@ export class Snapshots {
   #endUselessFetch(): void {
     if (this.#fetcher === undefined) return;
     const { consensus, settings } = this.#options;
-    if (this.#fetcher.snapshotIdx > consensus.getDecidedIdx() && settings.store.hasRoomFor(0))
-      return;
-    this.#fetcher.end();
+    if (this.#fetcher.snapshotIdx <= consensus.getDecidedIdx()) this.#endFetch('not needed');
+    else if (!settings.store.hasRoomFor(0)) this.#endFetch('disk full');
+  }
+
+  #endFetch(outcome: string, retryInMs?: number): void {
+    const fetcher = this.#fetcher;
+    if (fetcher === undefined) return;
     this.#fetcher = undefined;
+    fetcher.end();
+    const { logger } = this.#options.ports;
+    const fields = { snapshotIdx: fetcher.snapshotIdx, outcome, sizeBytes: fetcher.sizeBytes };
+    if (retryInMs === undefined) logger.info('snapshot-fetch-ended', fields);
+    else logger.warn('snapshot-fetch-ended', { ...fields, retryInMs });
+  }
+
+  #fetchFailed(snapshot: SnapshotInfo, error: Error | undefined): void {
+    const { ports, onFailure } = this.#options;
+    const nowMs = ports.clock.nowMs();
+    if (error === undefined) {
+      this.#endFetch('no peer has an intact copy', this.#backoff.unavailable(snapshot, nowMs));
+      return;
+    }
+    this.#endFetch(error.message, this.#backoff.unusable(nowMs));
+    const id = errorIdOf(error);
+    if (id !== 'OMNIKV_DISK_FULL' && id !== 'OMNIKV_UNSUPPORTED_FORMAT') onFailure(error);
+    else ports.logger.warn('snapshot-ended', { reason: error.message });
+  }
+
+  /** The state in memory is intact, so the node stops serving the file and writes another (D42). */
+  #replaceDamaged(reason: string): void {
+    const { logger, clock } = this.#options.ports;
+    logger.warn('snapshot-damaged', { reason });
+    this.#lastDamage = { reason, atMs: clock.nowMs() };
+    this.#source.close();
+    this.#snapshotter.replaceDamaged();
+    this.#scrubber.watch(undefined);
   }
 
   end(): void {
     this.digests.end();
     this.#snapshotter.end();
-    this.#fetcher?.end();
+    this.#scrubber.end();
+    this.#endFetch('the node stops');
     this.#loader?.end();
     this.#source.close();
   }
@@ -250,6 +308,7 @@ export class Snapshots {
     // Named only now that it is whole: what the log names is there (D25, D34).
     consensus.compact(snapshot.info, keptFromIdx);
     this.#source.offer(snapshot);
+    this.#scrubber.watch(snapshot);
     settings.store.removeCovered();
   }
 
@@ -273,35 +332,23 @@ export class Snapshots {
   }
 
   #fetch(from: number, offer: SnapshotOffer): void {
-    const { settings, consensus, connected, send, onFailure, ports, input } = this.#options;
+    const { settings, consensus, connected, send, ports, input } = this.#options;
     this.#snapshotter.end();
     const isFirst = this.#fetcher === undefined;
-    this.#fetcher?.end();
-    const ended = (): void => {
-      this.#fetcher = undefined;
-    };
+    this.#endFetch('superseded by another snapshot');
     this.#fetcher = new SnapshotFetcher({
       ...{ store: settings.store, offer, offeredBy: from, isFirst, connected, send },
       // A node that joins follows nobody, but the offer tells whose round it is.
       leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
       onDone: (givenBy, configuration) => {
         input(() => {
-          ended();
+          this.#endFetch('complete');
           const isInstalled = consensus.installSnapshot(givenBy, offer, configuration);
           if (isInstalled) this.#replaceState(offer.snapshot.snapshotIdx, givenBy);
         });
       },
       onGone: (error) => {
-        ended();
-        if (error === undefined) return;
-        const id = errorIdOf(error);
-        if (id !== 'OMNIKV_DISK_FULL' && id !== 'OMNIKV_UNSUPPORTED_FORMAT') {
-          onFailure(error);
-          return;
-        }
-        // Offers come all the time, and each would end in the same way (D35).
-        this.#fetchAgainAtMs = ports.clock.nowMs() + FETCH_RETRY_MS;
-        ports.logger.warn('snapshot-ended', { reason: error.message });
+        this.#fetchFailed(offer.snapshot, error);
       },
     });
     ports.logger.info('snapshot-fetched', { snapshotIdx: offer.snapshot.snapshotIdx });
@@ -317,5 +364,6 @@ export class Snapshots {
       this.#logSource = { pid: givenBy, sinceMs, missingCount: undefined };
       onSkipped();
     });
+    this.#scrubber.watch(undefined);
   }
 }

@@ -5,6 +5,9 @@
  * point, and all nodes choose the same ones without a word: so their snapshots are equal, byte for
  * byte, but for one that had to wait. The sum is part of the snapshot and outlives restarts and leaders.
  *
+ * A snapshot is also made when the state has shrunk to half of the last one, which frees that file (D43),
+ * and when the last one is damaged (D42).
+ *
  * One chunk at a time, with a pause after each, so that clients hardly notice; several in a hurry. A full disk
  * ends the snapshot and not the node (D35).
  */
@@ -79,6 +82,9 @@ interface Mark {
   readonly loggedBytes: number;
 }
 
+/** Deletes come in bursts. Waiting for the end of one saves snapshots, and the nodes pick the same index. */
+export const RECLAIM_DELAY_MS = 1_000;
+
 const START: Mark = { idx: 0, loggedBytes: 0 };
 
 interface Making {
@@ -115,6 +121,8 @@ export class Snapshotter {
   /** The disk is nearly full, and clients wait for room. */
   #isUrgent = false;
   #lastIdx = 0;
+  #isDamaged = false;
+  #shrunkSinceMs: number | undefined;
   #requests: readonly Requested[] = [];
 
   constructor(options: SnapshotterOptions) {
@@ -125,6 +133,7 @@ export class Snapshotter {
   /** The state comes from this snapshot, and the next entry is the one behind it. `hasLog`: older entries are there, too. */
   continueFrom({ info, loggedBytes }: FinishedSnapshot, hasLog: boolean): void {
     this.#lastIdx = info.snapshotIdx;
+    this.#isDamaged = false;
     this.#lastSizeBytes = info.sizeBytes;
     this.#lastContentBytes = this.#options.stateMachine.contentBytes;
     this.#loggedBytes = loggedBytes;
@@ -165,11 +174,26 @@ export class Snapshotter {
   /** A new snapshot can be given to others: made here, or by another node. */
   answerRequests(): void {
     const requests = this.#requests;
-    this.#requests = requests.filter(({ atLeastIdx }) => atLeastIdx > this.#lastIdx);
+    this.#requests = requests.filter(({ atLeastIdx }) => !this.covers(atLeastIdx));
     for (const { atLeastIdx, done } of requests) {
-      if (atLeastIdx <= this.#lastIdx) done(this.#lastIdx);
+      if (this.covers(atLeastIdx)) done(this.#lastIdx);
     }
     if (this.#requests.length > 0) this.#begin();
+  }
+
+  /** Whether the last snapshot holds the entries below this index, and is not known to be damaged. */
+  covers(idx: number): boolean {
+    return idx <= this.#lastIdx && !this.#isDamaged;
+  }
+
+  /** True from `replaceDamaged` until the next snapshot is on the disk. */
+  get isDamaged(): boolean {
+    return this.#isDamaged;
+  }
+
+  /** The next tick begins a snapshot, even if nothing was applied since the last one. */
+  replaceDamaged(): void {
+    this.#isDamaged = true;
   }
 
   /** The encoded size of all entries that were applied. */
@@ -184,7 +208,7 @@ export class Snapshotter {
 
   /** A snapshot has yet to be made, and a tick begins it. */
   get isWaiting(): boolean {
-    return this.#requests.length > 0 || this.#isDue;
+    return this.#requests.length > 0 || this.#isDue || this.#isDamaged || this.#hasShrunk;
   }
 
   /**
@@ -197,9 +221,20 @@ export class Snapshotter {
     this.#isUrgent = !hasDiskReserve;
     this.#endIfInTheWay();
     if (hasDiskReserve && this.#isDue && !this.#isFarBehind) this.#begin(true);
-    if (hasDiskReserve || nowMs < this.#retryAtMs || !this.#wouldFreeMuch) return;
+    this.#shrunkSinceMs = this.#hasShrunk ? (this.#shrunkSinceMs ?? nowMs) : undefined;
+    if (nowMs < this.#retryAtMs) return;
+    if (this.#isDamaged) this.#begin();
+    const isReclaimDue = nowMs - (this.#shrunkSinceMs ?? nowMs) >= RECLAIM_DELAY_MS;
+    if (hasDiskReserve && isReclaimDue && !this.#isFarBehind) this.#begin(true);
+    if (hasDiskReserve || !this.#wouldFreeMuch) return;
     this.#retryAtMs = nowMs + SNAPSHOT_RETRY_MS;
     this.#begin();
+  }
+
+  /** Halving bounds the cost: all these snapshots together are smaller than the one they started from. */
+  get #hasShrunk(): boolean {
+    const freedBytes = this.#lastSizeBytes - this.#nextSizeBytes;
+    return freedBytes >= Math.max(this.#options.distances.pointBytes, this.#lastSizeBytes / 2);
   }
 
   /** One under way would take the last one, and the log behind it, from somebody who has begun to fetch that (X9). */
@@ -209,7 +244,7 @@ export class Snapshotter {
   }
 
   get #isAwaited(): boolean {
-    return this.#isUrgent || this.#requests.length > 0;
+    return this.#isUrgent || this.#isDamaged || this.#requests.length > 0;
   }
 
   /** For the next one. What one under way has written is taken already, and the old file gives as much back. */
@@ -285,7 +320,7 @@ export class Snapshotter {
     if (this.#options.isOnHold(this.#loggedBytes, canWait)) return;
     const { stateMachine, store } = this.#options;
     // Nothing came since the last one.
-    if (stateMachine.appliedIdx <= this.#lastIdx) return;
+    if (this.covers(stateMachine.appliedIdx)) return;
     const frozen = stateMachine.freeze();
     const { snapshotIdx } = frozen;
     this.#making = {
@@ -370,6 +405,7 @@ export class Snapshotter {
         sizeBytes,
       };
       this.#lastIdx = info.snapshotIdx;
+      this.#isDamaged = false;
       this.#options.onFinished({ info, loggedBytes, positions }, keptFrom.idx);
       this.answerRequests();
     });

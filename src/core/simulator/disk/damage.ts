@@ -30,6 +30,12 @@ export function damageAtRest(volume: Volume, prng: Prng): string | undefined {
   return (isMisdirected ? misdirect(target, prng) : undefined) ?? flipBits(target, prng);
 }
 
+/** Flips a bit in a snapshot, which may be in use. Undefined if there is none. */
+export function damageSnapshot(volume: Volume, prng: Prng): string | undefined {
+  const found = damageableFiles(volume).filter(({ path }) => path.endsWith('.snap'));
+  return found.length === 0 ? undefined : flipBits(prng.pick(found), prng);
+}
+
 function damageableFiles(volume: Volume): readonly Damageable[] {
   const byDirectory = new Map<string, Damageable[]>();
   const snapshots: Damageable[] = [];

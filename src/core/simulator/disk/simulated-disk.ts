@@ -12,7 +12,7 @@ import type { EventQueue } from '../base/event-queue.js';
 import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { cutPower, type CrashSummary } from './crash.js';
-import { damageAtRest } from './damage.js';
+import { damageAtRest, damageSnapshot } from './damage.js';
 import { Faults } from './faults.js';
 import { ProcessFiles, type ProcessEvents } from './process-files.js';
 import { Volume } from './volume.js';
@@ -87,6 +87,13 @@ export class SimulatedDisk {
   damageAtRest(): string | undefined {
     assert(this.#life?.isDead !== false, 'the disk is in use');
     const detail = damageAtRest(this.#volume, this.#damages);
+    if (detail !== undefined) this.#faults.report('damage', detail);
+    return detail;
+  }
+
+  /** Also while the process runs. Undefined if there is no snapshot. */
+  damageSnapshot(): string | undefined {
+    const detail = damageSnapshot(this.#volume, this.#damages);
     if (detail !== undefined) this.#faults.report('damage', detail);
     return detail;
   }

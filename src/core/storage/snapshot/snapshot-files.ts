@@ -45,7 +45,7 @@ export class SnapshotFiles {
     this.#finished = new Set([options.snapshotIdx]);
   }
 
-  create(snapshotIdx: LogIndex): SnapshotWriter {
+  create(snapshotIdx: LogIndex, { isNamed }: { readonly isNamed: boolean }): SnapshotWriter {
     assert(this.#writer?.isOver !== false, 'one snapshot is written at a time');
     this.#writerCount += 1;
     const count = this.#writerCount;
@@ -57,7 +57,8 @@ export class SnapshotFiles {
       // One that was given up may still be there.
       temporary: `${this.#directory}/${name}.${count}.tmp`,
       // A transfer may have brought it, too late to be named.
-      isReplacing: this.#finished.delete(snapshotIdx),
+      isReplacing: !isNamed && this.#finished.delete(snapshotIdx),
+      isNamed,
       isLatest: () => this.#writerCount === count,
       open: (file) => this.#open(file),
       finished: () => this.#finished.add(snapshotIdx),

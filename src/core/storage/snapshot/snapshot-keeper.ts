@@ -58,8 +58,8 @@ export class SnapshotKeeper implements SnapshotStore {
 
   create(snapshotIdx: LogIndex): SnapshotWriter {
     const { snapshotIdx: namedIdx } = this.#options.covered();
-    assert(snapshotIdx > namedIdx, 'the log names this snapshot already, or a later one');
-    return this.#files.create(snapshotIdx);
+    assert(snapshotIdx >= Math.max(namedIdx, 1), 'the log names a later snapshot');
+    return this.#files.create(snapshotIdx, { isNamed: snapshotIdx === namedIdx });
   }
 
   open(snapshotIdx: LogIndex): SnapshotReader {

@@ -16,8 +16,8 @@ export type SnapshotDone = (error: Error | undefined) => void;
 
 export interface SnapshotStore {
   /**
-   * Begins the snapshot of all entries below `snapshotIdx`, which must be above that of the log. One
-   * is written at a time.
+   * Begins the snapshot of all entries below `snapshotIdx`, which must not be below that of the log.
+   * An equal index replaces a damaged file (D42). One snapshot is written at a time.
    */
   create(snapshotIdx: LogIndex): SnapshotWriter;
 

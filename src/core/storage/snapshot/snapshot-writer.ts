@@ -23,6 +23,8 @@ export interface FileSnapshotWriterOptions {
   readonly temporary: string;
   /** Whether `file` is there: one that the log does not name. */
   readonly isReplacing: boolean;
+  /** The log names `file`, so it is replaced atomically and is never discarded (D42). */
+  readonly isNamed: boolean;
   readonly open: (file: string) => LargeFile;
   /** False once another one has begun, perhaps under the same name. */
   readonly isLatest: () => boolean;
@@ -111,7 +113,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     if (isReplacing) yield removing(fileSystem, file);
     if (this.#isGivenUp()) return;
     fileSystem.rename(temporary, file);
-    this.#path = file;
+    this.#path = this.#options.isNamed ? undefined : file;
     yield (done) => fileSystem.startDirectorySync(directory, done);
     if (this.#isGivenUp()) return;
     // A handle of its own: what the disk holds, and not what is left in memory.
