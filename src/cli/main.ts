@@ -25,13 +25,12 @@ export async function main(argv: readonly string[], binUrl: string): Promise<voi
     process.stdout.write(words.map((word) => `${word}\n`).join(''));
     await endProcess();
   }
-  const prepared = prepareArguments(argv);
   try {
     // Not before: it asks for the home directory while it loads.
     const { run } = await import('@oclif/core/run');
-    await run([...prepared], binUrl);
+    await run([...prepareArguments(argv)], binUrl);
   } catch (error) {
-    reportOutsideCommand(error, prepared);
+    reportOutsideCommand(error, argv);
   }
   await endProcess();
 }

@@ -67,8 +67,9 @@ function readPlain([verb = '', ...rest]: readonly string[]): PlainCommand | unde
   const words: string[] = [];
   for (let at = 0; at < rest.length; at++) {
     const word = rest[at]!;
-    if (word === '--json') isJson = true;
-    else if (word === '--dir') directory = rest[++at] ?? '';
+    // The full command decides what `--json true` and a second --dir mean.
+    if (word === '--json' && !/^(?:true|false)$/.test(rest[at + 1] ?? '')) isJson = true;
+    else if (word === '--dir' && at === rest.indexOf(word)) directory = rest[++at] ?? '';
     else if (word.startsWith('-')) return undefined;
     else words.push(word);
   }

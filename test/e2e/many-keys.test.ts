@@ -78,6 +78,9 @@ describe('del', () => {
     ['del', 'k1', '--null'],
     ['del', '--prefix', 'k', '--request-id', `${'0'.repeat(32)}@1`],
     ['scan', 'k', '--null'],
+    ['del', 'other', '--json=k1'],
+    ['del', 'k1', '--json', 'true'],
+    ['', 'del', 'k1'],
   ])('refuses flags that make no sense together: %s %s %s', async (...args) => {
     expect((await cluster.run(args)).status).toBe(64);
     expect(await cluster.ok('get', 'k1')).toBe('1');

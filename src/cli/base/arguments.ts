@@ -5,6 +5,7 @@
  */
 
 import { withCurrentName } from './old-names.js';
+import { OmnikvError } from '../../core/errors.js';
 
 /** `omnikv help put` is `omnikv put --help`; --dir and --json may stand before the command. */
 export function prepareArguments(argv: readonly string[]): readonly string[] {
@@ -20,6 +21,8 @@ export function prepareArguments(argv: readonly string[]): readonly string[] {
       rest = rest.slice(2);
     } else break;
   }
+  // oclif would skip the empty word, and pass the name of the command as its first argument.
+  if (rest[0] === '') throw new OmnikvError('OMNIKV_USAGE', 'the name of the command is empty');
   if (rest.length === 1 && rest[0] === '-v') rest = ['--version'];
   if (rest[0] === 'help') rest = [...rest.slice(1), '--help'];
   rest = [...withCurrentName(rest)];

@@ -17,6 +17,7 @@ import { Interruption } from '../terminal/interruption.js';
 import { Output, type JsonObject } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 import { toOmnikvError } from './to-omnikv-error.js';
+import { checkFlags } from './check-flags.js';
 
 export abstract class BaseCommand extends Command {
   /** What a lost answer means (end-process.ts). A command that changes nothing says `reads`. */
@@ -51,6 +52,8 @@ export abstract class BaseCommand extends Command {
 
   override async init(): Promise<void> {
     await super.init();
+    const { flags, baseFlags, args } = this.ctor;
+    checkFlags(this.argv, { flags: { ...baseFlags, ...flags }, args });
     commandBegins((this.ctor as typeof BaseCommand).effect);
     process.on('SIGINT', () => {
       if (!this.interruption.interrupt()) this.interrupt();

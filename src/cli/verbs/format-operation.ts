@@ -35,7 +35,10 @@ export function formatOperation(operation: KeyOperation): string {
     if (value === undefined || value === false || value === choices?.[0]) return [];
     return value === true ? [toFlag(name)] : [toFlag(name), ...toWords(value)];
   });
-  return [verb.name, ...words, ...kinds.flatMap((kind) => KIND_FLAGS[kind]), ...flags].join(' ');
+  flags.unshift(...kinds.flatMap((kind) => KIND_FLAGS[kind]));
+  // '--node=2' is a flag even in quotes.
+  const needsDashes = words.some((word) => /^['"]--/.test(word));
+  return [verb.name, ...(needsDashes ? [...flags, '--', ...words] : [...words, ...flags])].join(' ');
 }
 
 function toWords(value: FieldValue | undefined): readonly string[] {

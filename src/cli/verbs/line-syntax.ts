@@ -15,6 +15,8 @@ export interface Word {
   readonly at: number;
   /** It has a quote or a backslash: such a word is never a flag. */
   readonly isQuoted: boolean;
+  /** The text before its first quote or backslash. */
+  readonly plain?: string;
 }
 
 export type Statement = readonly Word[];
@@ -61,15 +63,15 @@ export function splitLine(line: string): readonly Statement[] {
 
 function readWord(line: string, start: number): { readonly word: Word; readonly end: number } {
   let text = '';
-  let isQuoted = false;
+  let plain: string | undefined;
   let at = start;
   for (;;) {
     const plainEnd = endOfPlain(line, at);
     text += line.slice(at, plainEnd);
     at = plainEnd;
+    plain ??= text;
     const piece = readSpecial(line, at);
-    if (piece === undefined) return { word: { text, at: start, isQuoted }, end: at };
-    isQuoted = true;
+    if (piece === undefined) return { word: { text, at: start, isQuoted: at > start + plain.length, plain }, end: at };
     text += piece.text;
     at = piece.end;
   }

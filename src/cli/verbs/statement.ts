@@ -47,8 +47,11 @@ function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
   for (let at = 0; at < typed.length; at += 1) {
     const word = typed[at]!;
     const isFlag = !areFlagsOver && word.text.startsWith('-') && word.text !== '-';
+    const [, flag = '', value] = /^([^=]*)(?:=([^]*))?$/.exec(word.text) ?? [];
+    const name = isFlag ? flagName(verb, flag) : undefined;
     // `--name='two words'` is one word, and a flag: what is quoted is its value.
-    const isQuoted = word.isQuoted && !/^--[a-z-]+=/.test(word.text);
+    const isAssignment = /^--[a-z-]+=/.test(word.text) || (name !== undefined && word.plain?.includes('=') === true);
+    const isQuoted = word.isQuoted && !isAssignment;
     if (!isFlag || isQuoted) {
       words.push(word);
       continue;
@@ -57,14 +60,9 @@ function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
       areFlagsOver = true;
       continue;
     }
-    const [, flag, value] = /^([^=]*)(?:=([^]*))?$/.exec(word.text) ?? [];
-    // The JSON spelling, --ifAbsent, is accepted too.
-    const name = Object.keys(verb.flags).find(
-      (known) => flag === toFlag(known) || flag === `--${known}`,
-    );
     if (name === undefined) throw unknownFlag(word, verb);
     if (verb.flags[name]!.type === 'switch') {
-      if (value !== undefined) throw unknownFlag(word, verb);
+      if (value !== undefined) throw new LineError(word.at, `${flag} takes no value`, [`write ${flag} alone, or omit it`]);
       flags.set(name, word);
       continue;
     }
@@ -74,6 +72,11 @@ function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
   }
   checkCount(verbWord, verb, words);
   return readWords(verb, words, flags);
+}
+
+/** The JSON spelling, --ifAbsent, is accepted too. */
+function flagName(verb: Verb, flag: string): string | undefined {
+  return Object.keys(verb.flags).find((name) => flag === toFlag(name) || flag === `--${name}`);
 }
 
 function unknownFlag(word: Word, verb: Verb): LineError {

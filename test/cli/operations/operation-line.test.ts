@@ -79,6 +79,10 @@ describe('a line of words', () => {
     ['put a -', 7, /standard input/, /'-' is the text/],
     ['put "" 5', 5, /at least 1 byte/, /1 to 1024/],
     ['put a 5 --txt', 9, /no flag "--txt"/, /--text/],
+    ['put a 5 --text=false', 9, /--text takes no value/, /alone/],
+    [`put a --base64='true'`, 7, /--base64 takes no value/, /alone/],
+    [`put a --ifAbsent="true"`, 7, /takes no value/, /alone/],
+    ['scan --reverse=true', 6, /takes no value/, /alone/],
     ['put a 5 --if-version', 9, /needs a value/, /put KEY/],
     ['put a 5 --if-version x', 22, /not a whole number/, /digits/],
     ['put a 5 --if-absent --if-version 3', 34, /exclude/, /one of them/],
@@ -149,7 +153,7 @@ describe('an object', () => {
 });
 
 describe('what is written is read back', () => {
-  const key = fc.string({ unit: 'binary', minLength: 1, maxLength: 20 });
+  const key = fc.oneof(fc.string({ unit: 'binary', minLength: 1, maxLength: 20 }), fc.constantFrom('--node=2', '--text', '--', '-'));
   const number = fc.bigInt({ min: 0n, max: MAX_U64 });
   const value: fc.Arbitrary<Value> = fc.oneof(
     number.map(u64),
