@@ -11,6 +11,7 @@ import { scanAll } from '../core/client/scan-pages.js';
 import { connectToCluster, openCluster, type LocalCluster } from '../core/cluster/index.js';
 import { packagePath } from '../core/package-path.js';
 import { splitLine } from './verbs/line-syntax.js';
+import { scanKey } from './terminal/render-value.js';
 
 const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
@@ -47,7 +48,7 @@ export async function completeCommandLine(line: string): Promise<readonly string
     const words = (before.at(-1) ?? []).slice(1).map(({ text }) => text);
     const start = typed.replaceAll(/\\(.)/g, '$1');
     const offered = await offer(words, start);
-    return offered.filter((word) => word.startsWith(start) && !/[\u0000-\u001f\u007f]/.test(word));
+    return offered.filter((word) => word.startsWith(start) && scanKey(word) === word);
   } catch {
     return [];
   }

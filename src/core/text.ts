@@ -85,6 +85,14 @@ export function printable(text: string): string {
   );
 }
 
+/** Replaces control and bidirectional characters, except tab and newline, with JSON escapes. */
+export function escapeControls(text: string): string {
+  return text.replaceAll(
+    /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028\u2029\u202a-\u202e\u2066-\u2069\ufeff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
 /** Commands that people are told to type must work when they are pasted into a shell. */
 export function shellQuote(word: string): string {
   if (/^[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word;

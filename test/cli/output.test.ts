@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
 import { quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
 import { printable, shellQuote } from '../../src/core/text.js';
-import { writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
+import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { memoryOutput } from '../support/memory-output.js';
 
@@ -135,4 +135,15 @@ describe('a long line', () => {
     expect(wrapText('+ 1 s  one two three', 10)).toEqual(['+ 1 s  one', 'two three']);
     expect(wrapText('unbreakable', 4)).toEqual(['unbreakable']);
   });
+});
+
+it('no control or bidirectional character reaches a terminal, and JSON keeps its meaning', () => {
+  const text = 'a\u007f\u009b2J\u009d\u202e\u2066';
+  const [plain, json] = [memoryOutput({ isTerminal: true }), memoryOutput({ isJson: true })];
+  plain.output.line(scanLine({ key: text, value: { kind: 'text', value: text }, version: 1 }, false));
+  void plain.output.lines(`${text}\n`);
+  plain.output.note(text);
+  json.output.success({ text });
+  expect(plain.stdout() + plain.stderr() + json.stdout()).not.toMatch(/[\u007f-\u009f\u202e\u2066]/);
+  expect(JSON.parse(json.stdout())).toEqual({ ok: true, text });
 });

@@ -5,6 +5,7 @@
 import { splitLine } from '../verbs/line-syntax.js';
 import { VERBS, VERB_NAMES } from '../verbs/index.js';
 import { toFlag } from '../verbs/fields.js';
+import { scanKey } from '../terminal/render-value.js';
 
 export const SHELL_WORDS = ['help', 'exit', 'quit'] as const;
 
@@ -32,7 +33,7 @@ export async function completeLine(
   if (words.length > 1 && !hasManyKeys) return [[], typed];
   const keys = await findKeys(typed.replaceAll(/\\(.)/g, '$1'));
   // A control character cannot be written without quotes.
-  const plain = keys.filter((key) => !/[\u0000-\u001f\u007f-\u009f]/.test(key));
+  const plain = keys.filter((key) => scanKey(key) === key);
   return offer(plain.map(escapeWord), typed);
 }
 

@@ -8,7 +8,7 @@
  */
 
 import type { OmnikvError } from '../../core/errors.js';
-import { printable, shellQuote } from '../../core/text.js';
+import { escapeControls, printable, shellQuote } from '../../core/text.js';
 import { wrapText } from './wrap-text.js';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -119,7 +119,8 @@ export class Output {
    */
   lines(text: string): Promise<void> | undefined {
     const { stdout } = this.#options;
-    const isBehind = stdout.write(text) === false && stdout.destroyed !== true;
+    const shown = this.isTerminal ? escapeControls(text) : text;
+    const isBehind = stdout.write(shown) === false && stdout.destroyed !== true;
     if (!isBehind || stdout.once === undefined) return undefined;
     return new Promise((resolve) => {
       for (const event of ['drain', 'close'] as const) stdout.once?.(event, resolve);
@@ -133,7 +134,7 @@ export class Output {
     else {
       const { stderr } = this.#options;
       for (const line of options.isCommand === true ? [text] : this.#wrapped(text, stderr)) {
-        stderr.write(`${this.paint(line, 'dim', stderr)}\n`);
+        stderr.write(`${this.paint(printable(line), 'dim', stderr)}\n`);
       }
     }
   }
@@ -197,10 +198,9 @@ export class Output {
   }
 }
 
+/** JSON.stringify alone leaves characters that a terminal executes, such as U+009B. */
 export function toJson(value: unknown): string {
-  return JSON.stringify(value, (_key, item: unknown) =>
-    typeof item === 'bigint' ? item.toString() : item,
-  );
+  return escapeControls(JSON.stringify(value, (_key, item: unknown) => typeof item === 'bigint' ? item.toString() : item));
 }
 
 export function quoteForMessage(text: string, limit = 60): string {

@@ -6,7 +6,7 @@
  */
 
 import type { VersionedValue, Value } from '../../core/kv/model/value.js';
-import { printable } from '../../core/text.js';
+import { escapeControls, printable } from '../../core/text.js';
 import type { JsonObject, Output } from './output.js';
 
 /** Among the fields of an operation; a condition has a kind, too. */
@@ -35,7 +35,7 @@ export function valueToLine(value: Value): string {
     case 'u64':
       return value.value.toString();
     case 'text':
-      return JSON.stringify(value.value);
+      return escapeControls(JSON.stringify(value.value));
     case 'bytes':
       return `base64:${Buffer.from(value.value).toString('base64')}`;
   }
@@ -52,9 +52,14 @@ export function writeValue(output: Output, value: Value): void {
   } else output.bytes(value.value);
 }
 
+/** A key on one line. A leading U+FEFF is escaped because readers drop it as a byte-order mark. */
+export function scanKey(key: string): string {
+  return printable(key).replaceAll('\t', '\\t').replaceAll('\n', '\\n').replace(/^\uFEFF/, '\\ufeff');
+}
+
 /** One item of a scan: key and value, separated by a tab. */
 export function scanLine(item: VersionedValue & { readonly key: string }, isKeysOnly: boolean) {
-  const key = printable(item.key).replaceAll('\t', '\\t').replaceAll('\n', '\\n');
+  const key = scanKey(item.key);
   return isKeysOnly ? key : `${key}\t${valueToLine(item.value)}`;
 }
 

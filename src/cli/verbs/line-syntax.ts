@@ -8,6 +8,7 @@
  */
 
 import { LineError } from './line-error.js';
+import { escapeControls } from '../../core/text.js';
 
 export interface Word {
   readonly text: string;
@@ -151,16 +152,10 @@ export function columnOf(line: string, at: number): number {
   return column;
 }
 
-/** Control characters and those that turn the direction of text are never written as they are. */
-const UNPRINTABLE =
-  /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028\u2029\u202a-\u202e\u2066-\u2069\ufeff]/g;
-
 /** A word as it is written in a line. */
 export function quoteWord(word: string): string {
   if (/^[\w@%+=:,./][\w@%+=:,./-]*$/.test(word)) return word;
-  const isPlain = word.search(UNPRINTABLE) === -1 && !/\p{Surrogate}/u.test(word);
+  const isPlain = escapeControls(word) === word && !/[\t\n\p{Surrogate}]/u.test(word);
   if (isPlain && !word.includes("'")) return `'${word}'`;
-  return JSON.stringify(word).replaceAll(UNPRINTABLE, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  });
+  return escapeControls(JSON.stringify(word));
 }
