@@ -4,12 +4,13 @@
 
 import { nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
-import { itemToJson, scanLine } from '../cli/terminal/render-value.js';
+import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';
 import { scanPages } from '../core/client/index.js';
 import { commandLine } from '../core/text.js';
 import type { ScanRequest } from '../cli/verbs/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { SCAN } from '../cli/verbs/reads.js';
+import { zeroTerminated } from '../cli/operations/line-reader.js';
 
 export default class Scan extends VerbCommand {
   static override readonly effect = 'reads';
@@ -17,7 +18,7 @@ export default class Scan extends VerbCommand {
   static override description =
     'Key and value are separated by a tab; text is quoted as in JSON. A long scan is read page by ' +
     'page, and each page is one read. --null gives each key exactly, for del --stdin --null, xargs ' +
-    '-0 and the like.';
+    '-0 and the like; a zero byte within a key is written as the bytes C0 80.';
   static override examples = [
     '<%= config.bin %> scan',
     '<%= config.bin %> scan user: --keys --limit 10',
@@ -36,17 +37,22 @@ export default class Scan extends VerbCommand {
     const options = { ...readCommand(SCAN, flags, [args.prefix ?? '']), deadlineMs: flags.timeout };
     const items: unknown[] = [];
     let count = 0;
+    let hasEscapes = false;
     await this.withClient(flags, async (client) => {
       for await (const page of scanPages(client, options)) {
         count += page.items.length;
         for (const item of page.items) {
           if (this.output.isJson) items.push(itemToJson(item, options.isKeysOnly));
-          else if (flags.null) this.output.bytes(Buffer.from(`${item.key}\0`));
-          else this.output.line(scanLine(item, options.isKeysOnly));
+          else if (flags.null) this.output.bytes(zeroTerminated(item.key));
+          else {
+this.output.line(scanLine(item, options.isKeysOnly));
+hasEscapes ||= scanKey(item.key) !== item.key;
+}
         }
       }
     });
     if (count === 0 && this.output.isTerminal) this.output.note(whyEmpty(options));
+    if (hasEscapes && !this.output.isTerminal) this.output.note('control characters in keys were escaped; --keys --null and --json give exact keys');
     this.output.success({ items });
   }
 }

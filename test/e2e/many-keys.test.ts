@@ -87,3 +87,34 @@ describe('del', () => {
     areKeysLeft = true;
   });
 });
+
+describe('a pipe from scan to del', () => {
+  const put = async (...keys: readonly string[]) => {
+    const input = keys.map((key) => `${JSON.stringify({ op: 'put', key, value: 1 })}\n`).join('');
+    expect((await cluster.run(['batch'], { input })).status).toBe(0);
+    areKeysLeft = true;
+  };
+
+  it('with --null deletes exactly the listed keys', async () => {
+    await put('z\0other', 'z\0', 'z\nother', 'z\r', 'z ', `z${'\0'.repeat(1_023)}`);
+    expect(shell('omnikv scan z --keys --null | omnikv del --stdin --null')).toBe('6\n');
+    expect(await cluster.ok('get', 'other')).toBe('1');
+  });
+
+  it('without --null keeps blanks and backslashes', async () => {
+    await put('y ', 'y\\new', 'y');
+    expect(shell('omnikv scan y --keys --from "y " | omnikv del --stdin')).toBe('2\n');
+    expect(await cluster.ok('get', 'y')).toBe('1');
+  });
+
+  it('fails if a line could mean another key, and deletes neither', async () => {
+    await put('a\tb', 'a\\tb', 'b\\n\r', 'c\0', '\uFEFFother', 'd');
+    const scans = [['a\t', '--keys'], ['b', '--keys'], ['c', '--keys'], ['\uFEFF', '--keys'], ['d'], ['d', '--keys', '--null']];
+    for (const words of scans) {
+      const { stdout: input } = await cluster.run(['scan', ...words]);
+      const { status, stderr } = await cluster.run(['del', '--stdin'], { input });
+      expect([status, stderr], input).toEqual([64, expect.stringContaining('--null')]);
+    }
+    expect(await cluster.ok('del', 'a\tb', 'a\\tb', 'other', 'd')).toBe('4');
+  });
+});

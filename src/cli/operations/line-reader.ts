@@ -19,7 +19,7 @@ const ENDS = { newline: 10, zero: 0 } as const;
 
 export interface ReadLinesOptions {
   readonly limitBytes?: number;
-  /** `zero`: a line is all bytes up to the next zero byte, exactly. */
+  /** `zero`: a line is all bytes up to the next zero byte, as `zeroTerminated` writes them. */
   readonly end?: keyof typeof ENDS;
 }
 
@@ -70,10 +70,22 @@ function toLine(number: number, bytes: Buffer | undefined, end: keyof typeof END
   try {
     // A byte-order mark before the first line is gone; elsewhere U+FEFF is a character.
     const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-    const text = decoder.decode(bytes);
+    const text = decoder.decode(end === 'zero' ? withZeros(bytes) : bytes);
     const isCrLf = end === 'newline' && text.endsWith('\r');
     return { kind: 'text', number, text: isCrLf ? text.slice(0, -1) : text };
   } catch {
     return { kind: 'notUtf8', number };
   }
+}
+
+/**
+ * A zero byte within the text is written as C0 80, as in Java's modified UTF-8. Valid UTF-8 never
+ * contains that pair, so a reader cannot mistake the entry for another one.
+ */
+export function zeroTerminated(text: string): Buffer {
+  return Buffer.from(`${Buffer.from(text).toString('latin1').replaceAll('\0', '\xc0\x80')}\0`, 'latin1');
+}
+
+function withZeros(bytes: Buffer): Buffer {
+  return Buffer.from(bytes.toString('latin1').replaceAll('\xc0\x80', '\0'), 'latin1');
 }
