@@ -95,12 +95,14 @@ export function escapeControls(text: string): string {
 
 /** Commands that people are told to type must work when they are pasted into a shell. */
 export function shellQuote(word: string): string {
-  if (/^[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word;
+  // zsh expands =ls to the path of ls.
+  if (/^(?!=)[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word;
   // As bash and zsh write them, and POSIX since 2024.
   if (printable(word) !== word) return `$'${printable(word.replaceAll(/[\\']/g, '\\$&'))}'`;
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 export function commandLine(words: readonly string[]): string {
-  return words.map(shellQuote).join(' ');
+  // In quotes, an argument cannot be mistaken for the start of another command.
+  return words.map((word, at) => (at > 0 && word === 'omnikv' ? `'${word}'` : shellQuote(word))).join(' ');
 }

@@ -10,6 +10,7 @@ import { printable, shellQuote } from '../../src/core/text.js';
 import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { memoryOutput } from '../support/memory-output.js';
+import { keyCommand } from '../../src/cli/verbs/verb.js';
 
 const error = new OmnikvError('OMNIKV_NO_QUORUM', '1 of 3 nodes is running', {
   suggestions: ['omnikv recover 2'],
@@ -146,4 +147,19 @@ it('no control or bidirectional character reaches a terminal, and JSON keeps its
   json.output.success({ text });
   expect(plain.stdout() + plain.stderr() + json.stdout()).not.toMatch(/[\u007f-\u009f\u202e\u2066]/);
   expect(JSON.parse(json.stdout())).toEqual({ ok: true, text });
+});
+
+it.each([
+  [['omnikv notes', 'v'], `put 'omnikv notes' v`],
+  [["it's omnikv too", 'v'], `put 'it'\\''s omnikv too' v`],
+  [['omnikv', 'v'], `put 'omnikv' v`],
+  [['my-omnikv', 'v'], 'put my-omnikv v'],
+  [['x--dir', 'a --dir b'], `put x--dir 'a --dir b'`],
+  [['--dir', 'v'], 'put -- --dir v'],
+  [['=ls', 'a=b'], `put '=ls' a=b`],
+  [['a\0b', 'v'], `shell -c 'put -- "a\\u0000b" v'`],
+])('a suggested command names the same key in the same cluster: %j', (words, expected) => {
+  const memory = memoryOutput({ directory: 'lab' });
+  memory.output.note(keyCommand('put', words));
+  expect(memory.stderr()).toBe(`omnikv --dir lab ${expected}\n`);
 });

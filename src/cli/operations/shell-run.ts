@@ -161,7 +161,9 @@ const OPERATION = new RegExp(`^omnikv (?=(?:${VERB_NAMES.join('|')}) )`);
 
 /** What a person types next. Inside the shell, the name of the program is left out. */
 function asTypedHere(error: OmnikvError): OmnikvError {
-  const suggestions = error.suggestions.map((next) => next.replace(OPERATION, ''));
+  // The line syntax has no $'…', and would read such a word as another key.
+  const usable = error.suggestions.filter((next) => !/^omnikv .* \$'/.test(next));
+  const suggestions = usable.map((next) => next.replace(OPERATION, ''));
   return new OmnikvError(error.code, error.message, { suggestions, cause: error });
 }
 

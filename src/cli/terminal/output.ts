@@ -40,9 +40,11 @@ export interface Drawing {
   readonly rows: number;
 }
 
-/** Commands in a text, but for those that are about no cluster. */
-const CLUSTER_COMMAND =
-  /\bomnikv (?!help|explain|check|clusters|completion|demo|simulate)(?=[a-z])/g;
+/** A quoted word, which is the user's text. An apostrophe within a word does not begin one. */
+const QUOTED = /(?<!\S)(?:\$'(?:\\.|[^'\\])*'|'[^']*'(?:\\''[^']*')*|"(?:\\.|[^"\\])*")/g;
+/** The start of a command that acts on a cluster. */
+const CLUSTER_COMMAND = /(?<![^\s(`])omnikv (?!help|explain|check|clusters|completion|demo|simulate)(?=[a-z])/;
+const QUOTED_OR_COMMAND = new RegExp(`(${QUOTED.source})|${CLUSTER_COMMAND.source}`, 'g');
 
 const COLOURS = { red: 31, green: 32, yellow: 33, dim: 2, bold: 1 } as const;
 export type Colour = keyof typeof COLOURS;
@@ -178,9 +180,10 @@ export class Output {
 
   /** A command that was copied without --dir could do its work to another cluster. */
   #advise(text: string): string {
-    if (this.#directory === undefined || text.includes('--dir')) return text;
-    const word = shellQuote(this.#directory);
-    return text.replaceAll(CLUSTER_COMMAND, () => `omnikv --dir ${word} `);
+    const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);
+    if (this.#directory === undefined || /(?<!\S)--dir(?![\w-])/.test(flags)) return text;
+    const command = `omnikv --dir ${shellQuote(this.#directory)} `;
+    return text.replaceAll(QUOTED_OR_COMMAND, (_, quoted: string | undefined) => quoted ?? command);
   }
 
   /** Elsewhere a line stays one, for whoever searches for it. */

@@ -154,7 +154,7 @@ export function columnOf(line: string, at: number): number {
 
 /** A word as it is written in a line. */
 export function quoteWord(word: string): string {
-  if (/^[\w@%+=:,./][\w@%+=:,./-]*$/.test(word)) return word;
+  if (word !== 'omnikv' && /^[\w@%+=:,./][\w@%+=:,./-]*$/.test(word)) return word;
   const isPlain = escapeControls(word) === word && !/[\t\n\p{Surrogate}]/u.test(word);
   if (isPlain && !word.includes("'")) return `'${word}'`;
   return escapeControls(JSON.stringify(word));

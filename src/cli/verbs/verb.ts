@@ -22,7 +22,7 @@ import {
   type ValuesOf,
 } from './fields.js';
 import { LineError } from './line-error.js';
-import type { Word } from './line-syntax.js';
+import { quoteWord, type Word } from './line-syntax.js';
 
 export interface WriteRequest {
   readonly kind: 'change';
@@ -163,6 +163,11 @@ export function keyCommand(
   words: readonly string[],
   flags: readonly string[] = [],
 ): string {
+  // An argument ends at a zero byte, so only the line syntax can name such a key. It has no --meta.
+  if (words.some((word) => word.includes('\0'))) {
+    const line = [verb, ...flags.filter((flag) => flag !== '--meta'), '--', ...words.map(quoteWord)];
+    return commandLine(['omnikv', 'shell', '-c', line.join(' ')]);
+  }
   const hasDash = words.some((word) => word.startsWith('-'));
   const rest = hasDash ? [...flags, '--', ...words] : [...words, ...flags];
   return commandLine(['omnikv', verb, ...rest]);
