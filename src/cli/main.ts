@@ -26,6 +26,8 @@ export async function main(argv: readonly string[], binUrl: string): Promise<voi
     await endProcess();
   }
   try {
+    // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or development.
+    Object.assign(globalThis, { oclif: { enableAutoTranspile: false } });
     // Not before: it asks for the home directory while it loads.
     const { run } = await import('@oclif/core/run');
     await run([...prepareArguments(argv)], binUrl);
