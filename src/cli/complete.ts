@@ -12,10 +12,11 @@ import { connectToCluster, openCluster, type LocalCluster } from '../core/cluste
 import { packagePath } from '../core/package-path.js';
 import { splitLine } from './verbs/line-syntax.js';
 import { scanKey } from './terminal/render-value.js';
+import { givenDirectory } from './base/arguments.js';
 
 const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
-const PATIENCE_MS = 250;
+const TIMEOUT_MS = 250;
 
 interface Flag {
   readonly name: string;
@@ -143,14 +144,13 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
 }
 
 function clusterOf(words: readonly string[]): LocalCluster {
-  const at = words.indexOf('--dir');
-  return openCluster({ directory: at === -1 ? process.env.OMNIKV_DIR : words[at + 1] });
+  return openCluster({ directory: givenDirectory(words) ?? process.env.OMNIKV_DIR });
 }
 
 async function findKeys(words: readonly string[], prefix: string): Promise<readonly string[]> {
   const client = await connectToCluster(clusterOf(words));
   try {
-    const scan = { prefix, limit: MAX_KEYS, isKeysOnly: true, deadlineMs: PATIENCE_MS };
+    const scan = { prefix, limit: MAX_KEYS, isKeysOnly: true, deadlineMs: TIMEOUT_MS };
     const page = await scanAll(client, { ...scan, consistency: 'local' });
     return page.items.map(({ key }) => key);
   } finally {

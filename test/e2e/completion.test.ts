@@ -17,7 +17,7 @@ beforeAll(async () => {
   mkdirSync(bin);
   symlinkSync(RUN_JS, `${bin}/omnikv`);
   await cluster.ok('start');
-  for (const key of ['user:1', 'user:22', 'hello world', 'a\nb']) await cluster.ok('put', key, '1');
+  for (const key of ['user:1', 'user:22', 'hello world', 'a\nb', 'a\u009bb', 'me@home', 'x y:z']) await cluster.ok('put', key, '1');
   await cluster.ok('cut', '1-3');
 });
 afterAll(async () => await cluster.dispose());
@@ -67,22 +67,24 @@ describe('omnikv complete', () => {
 
 describe('omnikv completion bash', () => {
   /** What readline puts in the place of the word behind the last of its break characters. */
-  async function replies(line: string): Promise<string> {
+  async function replies(line: string, replaced: string): Promise<string> {
     const script = `source <(omnikv completion bash)
-      COMP_LINE=$1 COMP_POINT=\${#1}; _omnikv; printf '%s\\n' "\${COMPREPLY[@]}"`;
+      COMP_LINE=$1 COMP_POINT=\${#1}; _omnikv omnikv "$2"; printf '%s\\n' "\${COMPREPLY[@]}"`;
     const env = cliEnvironment({ PATH: `${bin}:${process.env.PATH ?? ''}` });
     const options = { cwd: cluster.directory, env };
-    return (await run('bash', ['-c', script, 'bash', line], options)).stdout;
+    return (await run('bash', ['-c', script, 'bash', line, replaced], options)).stdout;
   }
 
   it('hands on what there is, quoted, without what readline keeps', async () => {
-    const lines = {
-      'omnikv get user:': '1\n22\n',
-      'omnikv get hel': 'hello\\ world\n',
-      'omnikv crash 1,l': '1,leader\n',
-    };
-    for (const [line, words] of Object.entries(lines)) {
-      await vi.waitFor(async () => expect(await replies(line)).toBe(words), 60_000);
+    const lines = [
+      ['omnikv get user:', '', '1\n22\n'],
+      ['omnikv get hel', 'hel', 'hello\\ world\n'],
+      ['omnikv get me@', '@', '@home\n'],
+      ['omnikv get x\\ y:', '', 'z\n'],
+      ['omnikv crash 1,l', '1,l', '1,leader\n'],
+    ] as const;
+    for (const [line, replaced, words] of lines) {
+      await vi.waitFor(async () => expect(await replies(line, replaced)).toBe(words), 60_000);
     }
   });
 });
