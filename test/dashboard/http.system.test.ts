@@ -20,7 +20,7 @@ let pressed: unknown[] = [];
 beforeAll(async () => {
   server = await listenForPages(0);
   port = portOf(server);
-  guard = new Guard({ port, token: TOKEN, run: 'this run' });
+  guard = new Guard({ token: TOKEN, run: 'this run' });
   const text = async (body: string) => await Promise.resolve({ type: 'text/plain', body });
   answerPages(server, guard, {
     'GET /': async () => await text('WELCOME'),
@@ -100,6 +100,12 @@ describe('a page of this dashboard', () => {
     expect(await status('an earlier run')).toBe(403);
   });
 
+  it.each(['localhost:8080', '127.0.0.1', '[::1]:9'])('works through a forward at %s', async (host) => {
+    const headers = [withToken(), `Origin: http://${host}`, JSON_TYPE];
+    expect(await statusOf({ host })).toBe(200);
+    expect(await statusOf({ line: 'POST /api/deeds', host, headers, body: '{}' })).toBe(200);
+  });
+
   it('presses with the token', async () => {
     pressed = [];
     const headers = [withToken(), own(), JSON_TYPE];
@@ -111,8 +117,9 @@ describe('a page of this dashboard', () => {
 describe('everybody else', () => {
   const refusals: readonly (readonly [string, () => Asked])[] = [
     ['a foreign host', () => ({ host: `evil.example:${port}` })],
-    ['this host without its port', () => ({ host: '127.0.0.1' })],
-    ['another port', () => ({ host: '127.0.0.1:1' })],
+    ['a name that begins like localhost', () => ({ host: `localhost.evil.example:${port}` })],
+    ['a page on another local port', () => ({ headers: [withToken(), 'Origin: http://127.0.0.1:1'] })],
+    ['a forwarded port without the token', () => ({ line: 'GET /api/scenes', host: 'localhost:1' })],
     ['two hosts', () => ({ headers: [`Host: 127.0.0.1:${port}`] })],
     [
       'a foreign host, with the token',

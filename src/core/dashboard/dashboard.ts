@@ -98,7 +98,7 @@ export class Dashboard {
     this.port = portOf(server);
     this.url = urlOf(this.port, token);
     this.#server = server;
-    this.#guard = new Guard({ port: this.port, token, run: this.#run });
+    this.#guard = new Guard({ token, run: this.#run });
     const remember = (writers: readonly number[]) => {
       writeLastRun(cluster, { port: this.port, token, writers });
     };

@@ -7,8 +7,8 @@
  *
  * | what must hold                                         | against                                    |
  * |--------------------------------------------------------|--------------------------------------------|
- * | `Host` is 127.0.0.1 or localhost, with our port        | a site whose name leads here (DNS rebinding) |
- * | `Origin` is ours, if there is one, and for each POST   | scripts of another site                    |
+ * | `Host` is a loopback name, with any port               | a site whose name leads here (DNS rebinding) |
+ * | `Origin` matches `Host`; a POST must have one          | scripts of another site                    |
  * | a POST is `application/json`                           | forms, which need no script                |
  * | what is under /api/ has the token                      | other users, and all of the above          |
  *
@@ -33,17 +33,15 @@ export const TOKEN_PATH = '/api/token';
 export const RUN_PATH = '/api/run';
 const OPEN_PATHS = [TOKEN_PATH, RUN_PATH];
 
-const NAMES = ['127.0.0.1', 'localhost'];
+/** A forwarded port differs from the dashboard's own. DNS rebinding depends on the name alone. */
+const LOOPBACK_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/;
 
 export class Guard {
-  readonly #hosts: readonly string[];
   readonly #token: string;
   readonly #key: string;
   readonly #codes = new Set<string>();
 
-  constructor(options: { readonly port: number; readonly token: string; readonly run: string }) {
-    const { port, token, run } = options;
-    this.#hosts = NAMES.map((name) => `${name}:${port}`);
+  constructor({ token, run }: { readonly token: string; readonly run: string }) {
     this.#token = token;
     this.#key = keyOf(token, run);
   }
@@ -51,12 +49,13 @@ export class Guard {
   /** Why the request must not be answered; undefined if it may. */
   refusalOf({ method, path, rawHeaders }: RequestHead): string | undefined {
     const host = valuesOf(rawHeaders, 'host');
-    if (host.length !== 1 || !this.#hosts.includes(host[0]!)) {
-      return 'the request names another host than this one';
+    if (host.length !== 1 || !LOOPBACK_HOST.test(host[0]!)) {
+      return 'the dashboard answers only at localhost, 127.0.0.1 or [::1]';
     }
     const isPost = method === 'POST';
     const origin = valuesOf(rawHeaders, 'origin');
-    if ((isPost || origin.length > 0) && !this.#isOwnOrigin(origin)) {
+    const isSameOrigin = origin.length === 1 && origin[0] === `http://${host[0]}`;
+    if ((isPost || origin.length > 0) && !isSameOrigin) {
       return 'the request comes from another page';
     }
     if (isPost && !isJson(valuesOf(rawHeaders, 'content-type'))) {
@@ -83,10 +82,6 @@ export class Guard {
     if (known === undefined) return undefined;
     this.#codes.delete(known);
     return this.#token;
-  }
-
-  #isOwnOrigin(origin: readonly string[]): boolean {
-    return origin.length === 1 && this.#hosts.some((host) => origin[0] === `http://${host}`);
   }
 }
 
