@@ -10,6 +10,7 @@ import type { Deed, Scene, ScenesAnswer } from '../../src/core/dashboard/scene.j
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
+import { getWords, putWords } from '../../src/page/state/commands.js';
 
 const cluster = new TempCluster();
 const running = new Set<Run>();
@@ -98,6 +99,8 @@ describe('the dashboard', () => {
     expect((await run.do('recover')).state).toBe('done');
     expect((await run.do('put', 'key', '7', '--node', '2')).state).toBe('done');
     expect(await run.do('get', 'key', '--node', '3')).toMatchObject({ answer: '7' });
+    expect((await run.do(...putWords(2, '--text', '-5'))).state).toBe('done');
+    expect(await run.do(...getWords(3, '--text'))).toMatchObject({ answer: '-5' });
     expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
   });
 

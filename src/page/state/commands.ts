@@ -99,9 +99,16 @@ function linkActions({ a, b }: { readonly a: number; readonly b: number }): read
 }
 
 export function putWords(pid: number, key: string, value: string): readonly string[] {
-  return ['put', key, value, '--node', String(pid)];
+  return atNode(pid, 'put', [key, value]);
 }
 
 export function getWords(pid: number, key: string): readonly string[] {
-  return ['get', key, '--node', String(pid)];
+  return atNode(pid, 'get', [key]);
+}
+
+/** A word that begins with a dash must follow `--`. */
+function atNode(pid: number, verb: string, words: readonly string[]): readonly string[] {
+  const flags = ['--node', String(pid)];
+  const hasDash = words.some((word) => word.startsWith('-'));
+  return hasDash ? [verb, ...flags, '--', ...words] : [verb, ...words, ...flags];
 }
