@@ -82,6 +82,8 @@ export default class Batch extends StoreCommand {
     try {
       for await (const line of readLines(input)) {
         const parsed = line.kind === 'text' ? parseOperationLine(line.text) : unreadable(line.kind);
+        if (parsed?.kind === 'operation' && parsed.warning !== undefined)
+          this.output.warn(`line ${line.number}, ${parsed.warning}`);
         if (parsed !== undefined) yield { line: line.number, parsed };
       }
     } catch (cause) {

@@ -57,11 +57,16 @@ export default class Del extends VerbCommand {
 }
 
 async function deleteMany(client: Client, typed: readonly string[], flags: DelFlags) {
-  const { deleteKeys, keysWithPrefix, readKeys, unambiguous } = await import('../cli/operations/delete-keys.js');
+  const { deleteKeys, keysWithPrefix, readKeys, unambiguous } =
+    await import('../cli/operations/delete-keys.js');
   const options = { deadlineMs: flags.timeout };
   if (flags.stdin) {
     const keys = readKeys(process.stdin, flags.null ? 'zero' : 'newline');
-    return await deleteKeys(client, flags.null ? keys : unambiguous(client, keys, options), options);
+    return await deleteKeys(
+      client,
+      flags.null ? keys : unambiguous(client, keys, options),
+      options,
+    );
   }
   if (flags.prefix === undefined) return await deleteKeys(client, typed, options);
   return await deleteKeys(client, keysWithPrefix(client, flags.prefix, options), options);

@@ -45,14 +45,17 @@ export default class Scan extends VerbCommand {
           if (this.output.isJson) items.push(itemToJson(item, options.isKeysOnly));
           else if (flags.null) this.output.bytes(zeroTerminated(item.key));
           else {
-this.output.line(scanLine(item, options.isKeysOnly));
-hasEscapes ||= scanKey(item.key) !== item.key;
-}
+            this.output.line(scanLine(item, options.isKeysOnly));
+            hasEscapes ||= scanKey(item.key) !== item.key;
+          }
         }
       }
     });
     if (count === 0 && this.output.isTerminal) this.output.note(whyEmpty(options));
-    if (hasEscapes && !this.output.isTerminal) this.output.note('control characters in keys were escaped; --keys --null and --json give exact keys');
+    if (hasEscapes && !this.output.isTerminal)
+      this.output.note(
+        'control characters in keys were escaped; --keys --null and --json give exact keys',
+      );
     this.output.success({ items });
   }
 }

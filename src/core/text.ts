@@ -104,5 +104,7 @@ export function shellQuote(word: string): string {
 
 export function commandLine(words: readonly string[]): string {
   // In quotes, an argument cannot be mistaken for the start of another command.
-  return words.map((word, at) => (at > 0 && word === 'omnikv' ? `'${word}'` : shellQuote(word))).join(' ');
+  return words
+    .map((word, at) => (at > 0 && word === 'omnikv' ? `'${word}'` : shellQuote(word)))
+    .join(' ');
 }

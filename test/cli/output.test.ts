@@ -141,11 +141,15 @@ describe('a long line', () => {
 it('no control or bidirectional character reaches a terminal, and JSON keeps its meaning', () => {
   const text = 'a\u007f\u009b2J\u009d\u202e\u2066';
   const [plain, json] = [memoryOutput({ isTerminal: true }), memoryOutput({ isJson: true })];
-  plain.output.line(scanLine({ key: text, value: { kind: 'text', value: text }, version: 1 }, false));
+  plain.output.line(
+    scanLine({ key: text, value: { kind: 'text', value: text }, version: 1 }, false),
+  );
   void plain.output.lines(`${text}\n`);
   plain.output.note(text);
   json.output.success({ text });
-  expect(plain.stdout() + plain.stderr() + json.stdout()).not.toMatch(/[\u007f-\u009f\u202e\u2066]/);
+  expect(plain.stdout() + plain.stderr() + json.stdout()).not.toMatch(
+    /[\u007f-\u009f\u202e\u2066]/,
+  );
   expect(JSON.parse(json.stdout())).toEqual({ ok: true, text });
 });
 

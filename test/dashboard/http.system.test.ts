@@ -100,11 +100,14 @@ describe('a page of this dashboard', () => {
     expect(await status('an earlier run')).toBe(403);
   });
 
-  it.each(['localhost:8080', '127.0.0.1', '[::1]:9'])('works through a forward at %s', async (host) => {
-    const headers = [withToken(), `Origin: http://${host}`, JSON_TYPE];
-    expect(await statusOf({ host })).toBe(200);
-    expect(await statusOf({ line: 'POST /api/deeds', host, headers, body: '{}' })).toBe(200);
-  });
+  it.each(['localhost:8080', '127.0.0.1', '[::1]:9'])(
+    'works through a forward at %s',
+    async (host) => {
+      const headers = [withToken(), `Origin: http://${host}`, JSON_TYPE];
+      expect(await statusOf({ host })).toBe(200);
+      expect(await statusOf({ line: 'POST /api/deeds', host, headers, body: '{}' })).toBe(200);
+    },
+  );
 
   it('presses with the token', async () => {
     pressed = [];
@@ -118,8 +121,14 @@ describe('everybody else', () => {
   const refusals: readonly (readonly [string, () => Asked])[] = [
     ['a foreign host', () => ({ host: `evil.example:${port}` })],
     ['a name that begins like localhost', () => ({ host: `localhost.evil.example:${port}` })],
-    ['a page on another local port', () => ({ headers: [withToken(), 'Origin: http://127.0.0.1:1'] })],
-    ['a forwarded port without the token', () => ({ line: 'GET /api/scenes', host: 'localhost:1' })],
+    [
+      'a page on another local port',
+      () => ({ headers: [withToken(), 'Origin: http://127.0.0.1:1'] }),
+    ],
+    [
+      'a forwarded port without the token',
+      () => ({ line: 'GET /api/scenes', host: 'localhost:1' }),
+    ],
     ['two hosts', () => ({ headers: [`Host: 127.0.0.1:${port}`] })],
     [
       'a foreign host, with the token',

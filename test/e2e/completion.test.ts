@@ -17,7 +17,8 @@ beforeAll(async () => {
   mkdirSync(bin);
   symlinkSync(RUN_JS, `${bin}/omnikv`);
   await cluster.ok('start');
-  for (const key of ['user:1', 'user:22', 'hello world', 'a\nb', 'a\u009bb', 'me@home', 'x y:z']) await cluster.ok('put', key, '1');
+  for (const key of ['user:1', 'user:22', 'hello world', 'a\nb', 'a\u009bb', 'me@home', 'x y:z'])
+    await cluster.ok('put', key, '1');
   await cluster.ok('cut', '1-3');
 });
 afterAll(async () => await cluster.dispose());

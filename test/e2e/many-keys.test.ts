@@ -109,7 +109,14 @@ describe('a pipe from scan to del', () => {
 
   it('fails if a line could mean another key, and deletes neither', async () => {
     await put('a\tb', 'a\\tb', 'b\\n\r', 'c\0', '\uFEFFother', 'd');
-    const scans = [['a\t', '--keys'], ['b', '--keys'], ['c', '--keys'], ['\uFEFF', '--keys'], ['d'], ['d', '--keys', '--null']];
+    const scans = [
+      ['a\t', '--keys'],
+      ['b', '--keys'],
+      ['c', '--keys'],
+      ['\uFEFF', '--keys'],
+      ['d'],
+      ['d', '--keys', '--null'],
+    ];
     for (const words of scans) {
       const { stdout: input } = await cluster.run(['scan', ...words]);
       const { status, stderr } = await cluster.run(['del', '--stdin'], { input });

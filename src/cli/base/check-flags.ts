@@ -7,7 +7,9 @@ import { OmnikvError } from '../../core/errors.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 interface Syntax {
-  readonly flags: Readonly<Record<string, { readonly type: string; readonly char?: string; readonly allowNo?: boolean }>>;
+  readonly flags: Readonly<
+    Record<string, { readonly type: string; readonly char?: string; readonly allowNo?: boolean }>
+  >;
   readonly args: Readonly<Record<string, { readonly multiple?: boolean }>>;
 }
 
@@ -34,9 +36,13 @@ export function checkFlags(argv: readonly string[], { flags, args }: Syntax): vo
     } else if (value === undefined) {
       // oclif notices a missing value before `--dir DIR`, but not before `--dir=DIR`.
       if (next.startsWith('--') && next.includes('=') && types.has(next.split('=', 1)[0]!)) {
-        throw new OmnikvError('OMNIKV_USAGE', `${flag} needs a value, but is followed by the flag ${quoteForMessage(next)}`, {
-          suggestions: [`${flag}=VALUE accepts a value that looks like a flag`],
-        });
+        throw new OmnikvError(
+          'OMNIKV_USAGE',
+          `${flag} needs a value, but is followed by the flag ${quoteForMessage(next)}`,
+          {
+            suggestions: [`${flag}=VALUE accepts a value that looks like a flag`],
+          },
+        );
       }
       at += 1;
     }
@@ -44,14 +50,26 @@ export function checkFlags(argv: readonly string[], { flags, args }: Syntax): vo
 }
 
 /** Of grouped short flags, as in `-fn5`, returns the last one. */
-function splitFlag(word: string, types: ReadonlyMap<string, string>): { readonly flag: string; readonly value: string | undefined } {
-  const [, flag = '', value] = /^(--[^=]+)(?:=(.*))?$/s.exec(word) ?? /^(-[^-])(.+)?$/s.exec(word) ?? [];
-  const isGroup = flag.length === 2 && types.get(flag) === 'boolean' && value !== undefined && types.has(`-${value[0]}`);
+function splitFlag(
+  word: string,
+  types: ReadonlyMap<string, string>,
+): { readonly flag: string; readonly value: string | undefined } {
+  const [, flag = '', value] =
+    /^(--[^=]+)(?:=(.*))?$/s.exec(word) ?? /^(-[^-])(.+)?$/s.exec(word) ?? [];
+  const isGroup =
+    flag.length === 2 &&
+    types.get(flag) === 'boolean' &&
+    value !== undefined &&
+    types.has(`-${value[0]}`);
   return isGroup ? splitFlag(`-${value}`, types) : { flag, value };
 }
 
 function takesNoValue(flag: string, value: string, ...more: readonly string[]): OmnikvError {
-  return new OmnikvError('OMNIKV_USAGE', `${flag} takes no value, but got ${quoteForMessage(value)}`, {
-    suggestions: [`write ${flag} alone, or omit it`, ...more],
-  });
+  return new OmnikvError(
+    'OMNIKV_USAGE',
+    `${flag} takes no value, but got ${quoteForMessage(value)}`,
+    {
+      suggestions: [`write ${flag} alone, or omit it`, ...more],
+    },
+  );
 }

@@ -83,7 +83,8 @@ export async function* readKeys(
   for await (const line of readLines(stream, { end, limitBytes: 2 * MAX_KEY_BYTES })) {
     if (line.kind !== 'text') throw wrongKey(line.number, REASONS[line.kind]);
     if (line.text === '') continue;
-    if (end === 'newline' && line.text.endsWith('\0')) throw wrongKey(line.number, 'it ends with a zero byte; add --null');
+    if (end === 'newline' && line.text.endsWith('\0'))
+      throw wrongKey(line.number, 'it ends with a zero byte; add --null');
     const violation = checkKey(line.text);
     if (violation !== undefined) throw wrongKey(line.number, violation.message);
     yield line.text;
@@ -94,7 +95,11 @@ export async function* readKeys(
  * Lines are keys as they stand, but scan escapes control characters. This rejects a line that scan
  * prints for another stored key, because the line could mean either key.
  */
-export async function* unambiguous(client: Client, lines: Keys, options: DeleteOptions): AsyncGenerator<string, void> {
+export async function* unambiguous(
+  client: Client,
+  lines: Keys,
+  options: DeleteOptions,
+): AsyncGenerator<string, void> {
   for await (const line of lines) {
     const other = /[\\\t]/.test(line) ? await keyPrintedAs(client, line, options) : undefined;
     if (other !== undefined) {
@@ -107,15 +112,25 @@ export async function* unambiguous(client: Client, lines: Keys, options: DeleteO
   }
 }
 
-async function keyPrintedAs(client: Client, line: string, options: DeleteOptions): Promise<string | undefined> {
+async function keyPrintedAs(
+  client: Client,
+  line: string,
+  options: DeleteOptions,
+): Promise<string | undefined> {
   const [printed = ''] = line.split('\t', 1);
   if (printed !== line && checkKey(printed) === undefined) {
-    const { found } = await client.send({ kind: 'get', key: printed, consistency: 'linearizable' }, options);
+    const { found } = await client.send(
+      { kind: 'get', key: printed, consistency: 'linearizable' },
+      options,
+    );
     if (found !== undefined && scanLine({ ...found, key: printed }, false) === line) return printed;
   }
   // Any of the escapes may be the first that stands for a control character.
-  for (const { index, 1: letter, 2: hex = '' } of printed.matchAll(/\\(?:([tn])|[xu]((?<=x)[\da-f]{2}|[\da-f]{4}))/g)) {
-    const character = letter === undefined ? String.fromCharCode(parseInt(hex, 16)) : letter === 't' ? '\t' : '\n';
+  for (const { index, 1: letter, 2: hex = '' } of printed.matchAll(
+    /\\(?:([tn])|[xu]((?<=x)[\da-f]{2}|[\da-f]{4}))/g,
+  )) {
+    const character =
+      letter === undefined ? String.fromCharCode(parseInt(hex, 16)) : letter === 't' ? '\t' : '\n';
     const prefix = printed.slice(0, index) + character;
     if (scanKey(character) === character) continue;
     for await (const key of keysWithPrefix(client, prefix, options)) {

@@ -83,7 +83,10 @@ function toLine(number: number, bytes: Buffer | undefined, end: keyof typeof END
  * contains that pair, so a reader cannot mistake the entry for another one.
  */
 export function zeroTerminated(text: string): Buffer {
-  return Buffer.from(`${Buffer.from(text).toString('latin1').replaceAll('\0', '\xc0\x80')}\0`, 'latin1');
+  return Buffer.from(
+    `${Buffer.from(text).toString('latin1').replaceAll('\0', '\xc0\x80')}\0`,
+    'latin1',
+  );
 }
 
 function withZeros(bytes: Buffer): Buffer {

@@ -99,6 +99,8 @@ export class ShellRun {
       await this.#report(number, { column: parsed.column }, undefined, failed(parsed.error));
       return true;
     }
+    if (parsed.warning !== undefined)
+      this.#options.output.warn(`line ${number}, ${parsed.warning}`);
     await this.#operation(number, parsed.operation);
     return true;
   }

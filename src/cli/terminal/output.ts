@@ -43,8 +43,11 @@ export interface Drawing {
 /** A quoted word, which is the user's text. An apostrophe within a word does not begin one. */
 const QUOTED = /(?<!\S)(?:\$'(?:\\.|[^'\\])*'|'[^']*'(?:\\''[^']*')*|"(?:\\.|[^"\\])*")/g;
 /** The start of a command that acts on a cluster. */
-const CLUSTER_COMMAND = /(?<![^\s(`])omnikv (?!help|explain|check|clusters|completion|demo|simulate)(?=[a-z])/;
+const CLUSTER_COMMAND =
+  /(?<![^\s(`])omnikv (?!help|explain|check|clusters|completion|demo|simulate)(?=[a-z])/;
 const QUOTED_OR_COMMAND = new RegExp(`(${QUOTED.source})|${CLUSTER_COMMAND.source}`, 'g');
+
+const MAX_WARNINGS = 20;
 
 const COLOURS = { red: 31, green: 32, yellow: 33, dim: 2, bold: 1 } as const;
 export type Colour = keyof typeof COLOURS;
@@ -54,6 +57,7 @@ export class Output {
   readonly #options: Required<Omit<OutputOptions, 'directory'>>;
   readonly #directory: string | undefined;
   readonly #notes: string[] = [];
+  #warningCount = 0;
 
   constructor(options: OutputOptions) {
     const { stdout, stderr, env: environment } = process;
@@ -141,6 +145,14 @@ export class Output {
     }
   }
 
+  /** Goes to standard error even under --json, so that the results stay the same. */
+  warn(text: string): void {
+    this.#warningCount += 1;
+    if (this.#warningCount > MAX_WARNINGS + 1) return;
+    const shown = this.#warningCount > MAX_WARNINGS ? 'further warnings are not shown' : text;
+    this.#options.stderr.write(`warning: ${printable(shown)}\n`);
+  }
+
   failure(error: OmnikvError, answer: JsonObject = {}): void {
     if (this.isJson) {
       const { code, message, exit } = error;
@@ -203,7 +215,11 @@ export class Output {
 
 /** JSON.stringify alone leaves characters that a terminal executes, such as U+009B. */
 export function toJson(value: unknown): string {
-  return escapeControls(JSON.stringify(value, (_key, item: unknown) => typeof item === 'bigint' ? item.toString() : item));
+  return escapeControls(
+    JSON.stringify(value, (_key, item: unknown) =>
+      typeof item === 'bigint' ? item.toString() : item,
+    ),
+  );
 }
 
 export function quoteForMessage(text: string, limit = 60): string {

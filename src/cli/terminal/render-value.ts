@@ -54,7 +54,10 @@ export function writeValue(output: Output, value: Value): void {
 
 /** A key on one line. A leading U+FEFF is escaped because readers drop it as a byte-order mark. */
 export function scanKey(key: string): string {
-  return printable(key).replaceAll('\t', '\\t').replaceAll('\n', '\\n').replace(/^\uFEFF/, '\\ufeff');
+  return printable(key)
+    .replaceAll('\t', '\\t')
+    .replaceAll('\n', '\\n')
+    .replace(/^\uFEFF/, '\\ufeff');
 }
 
 /** One item of a scan: key and value, separated by a tab. */

@@ -38,7 +38,9 @@ export function formatOperation(operation: KeyOperation): string {
   flags.unshift(...kinds.flatMap((kind) => KIND_FLAGS[kind]));
   // '--node=2' is a flag even in quotes.
   const needsDashes = words.some((word) => /^['"]--/.test(word));
-  return [verb.name, ...(needsDashes ? [...flags, '--', ...words] : [...words, ...flags])].join(' ');
+  return [verb.name, ...(needsDashes ? [...flags, '--', ...words] : [...words, ...flags])].join(
+    ' ',
+  );
 }
 
 function toWords(value: FieldValue | undefined): readonly string[] {

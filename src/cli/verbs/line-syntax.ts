@@ -18,6 +18,9 @@ export interface Word {
   readonly isQuoted: boolean;
   /** The text before its first quote or backslash. */
   readonly plain?: string;
+  /** The position of its first backslash that was probably meant literally, but was dropped. */
+  readonly lostBackslashAt?: number | undefined;
+  readonly isBeforeComment?: boolean;
 }
 
 export type Statement = readonly Word[];
@@ -47,6 +50,7 @@ export function splitLine(line: string): readonly Statement[] {
   for (;;) {
     while (line[at] === ' ' || line[at] === '\t') at += 1;
     const first = line[at];
+    if (first === '#' && words.length > 0) words.push({ ...words.pop()!, isBeforeComment: true });
     if (first === undefined || first === '#') break;
     if (first === ';') {
       if (words.length > 0) statements.push(words);
@@ -65,6 +69,7 @@ export function splitLine(line: string): readonly Statement[] {
 function readWord(line: string, start: number): { readonly word: Word; readonly end: number } {
   let text = '';
   let plain: string | undefined;
+  let lostBackslashAt: number | undefined;
   let at = start;
   for (;;) {
     const plainEnd = endOfPlain(line, at);
@@ -72,10 +77,22 @@ function readWord(line: string, start: number): { readonly word: Word; readonly 
     at = plainEnd;
     plain ??= text;
     const piece = readSpecial(line, at);
-    if (piece === undefined) return { word: { text, at: start, isQuoted: at > start + plain.length, plain }, end: at };
+    if (piece === undefined)
+      return {
+        word: { text, at: start, isQuoted: at > start + plain.length, plain, lostBackslashAt },
+        end: at,
+      };
+    lostBackslashAt ??= lostBackslash(line, at, at === start);
     text += piece.text;
     at = piece.end;
   }
+}
+
+/** Finds a backslash that escapes an ordinary character, or that follows a drive as in "C:\new". */
+function lostBackslash(line: string, at: number, isWordStart: boolean): number | undefined {
+  if (/^"[A-Za-z]:\\[^\\]/.test(line.slice(at, at + 5))) return at + 3;
+  const special = ` \t;'"\\${isWordStart ? '#{-' : ''}`;
+  return line[at] === '\\' && !special.includes(line[at + 1]!) ? at : undefined;
 }
 
 function endOfPlain(line: string, start: number): number {

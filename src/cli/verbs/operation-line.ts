@@ -9,6 +9,7 @@ import type { Statement } from './line-syntax.js';
 import { parseObject } from './operation-object.js';
 import { parseStatement } from './statement.js';
 import type { KeyOperation } from './index.js';
+import { quoteForMessage } from '../terminal/output.js';
 
 export interface BadLine {
   readonly kind: 'bad';
@@ -18,7 +19,8 @@ export interface BadLine {
 }
 
 export type ParsedOperation =
-  { readonly kind: 'operation'; readonly operation: KeyOperation } | BadLine;
+  | { readonly kind: 'operation'; readonly operation: KeyOperation; readonly warning?: string }
+  | BadLine;
 
 type SplitOperations =
   { readonly kind: 'statements'; readonly statements: readonly (Statement | 'object')[] } | BadLine;
@@ -46,8 +48,14 @@ export function splitOperations(line: string): SplitOperations {
 
 export function parseOperation(line: string, statement: Statement | 'object'): ParsedOperation {
   return attempt(line, () => {
-    const operation = statement === 'object' ? parseObject(line) : parseStatement(statement);
-    return { kind: 'operation', operation };
+    if (statement === 'object') return { kind: 'operation', operation: parseObject(line) };
+    const operation = parseStatement(statement);
+    const word = statement.find(({ lostBackslashAt }) => lostBackslashAt !== undefined);
+    if (word === undefined) return { kind: 'operation', operation };
+    const warning =
+      `column ${columnOf(line, word.lostBackslashAt!)}: a backslash was dropped, so the word is ` +
+      `${quoteForMessage(word.text)}; to keep it, put the word in single quotes or write \\\\`;
+    return { kind: 'operation', operation, warning };
   });
 }
 

@@ -50,7 +50,8 @@ function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
     const [, flag = '', value] = /^([^=]*)(?:=([^]*))?$/.exec(word.text) ?? [];
     const name = isFlag ? flagName(verb, flag) : undefined;
     // `--name='two words'` is one word, and a flag: what is quoted is its value.
-    const isAssignment = /^--[a-z-]+=/.test(word.text) || (name !== undefined && word.plain?.includes('=') === true);
+    const isAssignment =
+      /^--[a-z-]+=/.test(word.text) || (name !== undefined && word.plain?.includes('=') === true);
     const isQuoted = word.isQuoted && !isAssignment;
     if (!isFlag || isQuoted) {
       words.push(word);
@@ -62,15 +63,16 @@ function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
     }
     if (name === undefined) throw unknownFlag(word, verb);
     if (verb.flags[name]!.type === 'switch') {
-      if (value !== undefined) throw new LineError(word.at, `${flag} takes no value`, [`write ${flag} alone, or omit it`]);
+      if (value !== undefined)
+        throw new LineError(word.at, `${flag} takes no value`, [`write ${flag} alone, or omit it`]);
       flags.set(name, word);
       continue;
     }
     const given = value === undefined ? typed[++at] : { ...word, text: value };
-    if (given === undefined) throw usage(word, verb, `${flag} needs a value`);
+    if (given === undefined) throw missing(word, verb, `${flag} needs a value`);
     flags.set(name, given);
   }
-  checkCount(verbWord, verb, words);
+  checkCount(verbWord, verb, words, typed.at(-1));
   return readWords(verb, words, flags);
 }
 
@@ -89,7 +91,7 @@ function unknownFlag(word: Word, verb: Verb): LineError {
   return new LineError(word.at, `there is no flag ${quoteForMessage(word.text)} here`, next);
 }
 
-function checkCount(verbWord: Word, verb: Verb, words: readonly Word[]): void {
+function checkCount(verbWord: Word, verb: Verb, words: readonly Word[], last?: Word): void {
   const args = Object.entries(verb.args);
   const extra = args.at(-1)?.[1].type === 'keys' ? undefined : words[args.length];
   if (extra !== undefined) {
@@ -98,10 +100,17 @@ function checkCount(verbWord: Word, verb: Verb, words: readonly Word[]): void {
   }
   const absent = args.slice(words.length).filter(([, { isRequired }]) => isRequired);
   if (absent.length === 0) return;
-  const missing = absent.map(([name]) => name.toUpperCase()).join(' and ');
-  throw usage(words.at(-1) ?? verbWord, verb, `${verbWord.text} needs ${missing}`);
+  const names = absent.map(([name]) => name.toUpperCase()).join(' and ');
+  throw missing(
+    last?.isBeforeComment === true ? last : (words.at(-1) ?? verbWord),
+    verb,
+    `${verbWord.text} needs ${names}`,
+  );
 }
 
-function usage(word: Word, verb: Verb, message: string): LineError {
-  return new LineError(word.at, message, [usageOf(verb)]);
+/** `word` is the last word of the statement. */
+function missing(word: Word, verb: Verb, message: string): LineError {
+  if (word.isBeforeComment !== true) return new LineError(word.at, message, [usageOf(verb)]);
+  const next = "put quotes around a word that begins with #: '#ff0000'";
+  return new LineError(word.at, `${message}; # began a comment`, [next, usageOf(verb)]);
 }

@@ -165,7 +165,12 @@ export function keyCommand(
 ): string {
   // An argument ends at a zero byte, so only the line syntax can name such a key. It has no --meta.
   if (words.some((word) => word.includes('\0'))) {
-    const line = [verb, ...flags.filter((flag) => flag !== '--meta'), '--', ...words.map(quoteWord)];
+    const line = [
+      verb,
+      ...flags.filter((flag) => flag !== '--meta'),
+      '--',
+      ...words.map(quoteWord),
+    ];
     return commandLine(['omnikv', 'shell', '-c', line.join(' ')]);
   }
   const hasDash = words.some((word) => word.startsWith('-'));

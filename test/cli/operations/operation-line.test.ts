@@ -66,6 +66,26 @@ describe('a line of words', () => {
     });
   });
 
+  it.each([
+    ['put a D:\\data\\old', 9, 'D:dataold'],
+    ['put a x\\-y', 8, 'x-y'],
+    ['put a "D:\\temp"', 10, 'D:\temp'],
+  ])('warns that %s loses a backslash, and keeps its result', (line, column, value) => {
+    expect(changeOf(line)).toEqual(put('a', text(value)));
+    const warning = new RegExp(`^column ${column}: a backslash .* single quotes`);
+    expect(parseOperationLine(line)).toHaveProperty('warning', expect.stringMatching(warning));
+  });
+
+  it.each(['x\\ y', 'x\\\\y', '\\#1', `'D:\\data'`, '"x\\ny"', `it\\'s`])(
+    'does not warn about %s',
+    (word) => {
+      expect(parseOperationLine(`put a ${word}`)).toEqual({
+        kind: 'operation',
+        operation: expect.anything() as unknown,
+      });
+    },
+  );
+
   it('is nothing where it is blank or a comment', () => {
     for (const line of ['', '  ', '# put a 5']) expect(parseOperationLine(line)).toBeUndefined();
   });
@@ -73,6 +93,10 @@ describe('a line of words', () => {
   it.each([
     ['putt a 5', 1, /no operation "putt"/, /put/],
     ['put a', 5, /put needs VALUE/, /put KEY VALUE/],
+    ['put a #ff0000', 5, /needs VALUE; # began a comment/, /quotes/],
+    ['put a --text #1', 7, /# began a comment/, /quotes/],
+    ['get #a', 1, /needs KEY; # began a comment/, /quotes/],
+    ['get a --default #1', 7, /needs a value; # began a comment/, /quotes/],
     ['put a 5 6', 9, /one word too many/, /quotes/],
     ['put a 18446744073709551616', 7, /too large/, /--text/],
     ['put a -1', 7, /no flag "-1"/, /quotes/],
@@ -153,7 +177,10 @@ describe('an object', () => {
 });
 
 describe('what is written is read back', () => {
-  const key = fc.oneof(fc.string({ unit: 'binary', minLength: 1, maxLength: 20 }), fc.constantFrom('--node=2', '--text', '--', '-'));
+  const key = fc.oneof(
+    fc.string({ unit: 'binary', minLength: 1, maxLength: 20 }),
+    fc.constantFrom('--node=2', '--text', '--', '-'),
+  );
   const number = fc.bigInt({ min: 0n, max: MAX_U64 });
   const value: fc.Arbitrary<Value> = fc.oneof(
     number.map(u64),
