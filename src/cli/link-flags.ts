@@ -4,9 +4,8 @@
 
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
-import { parseByteRate } from './base/byte-rate.js';
+import { parseByteRate, parsePercent } from './base/units.js';
 import { durationFlag } from './base/flags.js';
-import { parsePercent } from './base/percent.js';
 
 /** The argument LINK…, as many as are typed. */
 export function linksArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {

@@ -3,14 +3,20 @@
  * one for a quarter of an hour.
  */
 
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Cluster } from '../core/cluster/index.js';
 import { commandLine } from '../core/text.js';
 import type { Interruption } from './terminal/interruption.js';
 import type { JsonObject, Output } from './terminal/output.js';
 import { openPastEvents } from './views/read-past-events.js';
+import { browserOpeners } from '../core/platform/system.js';
+
+/** An opener exits at once, or becomes the browser and keeps running. */
+const OPENER_TIMEOUT_MS = 2_000;
 
 export interface ShowOptions {
   readonly cluster: Cluster;
@@ -57,8 +63,16 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   return { url, port };
 }
 
+/** Every user of the machine can read `url` in the list of processes. */
 async function open(url: string, output: Output): Promise<void> {
-  const { openBrowser } = await import('./open-browser.js');
-  const problem = await openBrowser(url);
-  if (problem !== undefined) output.note(`no browser was opened: ${problem}`);
+  const openers = browserOpeners();
+  for (const opener of openers) {
+    // The browser is detached so that Ctrl-C in this terminal does not reach it.
+    const child = spawn(opener, [url], { stdio: 'ignore', detached: true });
+    child.unref();
+    const status = once(child, 'exit').then(([code]: unknown[]) => code, () => 1);
+    if ((await Promise.race([status, sleep(OPENER_TIMEOUT_MS, 0)])) === 0) return;
+  }
+  const problem = openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} found none`;
+  output.note(`no browser was opened: ${problem}`);
 }

@@ -2,9 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { parseByteRate } from '../../src/cli/base/byte-rate.js';
+import { parseByteRate, parsePercent } from '../../src/cli/base/units.js';
 import { shapeOf } from '../../src/cli/link-shape.js';
-import { parsePercent } from '../../src/cli/base/percent.js';
 import { formatByteRate, formatPercent } from '../../src/core/text.js';
 
 describe('a percentage', () => {

@@ -9,7 +9,7 @@ import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   DEFAULT_START_TIMEOUT_MS,
 } from '../../core/limits.js';
-import { parseDuration } from './duration.js';
+import { parseDuration } from './units.js';
 import { parseWholeNumber } from './value-argument.js';
 
 export const durationFlag = custom<number>({

@@ -31,17 +31,6 @@ interface Piece {
   readonly end: number;
 }
 
-const JSON_ESCAPES: Readonly<Record<string, string>> = {
-  '"': '"',
-  '\\': '\\',
-  '/': '/',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-};
-
 /** Throws LineError. */
 export function splitLine(line: string): readonly Statement[] {
   const statements: Word[][] = [];
@@ -129,15 +118,16 @@ function readEscaped(line: string, at: number): Piece {
 }
 
 function readDoubleQuoted(line: string, open: number): Piece {
+  const special = /["\\]/g;
+  const lastQuote = line.lastIndexOf('"');
   let text = '';
-  let at = open + 1;
-  for (;;) {
-    const quote = line.indexOf('"', at);
-    if (quote === -1) throw unclosed(open, '"');
-    const backslash = line.slice(at, quote).indexOf('\\');
-    if (backslash === -1) return { text: text + line.slice(at, quote), end: quote + 1 };
-    text += line.slice(at, at + backslash);
-    const escape = readJsonEscape(line, at + backslash);
+  for (let at = open + 1; ; ) {
+    special.lastIndex = at;
+    const found = special.exec(line)?.index;
+    if (found === undefined || found > lastQuote) throw unclosed(open, '"');
+    text += line.slice(at, found);
+    if (line[found] === '"') return { text, end: found + 1 };
+    const escape = readJsonEscape(line, found);
     text += escape.text;
     at = escape.end;
   }
@@ -145,12 +135,8 @@ function readDoubleQuoted(line: string, open: number): Piece {
 
 function readJsonEscape(line: string, at: number): Piece {
   const letter = line[at + 1] ?? '';
-  const plain = JSON_ESCAPES[letter];
-  if (plain !== undefined) return { text: plain, end: at + 2 };
-  const digits = line.slice(at + 2, at + 6);
-  if (letter === 'u' && /^[0-9A-Fa-f]{4}$/.test(digits)) {
-    return { text: String.fromCharCode(Number.parseInt(digits, 16)), end: at + 6 };
-  }
+  const escape = /^\\(?:["\\/bfnrt]|u[\dA-Fa-f]{4})/.exec(line.slice(at, at + 6))?.[0];
+  if (escape !== undefined) return { text: JSON.parse(`"${escape}"`) as string, end: at + escape.length };
   throw new LineError(at, `\\${letter} is not an escape between double quotes`, [
     'the escapes are those of JSON: \\" \\\\ \\n \\t \\u0041; single quotes have none',
   ]);
@@ -164,9 +150,7 @@ function unclosed(at: number, quote: string): LineError {
 
 /** The place in a line as people count it: characters, from 1. */
 export function columnOf(line: string, at: number): number {
-  let column = 1;
-  for (const character of line.slice(0, at)) column += character.length === 0 ? 0 : 1;
-  return column;
+  return Array.from(line.slice(0, at)).length + 1;
 }
 
 /** A word as it is written in a line. */
