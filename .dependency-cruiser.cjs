@@ -82,6 +82,7 @@ const ROOMS = {
   dashboard: {
     core: [room('admin'), room('cluster'), room('client'), room('platform')],
     node: ['.*'],
+    packages: ['execa'],
   },
   testing: {
     core: [

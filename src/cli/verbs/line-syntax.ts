@@ -119,12 +119,11 @@ function readEscaped(line: string, at: number): Piece {
 
 function readDoubleQuoted(line: string, open: number): Piece {
   const special = /["\\]/g;
-  const lastQuote = line.lastIndexOf('"');
   let text = '';
   for (let at = open + 1; ; ) {
     special.lastIndex = at;
     const found = special.exec(line)?.index;
-    if (found === undefined || found > lastQuote) throw unclosed(open, '"');
+    if (found === undefined) throw unclosed(open, '"');
     text += line.slice(at, found);
     if (line[found] === '"') return { text, end: found + 1 };
     const escape = readJsonEscape(line, found);

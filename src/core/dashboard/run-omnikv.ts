@@ -5,13 +5,12 @@
  * way. Nothing of its environment names another cluster.
  */
 
-import { spawn } from 'node:child_process';
+import { execa } from 'execa';
 
 import type { CommandEnd } from './deeds.js';
 
 /** Longer than any command that a page may run waits by itself. */
-const PATIENCE_MS = 120_000;
-const MAX_OUTPUT_LENGTH = 64 * 1024;
+const TIMEOUT_MS = 120_000;
 
 export interface RunOptions {
   /** `bin/run.js`. */
@@ -25,26 +24,16 @@ export async function runOmnikv(
   { entry, directory }: RunOptions,
   words: readonly string[],
 ): Promise<CommandEnd> {
-  const environment = { ...process.env, NO_COLOR: '1', OMNIKV_DIR: directory };
-  const child = spawn(process.execPath, [entry, ...words], {
+  const result = await execa(process.execPath, [entry, ...words], {
     cwd: directory,
-    env: environment,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { NO_COLOR: '1', OMNIKV_DIR: directory },
+    stdin: 'ignore',
     detached: true,
-    timeout: PATIENCE_MS,
+    timeout: TIMEOUT_MS,
     killSignal: 'SIGKILL',
+    reject: false,
   });
-  const texts = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr'] as const) {
-    child[name].setEncoding('utf8').on('data', (chunk: string) => {
-      // The error comes last.
-      texts[name] = (texts[name] + chunk).slice(-MAX_OUTPUT_LENGTH);
-    });
-  }
-  return await new Promise((resolve) => {
-    child.on('error', ({ message }) => {
-      resolve({ status: undefined, stdout: '', stderr: `omnikv cannot be run: ${message}` });
-    });
-    child.on('close', (status) => resolve({ status: status ?? undefined, ...texts }));
-  });
+  const { exitCode: status, signal, stdout, stderr, originalMessage } = result;
+  if (status !== undefined || signal !== undefined) return { status, stdout, stderr };
+  return { status, stdout: '', stderr: `omnikv cannot be run: ${originalMessage}` };
 }

@@ -11,7 +11,7 @@ import type { Deed } from './scene.js';
 export const TEST_FILE_NAME = 'omnikv.test.ts';
 
 /** For what is put right at the end, on a slow machine. */
-const PATIENCE_MS = 120_000;
+const RECOVERY_TIMEOUT_MS = 120_000;
 
 /** `nodeCount`: of the cluster that the test starts. */
 export function testFileOf(deeds: readonly Deed[], nodeCount: number): string {
@@ -31,7 +31,7 @@ export function testFileOf(deeds: readonly Deed[], nodeCount: number): string {
     "import { startCluster } from 'omnikv/testing';",
     "import { onTestFinished, test } from 'vitest';",
     '',
-    `test('no write is lost', { timeout: ${inGroups(lastMs + PATIENCE_MS)} }, async () => {`,
+    `test('no write is lost', { timeout: ${inGroups(lastMs + RECOVERY_TIMEOUT_MS)} }, async () => {`,
     `  const cluster = await startCluster({ nodes: ${nodeCount}, record: true });`,
     '  onTestFinished(async () => await cluster.close());',
     '  const kv = await cluster.connect();',
