@@ -39,7 +39,9 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   const { signal } = options.interruption;
   const { Dashboard } = await import('../core/dashboard/index.js');
   const dashboard = await Dashboard.open({
-    ...{ cluster, port: options.port, isDemo },
+    cluster,
+    port: options.port,
+    isDemo,
     pageDirectory: join(root, 'dist', 'page'),
     entry: join(root, 'bin', 'run.js'),
     readPast: await openPastEvents(cluster),
@@ -70,9 +72,13 @@ async function open(url: string, output: Output): Promise<void> {
     // The browser is detached so that Ctrl-C in this terminal does not reach it.
     const child = spawn(opener, [url], { stdio: 'ignore', detached: true });
     child.unref();
-    const status = once(child, 'exit').then(([code]: unknown[]) => code, () => 1);
+    const status = once(child, 'exit').then(
+      ([code]: unknown[]) => code,
+      () => 1,
+    );
     if ((await Promise.race([status, sleep(OPENER_TIMEOUT_MS, 0)])) === 0) return;
   }
-  const problem = openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} found none`;
+  const problem =
+    openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} found none`;
   output.note(`no browser was opened: ${problem}`);
 }

@@ -29,7 +29,11 @@ export default class Dashboard extends ClusterCommand {
     interruption.begin();
     try {
       const answer = await showDashboard({
-        ...{ output, interruption, cluster, port: flags.port, opensBrowser: !flags['no-open'] },
+        output,
+        interruption,
+        cluster,
+        port: flags.port,
+        opensBrowser: !flags['no-open'],
         root: this.config.root,
         isDemo: false,
         farewell: 'the cluster goes on',

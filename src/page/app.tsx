@@ -40,7 +40,18 @@ export function App({ server }: { readonly server: Server }): JSX.Element {
     setPastMs(atMs === undefined || atMs >= latest.atMs ? undefined : atMs);
   };
   const isLive = pastMs === undefined;
-  return <Cluster {...{ server, watched, scene, isLive, look, notice, act, fail }} />;
+  return (
+    <Cluster
+      server={server}
+      watched={watched}
+      scene={scene}
+      isLive={isLive}
+      look={look}
+      notice={notice}
+      act={act}
+      fail={fail}
+    />
+  );
 }
 
 function Waiting({ watched }: { readonly watched: Watched }): JSX.Element {
@@ -84,21 +95,37 @@ function Cluster(props: ClusterProps): JSX.Element {
     <>
       <Top watched={watched} scene={scene} isLive={isLive} />
       <main>
-        {watched.isDemo && <Tour scene={watched.scenes.at(-1) ?? scene} {...{ canAct, act }} />}
+        {watched.isDemo && (
+          <Tour scene={watched.scenes.at(-1) ?? scene} canAct={canAct} act={act} />
+        )}
         <Stage
-          {...{ scene, selected, notice, canAct, onAct }}
-          {...{ onSelect: select, onOpen: open, onHelp: help }}
+          scene={scene}
+          selected={selected}
+          notice={notice}
+          canAct={canAct}
+          onAct={onAct}
+          onSelect={select}
+          onOpen={open}
+          onHelp={help}
         />
         <aside>
-          <SelectionCard {...{ picture, selected, canAct, onAct }}>
+          <SelectionCard picture={picture} selected={selected} canAct={canAct} onAct={onAct}>
             {selected.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
           </SelectionCard>
-          <Writers {...{ server, scene, canAct, fail }} />
-          <Deeds {...{ server, fail, deeds: watched.deeds, canSave: watched.contact === 'here' }} />
+          <Writers server={server} scene={scene} canAct={canAct} fail={fail} />
+          <Deeds
+            server={server}
+            fail={fail}
+            deeds={watched.deeds}
+            canSave={watched.contact === 'here'}
+          />
         </aside>
         <div class="wide" ref={ref}>
           <TimeLine
-            {...{ scenes: watched.scenes, shown: scene, isLive, onLook: look }}
+            scenes={watched.scenes}
+            shown={scene}
+            isLive={isLive}
+            onLook={look}
             width={plotWidth(size.width)}
           />
         </div>
@@ -136,7 +163,7 @@ function Top({ watched: { contact, directory }, scene, isLive }: TopProps): JSX.
     : `${timeText(scene.atMs)}: ${asSentence(scene.sentence)}`;
   return (
     <>
-      <Header {...{ directory, health, sentence }}>
+      <Header directory={directory} health={health} sentence={sentence}>
         <button type="button" class="theme" title={`Colours: ${theme}`} onClick={change}>
           <svg viewBox="0 0 16 16" aria-hidden="true">
             <circle cx="8" cy="8" r="6" />
@@ -237,7 +264,9 @@ function Deeds({ server, deeds, canSave, fail }: DeedsProps): JSX.Element {
   };
   return (
     <DeedsCard
-      {...{ deeds, copied, canSave }}
+      deeds={deeds}
+      copied={copied}
+      canSave={canSave}
       onCopy={(deed) => void copy(deed).catch(fail)}
       onSave={() => void save().catch(fail)}
     />

@@ -48,9 +48,11 @@ export function Stage(props: StageProps): JSX.Element {
   return (
     <section class="card stage" aria-label="Cluster">
       <div class={isLarge ? 'field large' : 'field'} ref={ref} {...hand}>
-        {size.width > 0 && <Graph {...{ scene, field: size, selected, focused, knife }} />}
+        {size.width > 0 && (
+          <Graph scene={scene} field={size} selected={selected} focused={focused} knife={knife} />
+        )}
       </div>
-      <ItemList {...{ picture: scene.picture, selected, onFocus: focus, onOpen }} />
+      <ItemList picture={scene.picture} selected={selected} onFocus={focus} onOpen={onOpen} />
       <div class="bar">
         <Message {...props} crossed={knife && namesCrossed(layout, knife)} />
         <ActionButtons

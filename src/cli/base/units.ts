@@ -42,7 +42,8 @@ export function parsePercent(text: string): number {
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: isBare ? [`write ${text}%`] : [] });
 }
 
-const UNIT_BYTES = { B: 1,
+const UNIT_BYTES = {
+  B: 1,
   KB: 1e3,
   MB: 1e6,
   GB: 1e9,

@@ -120,7 +120,7 @@ function readEscaped(line: string, at: number): Piece {
 function readDoubleQuoted(line: string, open: number): Piece {
   const special = /["\\]/g;
   let text = '';
-  for (let at = open + 1; ; ) {
+  for (let at = open + 1; ;) {
     special.lastIndex = at;
     const found = special.exec(line)?.index;
     if (found === undefined) throw unclosed(open, '"');
@@ -135,7 +135,8 @@ function readDoubleQuoted(line: string, open: number): Piece {
 function readJsonEscape(line: string, at: number): Piece {
   const letter = line[at + 1] ?? '';
   const escape = /^\\(?:["\\/bfnrt]|u[\dA-Fa-f]{4})/.exec(line.slice(at, at + 6))?.[0];
-  if (escape !== undefined) return { text: JSON.parse(`"${escape}"`) as string, end: at + escape.length };
+  if (escape !== undefined)
+    return { text: JSON.parse(`"${escape}"`) as string, end: at + escape.length };
   throw new LineError(at, `\\${letter} is not an escape between double quotes`, [
     'the escapes are those of JSON: \\" \\\\ \\n \\t \\u0041; single quotes have none',
   ]);

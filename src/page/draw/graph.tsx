@@ -89,7 +89,11 @@ export function Graph(props: GraphProps): JSX.Element {
       {layout.nodes.map(({ pid, look, at }, index) => (
         <NodeDrawing
           key={pid}
-          {...{ look, at, radius: layout.radius, isDense: layout.isDense, width: field.width }}
+          look={look}
+          at={at}
+          radius={layout.radius}
+          isDense={layout.isDense}
+          width={field.width}
           isTop={index === 0 && layout.nodes.length > 2}
           aside={at.y < lowest - 60 ? ASIDE : 0}
           isSelected={isSame(selected, { kind: 'node', pid })}

@@ -111,7 +111,9 @@ function outsiderLook({ pid, standing, learned, state }: NonMemberOverview): Nod
   const isJoining = standing === 'joining';
   const part = learned === undefined ? state : `has ${Math.floor(learned * 100)} %`;
   return {
-    ...{ pid, kind: 'outside', hasQuorum: false },
+    pid,
+    kind: 'outside',
+    hasQuorum: false,
     label: isJoining ? 'joins' : 'removed',
     note: isJoining ? part : state,
   };

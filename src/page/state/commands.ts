@@ -75,11 +75,15 @@ function memberActions(
   const canLead = hasOthers && node.state === 'running' && !node.isLeader;
   return [
     {
-      ...{ key: 'i', label: 'Isolate', tone: 'plain' },
+      key: 'i',
+      label: 'Isolate',
+      tone: 'plain',
       words: hasOthers ? ['cut', `${pid}-others`] : undefined,
     },
     {
-      ...{ key: 'l', label: 'Lead', tone: canLead ? 'primary' : 'plain' },
+      key: 'l',
+      label: 'Lead',
+      tone: canLead ? 'primary' : 'plain',
       words: canLead ? ['leader', 'move', String(pid)] : undefined,
     },
   ];

@@ -29,7 +29,11 @@ function shellOf(deleted: (readonly string[])[]) {
   };
   const explain = (error: OmnikvError) => Promise.resolve(error);
   const shell = new ShellRun({
-    ...{ output: memory.output, deadlineMs: 1_000, isTyped: true, open, explain },
+    output: memory.output,
+    deadlineMs: 1_000,
+    isTyped: true,
+    open,
+    explain,
   });
   return { shell, memory };
 }
