@@ -55,6 +55,23 @@ const noPromise = [
   },
 ];
 
+const noDisabledTest = {
+  selector:
+    'MemberExpression[object.name=/^(it|test|describe)$/][property.name=/^(skip|only|todo|fails)$/]',
+  message: 'Every test must run. Use skipIf for a test that needs something optional.',
+};
+const realClock = [
+  ['Date', 'now'],
+  ['performance', 'now'],
+  ['process', 'hrtime'],
+  ['process', 'cpuUsage'],
+  ['nodeClock', 'nowMs'],
+].map(([object, property]) => ({
+  object,
+  property,
+  message: 'A test that reads the clock depends on the speed of the machine. Use until().',
+}));
+
 export default tseslint.config(
   {
     ignores: [
@@ -80,47 +97,52 @@ export default tseslint.config(
   },
   {
     files: ['**/*.ts', '**/*.tsx'],
-    extends: [...tseslint.configs.strictTypeChecked, ...tseslint.configs.stylisticTypeChecked],
-    languageOptions: {
-      parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname },
-    },
+    extends: [...tseslint.configs.strict, ...tseslint.configs.stylistic],
     rules: {
-      '@typescript-eslint/no-explicit-any': 'error',
-      '@typescript-eslint/no-floating-promises': 'error',
       // A class of ours under its public name, and what gets its members from the language's own types.
       '@typescript-eslint/no-empty-object-type': [
         'error',
         { allowInterfaces: 'with-single-extends', allowWithName: '^AsyncDisposable$' },
       ],
-      '@typescript-eslint/switch-exhaustiveness-check': [
-        'error',
-        { considerDefaultExhaustiveForUnions: true },
-      ],
       '@typescript-eslint/consistent-type-imports': [
         'error',
         { fixStyle: 'inline-type-imports', prefer: 'type-imports' },
       ],
-      '@typescript-eslint/consistent-type-definitions': ['error', 'interface'],
-      '@typescript-eslint/restrict-template-expressions': [
-        'error',
-        { allowNumber: true, allowBoolean: true },
-      ],
-      '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
       // `noUncheckedIndexedAccess` makes `!` the honest way to say "this index was checked above".
       '@typescript-eslint/no-non-null-assertion': 'off',
-      '@typescript-eslint/no-unnecessary-condition': [
-        'error',
-        { allowConstantLoopConditions: true },
-      ],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_' }],
-      '@typescript-eslint/prefer-readonly': 'error',
       '@typescript-eslint/unified-signatures': 'off',
       'no-restricted-syntax': ['error', noDefaultExport, noEnum, noInheritance],
     },
   },
   {
+    // Type information takes most of the linter's time, so only the product gets these rules.
     files: ['src/**/*.ts', 'src/**/*.tsx'],
+    extends: [
+      ...tseslint.configs.strictTypeCheckedOnly,
+      ...tseslint.configs.stylisticTypeCheckedOnly,
+    ],
+    languageOptions: {
+      parserOptions: {
+        project: ['tsconfig.build.json', 'tsconfig.page.json'],
+        tsconfigRootDir: import.meta.dirname,
+      },
+    },
     rules: {
+      '@typescript-eslint/switch-exhaustiveness-check': [
+        'error',
+        { considerDefaultExhaustiveForUnions: true },
+      ],
+      '@typescript-eslint/restrict-template-expressions': [
+        'error',
+        { allowNumber: true, allowBoolean: true },
+      ],
+      '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
+      '@typescript-eslint/no-unnecessary-condition': [
+        'error',
+        { allowConstantLoopConditions: true },
+      ],
+      '@typescript-eslint/prefer-readonly': 'error',
       'max-lines-per-function': ['error', { max: 60, skipComments: true, skipBlankLines: true }],
     },
   },
@@ -165,9 +187,11 @@ export default tseslint.config(
   },
   {
     files: ['*.config.ts', 'test/**/*.ts'],
-    rules: {
-      'no-restricted-syntax': ['error', noEnum],
-      '@typescript-eslint/no-confusing-void-expression': 'off',
-    },
+    rules: { 'no-restricted-syntax': ['error', noEnum, noDisabledTest] },
+  },
+  {
+    files: ['test/**/*.ts'],
+    ignores: ['test/support/until.ts'],
+    rules: { 'no-restricted-properties': ['error', ...realClock] },
   },
 );

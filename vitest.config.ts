@@ -7,10 +7,14 @@ import { defineConfig } from 'vitest/config';
 
 import { mutantPlugin } from './test/bugbank/mutant-plugin.js';
 import { MUTANTS } from './test/bugbank/mutants.js';
+import { SlowestFirst } from './test/support/slowest-first.js';
 
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
 const E2E = ['test/e2e/**/*.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
+
+/** Real clusters spend much of their time waiting for disks and timers. */
+const CLUSTER_WORKERS = 3;
 
 const globalSetup = ['test/support/build-dist.ts'];
 
@@ -24,6 +28,7 @@ export default defineConfig({
     // These only catch hangs: a machine that is ten times slower must pass as well.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    sequence: { sequencer: SlowestFirst },
     coverage: {
       provider: 'v8',
       include: ['src/core/**/*.ts'],
@@ -52,7 +57,7 @@ export default defineConfig({
           name: 'system',
           include: SYSTEM,
           globalSetup,
-          maxWorkers: 2,
+          maxWorkers: CLUSTER_WORKERS,
           sequence: { groupOrder: 1 },
         },
       },
@@ -62,7 +67,7 @@ export default defineConfig({
           name: 'e2e',
           include: E2E,
           globalSetup,
-          maxWorkers: 2,
+          maxWorkers: CLUSTER_WORKERS,
           sequence: { groupOrder: 2 },
         },
       },

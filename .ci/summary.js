@@ -1,42 +1,70 @@
 /**
- * Prints what failed and why, then `N passed, N failed`, the sum of vitest's JSON reports, and exits 1
- * unless all is well. The failures stand here because the end of a log is what one is shown of it.
+ * Summarises a CI run: the duration of each step, the slowest test files, the failures, and finally
+ * `N passed, N failed`. Exits with 1 unless tests ran and nothing failed.
  *
- * A file that could not be loaded, or a report that is not there, counts as a failure: no tests is
- * not the same as no failures.
+ * The argument is a directory in which each step has left `NAME.step` with its exit status and
+ * duration, and each test step also Vitest's report, `NAME.json`.
  */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 
+const SLOWEST_FILES = 20;
 const MESSAGE_LINES = 12;
 
-/** @param {string} path */
-function read(path) {
-  try {
-    const report = JSON.parse(readFileSync(path, 'utf8'));
-    const failures = report.testResults
-      .filter((file) => file.status === 'failed')
-      .flatMap((file) => {
-        const tests = file.assertionResults.filter((test) => test.status === 'failed');
-        return tests.length === 0
-          ? [{ name: file.name, message: file.message }]
-          : tests.map((test) => ({
-              name: `${file.name}: ${test.fullName}`,
-              message: test.failureMessages.join('\n'),
-            }));
-      });
-    return { passed: report.numPassedTests, failures };
-  } catch (error) {
-    return { passed: 0, failures: [{ name: path, message: `no report: ${error.message}` }] };
-  }
+const directory = process.argv[2];
+
+function readReport(path) {
+  if (!existsSync(path)) return { numPassedTests: 0, testResults: [] };
+  return JSON.parse(readFileSync(path, 'utf8'));
 }
 
-const reports = process.argv.slice(2).map(read);
-const passed = reports.reduce((sum, report) => sum + report.passed, 0);
-const failures = reports.flatMap((report) => report.failures);
-for (const { name, message } of failures) {
-  const lines = message.split('\n').slice(0, MESSAGE_LINES);
-  process.stdout.write(`\nFAILED ${name}\n${lines.map((line) => `  ${line}\n`).join('')}`);
+/** A file can fail without a failed test, for example when it does not load. */
+function failuresOf(file) {
+  if (file.status !== 'failed') return [];
+  const path = relative('.', file.name);
+  const tests = file.assertionResults.filter((test) => test.status === 'failed');
+  if (tests.length === 0) return [{ name: path, message: file.message }];
+  return tests.map((test) => ({
+    name: `${path}: ${test.fullName}`,
+    message: test.failureMessages.join('\n'),
+  }));
 }
-process.stdout.write(`${passed} passed, ${failures.length} failed\n`);
+
+function readStep(name) {
+  const [status, seconds] = readFileSync(join(directory, `${name}.step`), 'utf8').split(' ');
+  const report = readReport(join(directory, `${name}.json`));
+  const failures = report.testResults.flatMap(failuresOf);
+  if (status !== '0' && failures.length === 0) {
+    failures.push({ name: `step ${name}`, message: `exit status: ${status}` });
+  }
+  const files = report.testResults.map((file) => ({
+    name: `${relative('.', file.name)} (${name})`,
+    seconds: (file.endTime - file.startTime) / 1_000,
+  }));
+  return { name, seconds: Number(seconds), passed: report.numPassedTests, failures, files };
+}
+
+function printSlowest(title, items) {
+  const slowest = items.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES);
+  console.log(`\n${title}`);
+  for (const { name, seconds } of slowest) console.log(`${seconds.toFixed(1).padStart(8)} s  ${name}`);
+}
+
+const steps = readdirSync(directory)
+  .filter((name) => name.endsWith('.step'))
+  .map((name) => readStep(basename(name, '.step')));
+const passed = steps.reduce((sum, step) => sum + step.passed, 0);
+const failures = steps.flatMap((step) => step.failures);
+
+printSlowest('Steps', steps);
+printSlowest(
+  'Slowest test files',
+  steps.flatMap((step) => step.files),
+);
+for (const { name, message } of failures) {
+  console.log(`\nFAILED ${name}`);
+  for (const line of message.split('\n').slice(0, MESSAGE_LINES)) console.log(`  ${line}`);
+}
+console.log(`\n${passed} passed, ${failures.length} failed`);
 process.exitCode = passed > 0 && failures.length === 0 ? 0 : 1;

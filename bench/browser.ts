@@ -16,6 +16,8 @@ const ARGS = [
   '--no-first-run',
   '--disable-quic',
 ];
+/** Without a GPU, Chromium would emulate one, which costs more than drawing the page directly. */
+const NO_GPU = '--disable-gpu';
 
 function isExecutable(path: string): boolean {
   try {
@@ -37,7 +39,7 @@ export function findChromium(): string | undefined {
 export async function openBrowser(): Promise<Browser> {
   const executablePath = findChromium();
   if (executablePath === undefined) throw new Error('no browser');
-  return await chromium.launch({ executablePath, args: ARGS });
+  return await chromium.launch({ executablePath, args: [...ARGS, NO_GPU] });
 }
 
 /** What a suite says of itself that needs one. */

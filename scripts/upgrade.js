@@ -3,16 +3,14 @@
  * program as it is here, while clients write and read. Then a node is replaced.
  *
  * No request may fail, every acknowledged write must be there, and all nodes must hold one state. The
- * earlier commit is built in a worktree of its own.
+ * earlier commit is built once and cached; --prepare stops after that step.
  *
  * npm run soak:upgrade -- --from v0.1.0 --concurrency 16
  */
 
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { builtCommit, resolveCommit } from './lab/built-commit.js';
 import { CheckedLoad } from './lab/checked-load.js';
 import { connectTo, readAll } from './lab/cluster-client.js';
 import { createLab, withCleanup } from './lab/omnikv.js';
@@ -23,15 +21,7 @@ import { realPorts } from './lab/real-ports.js';
 const BEFORE = '35b0596';
 /** Exit status where there is nothing to upgrade from. */
 const UNAVAILABLE = 69;
-const options = readOptions({ from: BEFORE, concurrency: 16 });
-const root = resolve(import.meta.dirname, '..');
-
-function buildEarlier(path) {
-  const stdio = ['ignore', 'ignore', 'inherit'];
-  execFileSync('git', ['worktree', 'add', '--detach', path, options.from], { cwd: root, stdio });
-  execFileSync('npm', ['ci', '--no-audit', '--no-fund', '--prefer-offline'], { cwd: path, stdio });
-  return join(path, 'bin/run.js');
-}
+const options = readOptions({ from: BEFORE, concurrency: 16, prepare: false });
 
 async function expectDone(lab, args, bin) {
   const { exit, stdout, stderr } = await lab.run(args, bin);
@@ -78,21 +68,16 @@ async function upgrade(lab, earlier) {
   if (failedCount + unknown > 0) throw new Error('requests failed while nodes were restarted');
 }
 
-try {
-  const commit = `${options.from}^{commit}`;
-  execFileSync('git', ['cat-file', '-e', commit], { cwd: root, stdio: 'ignore' });
-} catch {
+const commit = resolveCommit(options.from);
+if (commit === undefined) {
   process.stderr.write(
     `no upgrade: ${options.from} is not in this clone (git fetch --unshallow)\n`,
   );
   process.exit(UNAVAILABLE);
 }
 
-const checkout = join(mkdtempSync(join(tmpdir(), 'omnikv-earlier-')), 'omnikv');
-const lab = await createLab('upgrade');
-try {
-  await withCleanup(lab, () => upgrade(lab, buildEarlier(checkout)));
-} finally {
-  rmSync(resolve(checkout, '..'), { recursive: true, force: true });
-  execFileSync('git', ['worktree', 'prune'], { cwd: root });
+const earlier = join(builtCommit(commit), 'bin/run.js');
+if (!options.prepare) {
+  const lab = await createLab('upgrade');
+  await withCleanup(lab, () => upgrade(lab, earlier));
 }

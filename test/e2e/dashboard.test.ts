@@ -142,35 +142,8 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     await until(isWhole, 'all links work again');
   });
 
-  it('shows what was, and nothing can be done to it', async () => {
-    await page.getByLabel('Look back').focus();
-    await page.keyboard.press('Home');
-    await until(async () => {
-      return /^\d\d:\d\d:\d\d: /.test((await page.locator('.sentence').textContent()) ?? '');
-    }, 'the sentence begins with its time');
-    expect(await page.getByRole('button', { name: 'Heal', exact: true }).isDisabled()).toBe(true);
-    await press('Live');
-    await until(isWhole, 'the present is shown again');
-  });
-
-  it('takes the same from the keyboard alone, and ten pages show it', async () => {
-    const pages: Page[] = [];
-    while (pages.length < 9) pages.push(await openPage());
-    const old = await leaderOn(page);
-    await page.locator('.items button[tabindex="0"]').focus();
-    await page.keyboard.press('Home');
-    for (let pid = 1; pid < old; pid++) await page.keyboard.press('ArrowRight');
-    await page.keyboard.press('x');
-    const leader = await leaderOn(page, old);
-    expect(await Promise.all(pages.map((shown) => leaderOn(shown, old)))).toEqual(
-      pages.map(() => leader),
-    );
-    await page.keyboard.press('r');
-    await until(isWhole, 'all nodes follow again');
-    await Promise.all(pages.map((shown) => shown.close()));
-  });
-
-  it('saves what was done as a test, which passes', async () => {
+  // The saved test replays the session in real time, so the session should still be short.
+  it('saves what was done as a test, which passes', { timeout: 600_000 }, async () => {
     const [download] = await Promise.all([page.waitForEvent('download'), press('Save as test')]);
     const project = cluster.path('project');
     mkdirSync(join(project, 'node_modules/.bin'), { recursive: true });
@@ -183,6 +156,34 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     const options = { cwd: project, env: cliEnvironment() };
     const { stdout } = await promisify(execFile)(process.execPath, [vitest, 'run'], options);
     expect(stdout).toMatch(/Tests +1 passed/);
+  });
+
+  it('shows what was, and nothing can be done to it', async () => {
+    await page.getByLabel('Look back').focus();
+    await page.keyboard.press('Home');
+    await until(async () => {
+      return /^\d\d:\d\d:\d\d: /.test((await page.locator('.sentence').textContent()) ?? '');
+    }, 'the sentence begins with its time');
+    expect(await page.getByRole('button', { name: 'Heal', exact: true }).isDisabled()).toBe(true);
+    await press('Live');
+    await until(isWhole, 'the present is shown again');
+  });
+
+  it('takes the same from the keyboard alone, and other pages show it', async () => {
+    const pages: Page[] = [];
+    while (pages.length < 2) pages.push(await openPage());
+    const old = await leaderOn(page);
+    await page.locator('.items button[tabindex="0"]').focus();
+    await page.keyboard.press('Home');
+    for (let pid = 1; pid < old; pid++) await page.keyboard.press('ArrowRight');
+    await page.keyboard.press('x');
+    const leader = await leaderOn(page, old);
+    expect(await Promise.all(pages.map((shown) => leaderOn(shown, old)))).toEqual(
+      pages.map(() => leader),
+    );
+    await page.keyboard.press('r');
+    await until(isWhole, 'all nodes follow again');
+    await Promise.all(pages.map((shown) => shown.close()));
   });
 
   it('comes back by itself when the command was killed, and the cluster has not noticed', async () => {

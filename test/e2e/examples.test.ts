@@ -3,7 +3,9 @@
  */
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { HISTORY_HEADER } from '../../src/core/checker/index.js';
@@ -99,6 +101,16 @@ const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo)[^|&;<>$"]*$/;
 /** What a command says that goes on until Ctrl-C, once it is up. */
 const IS_UP = /nodes run|Ctrl-C ends it/;
 
+/** The port that an example names may be in use on this machine. */
+async function withFreePort(line: string): Promise<string> {
+  if (!line.includes('--port')) return line;
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return line.replace(/--port \d+/, `--port ${port}`);
+}
+
 async function runExample(line: string): Promise<{ status: number | null; output: string }> {
   if (!PLAIN_LINE.test(line)) return await runShell(line);
   const words = [...line.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
@@ -155,7 +167,7 @@ describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command)
       // What only looks may find an election, or links that are still coming up.
       const isLook = /^omnikv (status|why|get) /.test(`${example} `);
       const { status, output } = await until(async () => {
-        const result = await runExample(example);
+        const result = await runExample(await withFreePort(example));
         return (!isLook || result.status === expected) && result;
       }, example);
       expect(status, output).toBe(expected);

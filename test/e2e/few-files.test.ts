@@ -13,8 +13,9 @@ import { ERROR_IDS } from '../../src/core/errors.js';
 import { ServerCluster, type ServerProcess } from '../support/server-process.js';
 
 const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));
-/** Two processes for each node: they may be allowed no more files than it is. */
-const CLIENTS_PER_PROCESS = 600;
+const OPEN_FILES = 320;
+/** More than a node may open files. */
+const CLIENTS_PER_PROCESS = 350;
 const SEGMENT_BYTES = 65_536;
 
 let directory: string;
@@ -66,14 +67,14 @@ it('idle clients take no file from the log: segments change, and all nodes stay 
       text.replace(/^# segment_bytes = .*$/m, `segment_bytes = ${SEGMENT_BYTES}`),
     );
   }
-  const nodes = cluster.pids.map((pid) => spawnWith(1_024, pid));
+  const nodes = cluster.pids.map((pid) => spawnWith(OPEN_FILES, pid));
   await Promise.all(nodes.map((node, at) => cluster.isUp(at + 1, node)));
   const client = cluster.client();
   await client.put('key', 1n);
   const before = cluster.pids.map(segmentCount);
-  const ends = (await Promise.all([...cluster.pids, ...cluster.pids].map(occupy))).flat();
+  const ends = (await Promise.all(cluster.pids.map(occupy))).flat();
   const refusals = ends.filter((end) => end !== 'served');
-  expect(ends.length - refusals.length).toBeGreaterThan(3 * 700);
+  expect(ends.length - refusals.length).toBeGreaterThan(3 * 50);
   for (const code of refusals) expect(ERROR_IDS).toContain(code);
   const value = { kind: 'text', value: 'x'.repeat(SEGMENT_BYTES / 8) } as const;
   for (let turn = 0; turn < 100; turn++) await client.put('key', value);

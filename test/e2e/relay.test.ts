@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
-import { during, until } from '../support/until.js';
+import { during } from '../support/until.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { openHandle, type Client } from '../support/handle.js';
 
@@ -15,8 +15,7 @@ const clients: Client[] = [];
 let clusterId: string;
 
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
+  await cluster.startWithSteadyLeader(3);
   const toml = readFileSync(cluster.path('config', 'cluster.toml'), 'utf8');
   clusterId = /cluster_id\s*=\s*"([^"]+)"/.exec(toml)?.[1] ?? '';
 });
@@ -28,7 +27,7 @@ afterAll(async () => {
 /** It knows that node and no other. */
 function clientOf(pid: number): Client {
   const nodes = endpointsOf({ [pid]: cluster.path('run', `node${pid}.sock`) });
-  const client = openHandle({ clusterId, nodes });
+  const client = openHandle({ clusterId, nodes, deadlineMs: 60_000 });
   clients.push(client);
   return client;
 }
@@ -38,9 +37,7 @@ async function ballot(): Promise<unknown> {
 }
 
 describe('the chained cut', () => {
-  /** False: somebody else leads in the end. */
-  async function isServedAcrossCut(): Promise<boolean> {
-    await cluster.ok('heal');
+  it('X7: no leader changes, writes go on, and the cut-off node serves its clients', async () => {
     await cluster.ok('wait', '--for', 'synced');
     const leader = (await cluster.json('leader')).leader as number;
     const cutOff = leader === 3 ? 2 : 3;
@@ -50,26 +47,21 @@ describe('the chained cut', () => {
     let acknowledged = await client.increment('n');
     await cluster.ok('cut', `${leader}-${cutOff}`);
     // Over several election timeouts; the first of them meet a link that has just fallen silent.
-    await during(1_500, async () => {
+    await during(5_000, async () => {
       acknowledged = await client.increment('n');
       expect(await other.get('n')).toMatchObject({ value: { value: acknowledged } });
       await other.increment('other');
       expect((await client.get('other'))?.value).toEqual((await other.get('other'))?.value);
     });
     const status = await client.status(cutOff);
-    if ((await ballot()) !== before) return false;
+    expect(await ballot()).toEqual(before);
     expect(status.relaysThrough).toBe([1, 2, 3].find((pid) => pid !== leader && pid !== cutOff));
     expect(status.links[String(leader)]).toMatchObject({ isHeard: false, fault: { isCut: true } });
 
     await cluster.ok('heal');
     await cluster.ok('wait', '--for', 'synced');
     expect((await client.get('n'))?.value).toEqual({ kind: 'u64', value: acknowledged });
-    return (await ballot()) === before;
-  }
-
-  it('X7: no leader changes, writes go on, and the cut-off node serves its clients', async () => {
-    // A busy machine may hold an election of its own.
-    await until(isServedAcrossCut, 'a cut without another leader');
+    expect(await ballot()).toEqual(before);
   });
 
   it('N11: a cut outlives the process that is behind it', async () => {

@@ -7,7 +7,7 @@ import { withoutProgress } from '../support/cli.js';
 import { MuteSocket } from '../support/mute-socket.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
-const cluster = new TempCluster('', { process: 'own' });
+const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
 
 beforeAll(async () => {
@@ -26,6 +26,8 @@ const BY_OCLIF = ['--timeout', '5s'];
 
 async function seen(args: readonly string[], directory = '.'): Promise<Seen> {
   const { status, stdout, stderr } = await cluster.run(args, {
+    // The shared process enters at oclif, so only a process of its own takes the short path.
+    process: args.includes('--timeout') ? 'shared' : 'own',
     environment: { OMNIKV_DIR: directory },
   });
   // Versions count the entries of the log, and each side writes its own.
@@ -70,24 +72,20 @@ describe('a plain command', () => {
       expect((await expectAlike(['del', 'n', 'm', ...json], ['put', 'n', '4'])).status).toBe(0);
     }
     await cluster.ok('put', 'n', '4');
-    await cluster.ok('incr', 'n', '38');
-    expect(await cluster.ok('get', 'n')).toBe('42');
+    expect((await seen(['incr', 'n', '38'])).status).toBe(0);
+    expect((await seen(['get', 'n'])).stdout).toBe('42\n');
   });
 
-  it('is one entry of the log also when it is refused', async () => {
+  it('is one request in the log also when it is refused', async () => {
     await cluster.ok('put', 'word', 'text', '--text');
-    const refusals = async (): Promise<number> => {
-      const entries = await cluster.ok('entries', 'leader');
-      return entries.split('\n').filter((line) => line.includes('incr word')).length;
+    // A late answer makes the command send its request again, but under the same nonce.
+    const nonces = async (): Promise<Set<string>> => {
+      const entries = JSON.stringify(await cluster.json('entries', 'leader'));
+      return new Set(entries.match(/"nonce":"\w+"/g));
     };
-    // On a busy machine the patience may end before the answer comes: then it is asked for again.
-    for (let before = 0, attempt = 1; attempt <= 20; attempt++) {
-      expect((await cluster.run(['incr', 'word'])).status).toBe(5);
-      const after = await refusals();
-      if (after === before + 1) return;
-      before = after;
-    }
-    expect.fail('each refused change was proposed twice');
+    const before = await nonces();
+    expect((await seen(['incr', 'word'])).status).toBe(5);
+    expect([...(await nonces())].filter((nonce) => !before.has(nonce))).toHaveLength(1);
   });
 
   it('prints text and bytes alike', async () => {
@@ -136,7 +134,7 @@ describe('what is not plain', () => {
         await seen(['get', ...BY_OCLIF, 'k'], directory),
       );
     }
-    const short = await cluster.run(['get', 'k', '--dir=']);
+    const short = await seen(['get', 'k', '--dir=']);
     expect(short.stderr).toContain('--dir is empty');
   });
 });
@@ -156,7 +154,7 @@ describe('where the short path gets no answer', () => {
     do {
       leader.mute();
       sum += 1n;
-      expect(await cluster.ok('incr', 'slow')).toBe(String(sum));
+      expect(await seen(['incr', 'slow'])).toMatchObject({ status: 0, stdout: `${sum}\n` });
     } while (leader.answersKept === 0);
     expect(await cluster.ok('get', 'slow')).toBe(String(sum));
   });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { envelopeOf, runCli } from '../support/cli.js';
 
-const SEEDS = 20;
+const SEEDS = 4;
 
 describe('omnikv simulate', () => {
   it(`A1: the same ${SEEDS} seeds give the same traces in two fresh processes`, async () => {

@@ -2,7 +2,7 @@
  * Runs `bin/run.js` as a user does: a process of its own, real files, real sockets.
  *
  * Where a test asks for a `shared` process, the same `main` runs in one that stays (warm-cli.ts);
- * input, variables and options of node always get a process of their own.
+ * input, options of node and most variables always get a process of their own.
  */
 
 import { spawn } from 'node:child_process';
@@ -52,7 +52,7 @@ export async function runCli(
 ): Promise<CliResult> {
   if (mayShare(options)) {
     const cwd = options.cwd ?? process.cwd();
-    const request = { args, cwd, environment: cliEnvironment() };
+    const request = { args, cwd, environment: cliEnvironment(options.environment) };
     return await runWarm(request, options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   }
   const child = spawn(process.execPath, [...(options.nodeOptions ?? []), RUN_JS, ...args], {
@@ -81,7 +81,9 @@ export async function runCli(
 
 function mayShare(options: CliOptions): boolean {
   const { process: wanted, input, nodeOptions, environment } = options;
-  return wanted === 'shared' && input === undefined && (nodeOptions ?? environment) === undefined;
+  // Other variables may be read only once, when the process starts.
+  const isPlain = Object.keys(environment ?? {}).every((name) => name === 'OMNIKV_DIR');
+  return wanted === 'shared' && isPlain && input === undefined && nodeOptions === undefined;
 }
 
 export interface Envelope {

@@ -5,7 +5,7 @@
  * command line is killed by its own pid, never by name.
  */
 
-import { mkdtempSync, mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -32,6 +32,23 @@ export class TempCluster {
     const isPatient = args[0] === 'wait' && !args.includes('--timeout');
     const words = isPatient ? [...args, '--timeout', '60s'] : args;
     return await runCli(words, { cwd: this.directory, process: this.#process, ...options });
+  }
+
+  /**
+   * Creates and starts a cluster for tests that need the leader to stay. Its heartbeat rounds last a
+   * second, so a leader is replaced only after three or four seconds of silence, which a busy machine
+   * does not cause. A failover takes that long as well.
+   */
+  async startWithSteadyLeader(nodeCount: number): Promise<void> {
+    await this.ok('init', '--nodes', String(nodeCount));
+    for (let pid = 1; pid <= nodeCount; pid++) {
+      const path = this.path('config', `node${pid}.toml`);
+      const text = readFileSync(path, 'utf8');
+      const setting = /^# election_tick_timeout = .*$/m;
+      expect(text).toMatch(setting);
+      writeFileSync(path, text.replace(setting, 'election_tick_timeout = 100'));
+    }
+    await this.ok('start');
   }
 
   /** What `status` says as soon as it ends so: a busy machine may hold an election at any time. */
