@@ -28,6 +28,8 @@ export default defineConfig({
     // These only catch hangs: a machine that is ten times slower must pass as well.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    // Loading the modules again for each file would cost more than most files do, so tests must clean up.
+    isolate: false,
     sequence: { sequencer: SlowestFirst },
     coverage: {
       provider: 'v8',
@@ -43,8 +45,6 @@ export default defineConfig({
           exclude: [...SYSTEM, ...E2E, ...LONG],
           // By default vitest leaves one core idle, which is half of a two-core machine.
           maxWorkers: '100%',
-          // A process per file would cost more than most files do, so tests must clean up.
-          isolate: false,
           setupFiles: ['test/support/seed-properties.ts'],
           // The simulations allocate fast, and a larger young generation saves them collections.
           execArgv: ['--max-semi-space-size=64', '--min-semi-space-size=64'],

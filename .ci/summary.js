@@ -48,7 +48,8 @@ function readStep(name) {
 function printSlowest(title, items) {
   const slowest = items.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES);
   console.log(`\n${title}`);
-  for (const { name, seconds } of slowest) console.log(`${seconds.toFixed(1).padStart(8)} s  ${name}`);
+  for (const { name, seconds } of slowest)
+    console.log(`${seconds.toFixed(1).padStart(8)} s  ${name}`);
 }
 
 const steps = readdirSync(directory)

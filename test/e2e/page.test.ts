@@ -1,6 +1,6 @@
 /**
  * The dashboard's page in a real Chromium, before clusters that do not exist: how it looks in every
- * state, theme and size, and what it sends for what a hand does. dashboard.test.ts does it to real nodes.
+ * state, theme and size, and what it sends for what a hand does. test/long/dashboard.test.ts does it to real nodes.
  *
  * OMNIKV_SCREENSHOTS names a directory that keeps the pictures: look at them after a change of the page.
  */

@@ -5,7 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * runs for minutes would start last and leave the other workers idle.
  */
 const SLOW =
-  /\/test\/(simulator\/seeds|crash\/|bugbank\/|system\/the-job|e2e\/(examples|dashboard|members|packaging|upgrade|testing)\.)/;
+  /\/test\/(simulator\/seeds|crash\/|bugbank\/|system\/the-job|e2e\/(examples|short-path|demo|members|packaging|upgrade|testing)\.)/;
 
 export class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
