@@ -17,7 +17,7 @@ import { runScript } from './bench-run.js';
 import { checkOut, commitOf, removeCheckout } from './gate/checkout.js';
 import { intervalOf } from './gate/verdict.js';
 import { median } from './report.js';
-import { reportTargets, say, type Target } from './targets.js';
+import { figure, reportTargets, say, type Target } from './targets.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const RATE = fileURLToPath(new URL('core-rate.js', import.meta.url));
@@ -51,10 +51,10 @@ async function measure(load: Load, pairs: number, otherPath: string | undefined)
 
 function targetOf({ what }: Load, { ours, theirs }: Rates, against: string): Target {
   const rate = `${Math.round(median(ours)).toLocaleString('en')} a second`;
-  if (theirs.length === 0) return { what, measured: rate, target: '', holds: undefined };
+  if (theirs.length === 0) return figure(what, rate);
   const { ratio, low, high } = intervalOf(ours.map((own, at) => own / (theirs[at] ?? NaN)));
   const measured = `${rate}, ${ratio.toFixed(2)} × ${against} (${low.toFixed(2)} to ${high.toFixed(2)})`;
-  return { what, measured, target: '', holds: undefined };
+  return figure(what, measured);
 }
 
 async function report(otherPath: string | undefined): Promise<void> {

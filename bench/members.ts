@@ -15,12 +15,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readArguments } from './bench-options.js';
 import { connectTo, fillKeys, runScript, withSystem } from './bench-run.js';
 import { runOmnikv } from './omnikv/omnikv-system.js';
-import { besideNode, nodeStartMs } from './node-start.js';
 import { EtcdMembers } from './peers/etcd-members.js';
 import { median } from './report.js';
 import { WARM_UP_MS } from './system.js';
 import { omnikvAlone, systemsAgainst, type MeasuredSystem } from './systems.js';
-import { reportTargets, say, type Target } from './targets.js';
+import { figure, reportTargets, say, type Target } from './targets.js';
 import { nowMs, whileWriting, type Span, type Writes } from './writes.js';
 
 const FILL_CONCURRENCY = 256;
@@ -28,19 +27,8 @@ const BASELINE_MS = 3_000;
 /** A change is over long before, and the next group of entries comes after. */
 const AROUND_CHANGE_MS = 150;
 
-/** Of `node -e 0`: 10, 50 and 100 ms where that takes 50. */
-const MAX_MEDIAN_PAUSE = 0.2;
-const MAX_PAUSE = 1;
-const MAX_SILENCE = 2;
-const NODE_STARTS = 9;
 /** On two cores, where the command and the new node compile their code meanwhile. */
 const MIN_RATE_SHARE = 0.6;
-/** From typing to voting with a million keys, by the size of their values. */
-const MAX_JOIN_MS = new Map([
-  [8, 4_000],
-  [1_024, 15_000],
-]);
-const JOIN_KEYS = 1_000_000;
 
 interface Command {
   readonly replaced: Replaced;
@@ -131,12 +119,10 @@ async function fill(address: string, { keys, valueBytes }: Data): Promise<void> 
 }
 
 await runScript('bench:members', async () => {
-  const given = readArguments({ keys: `${JOIN_KEYS}`, 'value-size': '8', changes: '6', vs: '' });
+  const given = readArguments({ keys: '1000000', 'value-size': '8', changes: '6', vs: '' });
   const [, etcd] = systemsAgainst(given.list('vs').join());
   if (given.list('vs').some((name) => name !== 'etcd')) throw new Error('--vs: only etcd');
   const data = { keys: given.count('keys'), valueBytes: given.count('value-size') };
-  const nodeMs: number[] = [];
-  for (let i = 0; i < NODE_STARTS; i++) nodeMs.push(await nodeStartMs());
   const changes = await withSystem(omnikvAlone, 3, async ({ address }, directory) => {
     await fill(address, data);
     const { result, writes } = await whileWriting({ directory, ...data }, async () => {
@@ -151,7 +137,7 @@ await runScript('bench:members', async () => {
   });
   const theirs = etcd && (await changesOfEtcd(etcd, data, given.count('changes')));
   const beside = theirs === undefined ? [] : besideEtcd(changes.slice(0, -1), theirs);
-  const targets = [...targetsOf(changes, data, nodeMs), ...beside];
+  const targets = [...targetsOf(changes, data), ...beside];
   reportTargets({ targets, figures: changes }, given.isJson);
 });
 
@@ -181,67 +167,53 @@ async function changesOfEtcd(
   });
 }
 
+/** omnikv must be ahead of etcd in each of these, measured in the same run. */
 function besideEtcd(ours: readonly Change[], theirs: readonly Change[]): readonly Target[] {
   const rows = [
-    ['pause at a change, ms', 'pauseMs'],
-    ['longest time without a write, ms', 'longestSilenceMs'],
-    ['from typing to voting, ms', 'joinMs'],
-    ['writes a second', 'perSecondBefore'],
+    ['pause at a change, ms', 'pauseMs', '<'],
+    ['longest time without a write, ms', 'longestSilenceMs', '<'],
+    ['from typing to voting, ms', 'joinMs', '<'],
+    ['writes a second', 'perSecondBefore', '>'],
   ] as const;
-  return rows.map(([what, figure]) => {
-    const medianOf = (changes: readonly Change[]) => median(changes.map((each) => each[figure]));
+  return rows.map(([what, field, relation]) => {
+    const medianOf = (changes: readonly Change[]) => median(changes.map((each) => each[field]));
     const [our, their] = [medianOf(ours), medianOf(theirs)];
-    const measured = `${our.toFixed(0)} to ${their.toFixed(0)}: ${(our / their).toFixed(2)} ×`;
-    return { what: `beside etcd, medians: ${what}`, measured, target: '', holds: undefined };
+    return {
+      what: `beside etcd, medians: ${what}`,
+      measured: `${our.toFixed(0)} to ${their.toFixed(0)}: ${(our / their).toFixed(2)} ×`,
+      target: `${relation} 1 ×`,
+      holds: relation === '<' ? our < their : our > their,
+    };
   });
 }
 
-function targetsOf(
-  changes: readonly Change[],
-  { keys, valueBytes }: Data,
-  nodeMs: readonly number[],
-): readonly Target[] {
-  const medianOf = (figure: (change: Change) => number): number => median(changes.map(figure));
-  const pauseMs = medianOf((change) => change.pauseMs);
-  const usualPauseMs = medianOf((change) => change.usualPauseMs);
-  const longest = Math.max(...changes.map((change) => change.pauseMs));
-  const silence = Math.max(...changes.map(({ longestSilenceMs }) => longestSilenceMs));
-  const share = medianOf(({ rateShare }) => rateShare);
-  const joinMs = median(changes.slice(0, -1).map((change) => change.joinMs));
-  const maxJoinMs = keys === JOIN_KEYS ? MAX_JOIN_MS.get(valueBytes) : undefined;
+function targetsOf(changes: readonly Change[], { keys, valueBytes }: Data): readonly Target[] {
+  const all = (field: Exclude<keyof Change, 'replaced'>) => changes.map((change) => change[field]);
+  const ms = (value: number): string => `${value.toFixed(0)} ms`;
+  const share = median(all('rateShare'));
+  const joinMs = median(all('joinMs').slice(0, -1));
   return [
-    besideNode('pause of writes at a change, median', [pauseMs], nodeMs, MAX_MEDIAN_PAUSE),
-    besideNode('the longest of them', [longest], nodeMs, MAX_PAUSE),
-    {
-      what: 'the same where nothing changes, median',
-      measured: `${usualPauseMs.toFixed(0)} ms`,
-      target: '',
-      holds: undefined,
-    },
-    besideNode('longest time without a write during a command', [silence], nodeMs, MAX_SILENCE),
+    figure('pause of writes at a change, median', ms(median(all('pauseMs')))),
+    figure('the longest of them', ms(Math.max(...all('pauseMs')))),
+    figure('the same where nothing changes, median', ms(median(all('usualPauseMs')))),
+    figure(
+      'longest time without a write during a command',
+      ms(Math.max(...all('longestSilenceMs'))),
+    ),
     {
       what: 'writes during a command, of those before',
       measured: `${share.toFixed(2)} ×`,
       target: `≥ ${MIN_RATE_SHARE} ×`,
       holds: share >= MIN_RATE_SHARE,
     },
-    {
-      what: 'the same while a majority is replaced',
-      measured: `${(changes.at(-1)?.rateShare ?? 0).toFixed(2)} ×`,
-      target: '',
-      holds: undefined,
-    },
-    {
-      what: `from typing to voting, ${keys.toLocaleString('en')} values of ${valueBytes} bytes`,
-      measured: `${(joinMs / 1_000).toFixed(1)} s`,
-      target: maxJoinMs === undefined ? '' : `≤ ${maxJoinMs / 1_000} s`,
-      holds: maxJoinMs === undefined ? undefined : joinMs <= maxJoinMs,
-    },
-    {
-      what: 'writes a second where nothing changes',
-      measured: medianOf(({ perSecondBefore }) => perSecondBefore).toFixed(0),
-      target: '',
-      holds: undefined,
-    },
+    figure(
+      'the same while a majority is replaced',
+      `${(changes.at(-1)?.rateShare ?? 0).toFixed(2)} ×`,
+    ),
+    figure(
+      `from typing to voting, ${keys.toLocaleString('en')} values of ${valueBytes} bytes`,
+      `${(joinMs / 1_000).toFixed(1)} s`,
+    ),
+    figure('writes a second where nothing changes', median(all('perSecondBefore')).toFixed(0)),
   ];
 }

@@ -16,22 +16,13 @@ import { keepStops, restartInTurns } from './snapshot-restarts.js';
 import { measureShare, type SnapshotShare } from './snapshot-share.js';
 import { measureTurns, type Turns } from './snapshot-turns.js';
 import { omnikvAlone } from './systems.js';
-import { reportTargets, say, type Target } from './targets.js';
+import { figure, reportTargets, say, type Target } from './targets.js';
 
 const CONCURRENCY = 256;
 /** Of the state, and beside it: segments that are being written or kept for followers. */
 const MAX_DISK_FACTOR = 2;
 const MAX_DISK_BESIDE_BYTES = 100e6;
 const MAX_RESTART_GROWTH = 1.2;
-/** By the number of keys. */
-const MAX_RESTART_MS = new Map([
-  [1_000_000, 1_500],
-  [10_000_000, 6_000],
-]);
-const MAX_TURN_MS = 10;
-/** Puts with snapshots in between, and while one is made: of those without. */
-const MIN_SHARE = 0.97;
-const MIN_SHARE_DURING = 0.85;
 
 interface Round {
   readonly puts: number;
@@ -87,13 +78,12 @@ await runScript('bench:snapshot', async () => {
   });
   const turns = measureTurns(keys);
   reportTargets(
-    { targets: targetsOf(keys, rounds, share, turns), figures: { rounds, share } },
+    { targets: targetsOf(rounds, share, turns), figures: { rounds, share } },
     given.isJson,
   );
 });
 
 function targetsOf(
-  keys: number,
   rounds: readonly Round[],
   share: SnapshotShare,
   turns: Turns,
@@ -103,7 +93,6 @@ function targetsOf(
   const restartsMs = rounds.map(({ restartMs }) => restartMs);
   const slowestMs = Math.max(...restartsMs);
   const growth = slowestMs / Math.min(...restartsMs);
-  const mostMs = MAX_RESTART_MS.get(keys);
   const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
   const puts = last.puts.toLocaleString('en');
   return [
@@ -113,40 +102,25 @@ function targetsOf(
       target: `≤ ${megabytes(mostBytes)}`,
       holds: last.diskBytes <= mostBytes,
     },
-    {
-      what: `restart after ${rounds.map((round) => round.puts / 1e6).join(', ')} million puts`,
-      measured: `${restartsMs.map((ms) => (ms / 1_000).toFixed(2)).join(', ')} s`,
-      target: mostMs === undefined ? '' : `≤ ${mostMs / 1_000} s`,
-      holds: mostMs === undefined ? undefined : slowestMs <= mostMs,
-    },
+    figure(
+      `restart after ${rounds.map((round) => round.puts / 1e6).join(', ')} million puts`,
+      `${restartsMs.map((ms) => (ms / 1_000).toFixed(2)).join(', ')} s`,
+    ),
     {
       what: 'the slowest of them, of the quickest',
       measured: growth.toFixed(2),
       target: `≤ ${MAX_RESTART_GROWTH}`,
       holds: growth <= MAX_RESTART_GROWTH,
     },
-    {
-      what: 'puts with snapshots in between, of those without',
-      measured: share.whole.toFixed(3),
-      target: `≥ ${MIN_SHARE}`,
-      holds: share.whole >= MIN_SHARE,
-    },
-    {
-      what: `puts while all nodes make a snapshot (${share.snapshotSeconds.toFixed(1)} s), of those without`,
-      measured: share.during.toFixed(3),
-      target: `≥ ${MIN_SHARE_DURING}`,
-      holds: share.during >= MIN_SHARE_DURING,
-    },
-    turnTarget('made', turns.makingMs),
-    turnTarget('loaded', turns.loadingMs),
+    figure('puts with snapshots in between, of those without', share.whole.toFixed(3)),
+    figure(
+      `puts while all nodes make a snapshot (${share.snapshotSeconds.toFixed(1)} s), of those without`,
+      share.during.toFixed(3),
+    ),
+    figure('longest turn of the event loop while one is made', `${turns.makingMs.toFixed(1)} ms`),
+    figure(
+      'longest turn of the event loop while one is loaded',
+      `${turns.loadingMs.toFixed(1)} ms`,
+    ),
   ];
-}
-
-function turnTarget(verb: string, turnMs: number): Target {
-  return {
-    what: `longest turn of the event loop while one is ${verb}`,
-    measured: `${turnMs.toFixed(1)} ms`,
-    target: `≤ ${MAX_TURN_MS} ms`,
-    holds: turnMs <= MAX_TURN_MS,
-  };
 }

@@ -10,6 +10,11 @@ export interface Target {
   readonly holds: boolean | undefined;
 }
 
+/** A row that reports a measurement and sets no target. */
+export function figure(what: string, measured: string): Target {
+  return { what, measured, target: '', holds: undefined };
+}
+
 interface Outcome {
   readonly targets: readonly Target[];
   /** Every figure that the targets were judged by, for --json. */
