@@ -3,7 +3,8 @@
  */
 
 import type { FileSystem } from '../../src/core/platform/ports/index.js';
-import { SimulatedDisk, type DiskEvent } from '../../src/core/simulator/disk/simulated-disk.js';
+import { SimulatedDisk } from '../../src/core/simulator/disk/simulated-disk.js';
+import type { DiskEvent } from '../../src/core/simulator/disk/faults.js';
 import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
 import type { DiskPlan } from '../../src/core/simulator/base/plan.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';

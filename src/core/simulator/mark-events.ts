@@ -5,7 +5,7 @@
 import type { Message } from '../omnipaxos/model/messages.js';
 import type { ConfigurationHistory } from './invariants/configuration-history.js';
 import type { CrashSummary } from './disk/crash.js';
-import type { DiskEvent } from './disk/simulated-disk.js';
+import type { DiskEvent } from './disk/faults.js';
 import type { SideMessage, ServerReplyBody } from '../wire/index.js';
 import type { NetworkEvent } from './network/frame-fate.js';
 import type { LinkWeather } from './network/path.js';

@@ -15,7 +15,7 @@ import { ClientNetwork, type AnswerListener } from './clients/client-network.js'
 import type { ClientPlan } from './clients/client-plan.js';
 import { SimulatedClient } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
-import type { DiskEvent } from './disk/simulated-disk.js';
+import type { DiskEvent } from './disk/faults.js';
 import { EventQueue } from './base/event-queue.js';
 import { checksumOf, EventTrace } from './base/event-trace.js';
 import { violationIn, type Violation } from './invariants/invariant-violation.js';

@@ -6,7 +6,6 @@
  */
 
 import type { Exchange } from '../exchanges/exchange.js';
-import type { NodeLink } from './node-link.js';
 import type { Refusal } from './outcome.js';
 
 export interface CallRoute {
@@ -22,6 +21,12 @@ export interface CallLimits {
   readonly signal: AbortSignal | undefined;
 }
 
+/** The link to a node that holds a call. */
+interface CallLink {
+  readonly pid: number;
+  forget(call: Call): void;
+}
+
 export class Call {
   readonly exchange: Exchange;
   readonly route: CallRoute;
@@ -30,7 +35,7 @@ export class Call {
   readonly signal: AbortSignal | undefined;
 
   isEnded = false;
-  link: NodeLink | undefined;
+  link: CallLink | undefined;
   /** The id of the request under way at the link; 0: none. */
   requestId = 0;
   /** When it is tried again; undefined: it is at a link, or held. */

@@ -6,7 +6,11 @@
  */
 
 import type { Prng } from '../base/prng.js';
-import { drawWeights } from './operation-mix.js';
+
+export type Call = 'get' | 'put' | 'putIfAbsent' | 'delete' | 'increment' | 'compareAndSet';
+
+/** How often each call is made; any scale. */
+type CallWeights = Readonly<Partial<Record<Call, number>>>;
 
 export type ClientPlan = Readonly<ReturnType<typeof drawClientPlan>>;
 
@@ -35,5 +39,18 @@ export function drawClientPlan(prng: Prng) {
     closeEveryMs: prng.split('closing').pick([Infinity, Infinity, 200, 2_000]),
     /** It knows one node alone, which passes on what only the leader can answer (X7). */
     isConfined: prng.split('confined').pick([false, false, false, true]),
+  };
+}
+
+/** Every kind is left out in some plans; a get is always possible. */
+function drawWeights(prng: Prng): CallWeights {
+  const weight = (): number => (prng.chance(0.3) ? 0 : prng.fraction());
+  return {
+    get: 0.2 + prng.fraction(),
+    put: weight(),
+    putIfAbsent: weight() / 3,
+    delete: weight() / 3,
+    increment: weight(),
+    compareAndSet: weight(),
   };
 }

@@ -10,14 +10,9 @@ import type { HistoryResult } from '../../checker/index.js';
 import type { Value } from '../../kv/index.js';
 import type { Operation } from '../../kv/operations/index.js';
 import type { Prng } from '../base/prng.js';
-import type { ClientPlan } from './client-plan.js';
+import type { Call, ClientPlan } from './client-plan.js';
 
 export type ClientOperation = Operation | { readonly kind: 'get'; readonly key: string };
-
-type Call = 'get' | 'put' | 'putIfAbsent' | 'delete' | 'increment' | 'compareAndSet';
-
-/** How often each call is made; any scale. */
-export type CallWeights = Readonly<Partial<Record<Call, number>>>;
 
 const COUNTER_INDEX = 0;
 const NUMBERS_PER_CLIENT = 10n ** 12n;
@@ -25,19 +20,6 @@ const NUMBER_DISTANCE = 10n ** 6n;
 
 export function keyName(index: number): string {
   return `k${index}`;
-}
-
-/** Every kind is left out in some plans; a get is always possible. */
-export function drawWeights(prng: Prng): CallWeights {
-  const weight = (): number => (prng.chance(0.3) ? 0 : prng.fraction());
-  return {
-    get: 0.2 + prng.fraction(),
-    put: weight(),
-    putIfAbsent: weight() / 3,
-    delete: weight() / 3,
-    increment: weight(),
-    compareAndSet: weight(),
-  };
 }
 
 export class OperationMix {

@@ -7,7 +7,12 @@
 
 import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
-import type { DiskEvent } from './simulated-disk.js';
+
+/** For the trace and the marks. */
+export interface DiskEvent {
+  readonly kind: 'error' | 'syncError' | 'shortWrite' | 'full' | 'spike' | 'crash' | 'damage';
+  readonly detail: string;
+}
 
 export interface FaultsOptions {
   readonly prng: Prng;

@@ -13,15 +13,9 @@ import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { cutPower, type CrashSummary } from './crash.js';
 import { damageAtRest, damageSnapshot } from './damage.js';
-import { Faults } from './faults.js';
+import { Faults, type DiskEvent } from './faults.js';
 import { ProcessFiles, type ProcessEvents } from './process-files.js';
 import { Volume } from './volume.js';
-
-/** For the trace and the marks. */
-export interface DiskEvent {
-  readonly kind: 'error' | 'syncError' | 'shortWrite' | 'full' | 'spike' | 'crash' | 'damage';
-  readonly detail: string;
-}
 
 export interface SimulatedDiskOptions {
   readonly prng: Prng;

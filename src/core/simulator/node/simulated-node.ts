@@ -22,7 +22,8 @@ import {
 } from '../../storage/index.js';
 import { commandStopSigns, type SideMessage } from '../../wire/index.js';
 import type { CrashSummary } from '../disk/crash.js';
-import { SimulatedDisk, type DiskEvent } from '../disk/simulated-disk.js';
+import { SimulatedDisk } from '../disk/simulated-disk.js';
+import type { DiskEvent } from '../disk/faults.js';
 import type { EventQueue } from '../base/event-queue.js';
 import { openForAudit, type OpenCopy } from '../invariants/disk-audit.js';
 import { NodeShadow } from '../invariants/node-shadow.js';
