@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { LIBRARY } from './bundles.js';
 import { inRoot, writeOutput } from './files.js';
 
-const TSC = inRoot('node_modules/typescript-native/bin/tsc');
+export const TSC = inRoot('node_modules/typescript-native/bin/tsc');
 const RELATIVE_IMPORT = /(?:from |import\()['"](\.[^'"]+)\.js['"]/g;
 
 export async function writeDeclarations() {

@@ -1,21 +1,32 @@
 /**
- * The package as it is published, in projects of every kind: one program compiles in all of them without
- * `skipLibCheck`, and runs.
- *
- * Nothing is fetched: the packed files are laid out as `npm install` does it, and need no other package.
+ * The tarball, installed with npm. One program compiles against it without `skipLibCheck` in every
+ * kind of project, and runs. test/long/git-install.test.ts covers installations from git.
  */
 
-import { execFile } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { readRoot, ROOT } from '../style/sources.js';
-import { cliEnvironment } from '../support/cli.js';
+import {
+  expectWorkingCluster,
+  installGlobally,
+  installInProject,
+  runAsUser,
+} from '../support/installed-omnikv.js';
 
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TSC = join(ROOT, 'node_modules/typescript/bin/tsc');
 const JEST = fileURLToPath(import.meta.resolve('jest/bin/jest'));
 
@@ -34,25 +45,31 @@ const PROJECTS = [
 const RUNNABLE = PROJECTS.filter(([, , module]) => module !== 'preserve');
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-packaging-'));
-const run = promisify(execFile);
+const installed = join(directory, 'node_modules/omnikv');
+let tarball: string;
+let omnikv: string;
 
 async function runNode(args: readonly string[], cwd: string): Promise<void> {
-  const options = { cwd, env: cliEnvironment() };
-  await run(process.execPath, args, options).catch((error: unknown) => {
-    const { stdout, stderr } = error as { readonly stdout: string; readonly stderr: string };
-    throw new Error(stdout + stderr);
-  });
+  await runAsUser(process.execPath, args, cwd);
 }
 
-async function installPackage(): Promise<void> {
-  const modules = join(directory, 'node_modules');
-  const target = join(modules, 'omnikv');
-  mkdirSync(target, { recursive: true });
-  const pack = ['pack', '--ignore-scripts', '--silent', '--pack-destination', directory];
-  const { stdout } = await run('npm', pack, { cwd: ROOT });
-  const tarball = join(directory, stdout.trim());
-  await run('tar', ['-xzf', tarball, '-C', target, '--strip-components=1']);
+/** Packs a copy without sources, because a rebuild would remove dist/ under the other tests. */
+async function pack(): Promise<string> {
+  const copy = join(directory, 'copy');
+  const skipped = ['.git', 'node_modules', 'src', 'reports'];
+  cpSync(ROOT, copy, {
+    recursive: true,
+    filter: (path) => !skipped.includes(relative(ROOT, path)),
+  });
+  return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));
 }
+
+function installedFiles(pattern: RegExp): string[] {
+  const paths = readdirSync(installed, { recursive: true, encoding: 'utf8' });
+  return paths.filter((path) => pattern.test(path));
+}
+
+const readInstalled = (path: string): string => readFileSync(join(installed, path), 'utf8');
 
 function writeProjects(): void {
   for (const [type, moduleResolution, module] of PROJECTS) {
@@ -69,7 +86,8 @@ function writeProjects(): void {
 }
 
 beforeAll(async () => {
-  await installPackage();
+  tarball = await pack();
+  omnikv = await installInProject(tarball, directory);
   writeProjects();
 });
 
@@ -98,35 +116,47 @@ describe('the published package', () => {
     await runNode([JEST, '--no-cache', '--watchman=false'], project);
   });
 
-  it('has a command line, which finds its workers and its nodes', async () => {
-    const omnikv = join(directory, 'node_modules/omnikv/bin/run.js');
-    await runNode([omnikv, 'simulate', '--seeds', '4', '--for', '100ms'], directory);
-    const cluster = join(directory, 'cluster');
-    await runNode([omnikv, 'init', '--dir', cluster], directory);
-    try {
-      await runNode([omnikv, 'start', '--dir', cluster], directory);
-      await runNode([omnikv, 'put', 'key', 'value', '--dir', cluster], directory);
-    } finally {
-      await runNode([omnikv, 'destroy', '--yes', '--dir', cluster], directory);
+  it('installs globally and runs a cluster', async () => {
+    const command = await installGlobally(tarball, join(directory, 'prefix'));
+    await expectWorkingCluster(command, join(directory, 'cluster'));
+  });
+
+  it('finds its worker, its glossary and its templates from a project', async () => {
+    const run = (line: string) => runAsUser(omnikv, line.split(' '), directory);
+    await run('simulate --seeds 4 --for 100ms');
+    expect(await run('explain ballot')).toContain('ballot');
+    expect(await run('completion bash')).toContain('omnikv complete');
+    expect(await run('help member replace')).toContain('member replace');
+  });
+
+  it('is packed without rewriting package.json', () => {
+    expect(readInstalled('package.json')).toBe(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  });
+
+  it.each([
+    ['zod', 'ZodError'],
+    ['execa', 'getSubprocessResult'],
+    ['@iarna/toml', 'class TomlError'],
+  ])('contains %s once per module format', (_name, marker) => {
+    for (const format of [/^dist.*[.]js$/, /^dist.*[.]cjs$/]) {
+      const copies = installedFiles(format).filter((path) => readInstalled(path).includes(marker));
+      expect(copies).toHaveLength(1);
     }
-    await runNode([omnikv, 'help', 'member', 'replace'], directory);
   });
 
-  it('has no scripts, of which npm would warn, and the clone keeps its own', async () => {
-    const script = join(ROOT, 'scripts/published-package.js');
-    const text = readRoot('package.json');
-    writeFileSync(join(directory, 'package.json'), text);
-    await runNode([script], directory);
-    const published = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as object;
-    expect(published).not.toHaveProperty('dependencies');
-    expect(published).not.toHaveProperty('scripts');
-    expect(published).not.toHaveProperty('devDependencies');
-    await runNode([script, 'restore'], directory);
-    expect(readFileSync(join(directory, 'package.json'), 'utf8')).toBe(text);
+  it('contains every file that its documents link to', () => {
+    const missing = installedFiles(/[.]md$/).flatMap((page) => {
+      const text = readInstalled(page).replace(/```.*?```|`[^`\n]*`/gs, '');
+      const links = text.match(/(?<=\]\(|^\[[^\]]+\]: |(?:src|href)=")[^)#"\s]+/gm) ?? [];
+      return links
+        .filter((link) => !link.includes(':') && !existsSync(join(installed, dirname(page), link)))
+        .map((link) => `${page}: ${link}`);
+    });
+    expect(missing).toEqual([]);
   });
 
-  it('has three doors', () => {
-    const { exports } = JSON.parse(readRoot('package.json')) as { readonly exports: object };
+  it('has three entry points', () => {
+    const { exports } = JSON.parse(readInstalled('package.json')) as { readonly exports: object };
     expect(Object.keys(exports)).toEqual(['.', './client', './testing']);
   });
 });

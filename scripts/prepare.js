@@ -1,0 +1,27 @@
+/**
+ * npm runs this script after it installs a clone, before it packs one, and during an installation
+ * from a git URL. The script builds the package.
+ */
+
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+const root = join(import.meta.dirname, '..');
+const has = (path) => existsSync(join(root, path));
+
+/** Writes to standard error only, because standard output belongs to `npm pack --json`. */
+function run(command, args) {
+  execFileSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] });
+}
+
+// An unpacked tarball has no sources and is already built.
+if (has('src')) {
+  // In a global installation from git, npm's inner `npm install` inherits --global and therefore
+  // skips the build tools. These flags override whatever the outer command left in the environment.
+  if (!has('node_modules/rolldown')) {
+    const overrides = ['--global=false', '--location=project', '--dry-run=false', '--include=dev'];
+    run('npm', ['ci', ...overrides, '--include=optional', '--ignore-scripts', '--no-audit']);
+  }
+  run(process.execPath, ['scripts/build/main.js']);
+}

@@ -1,0 +1,52 @@
+/** Helpers for tests that install the package with npm, as a user would. */
+
+import { execa } from 'execa';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+
+import { cliEnvironment } from './cli.js';
+
+/** Runs a program without the variables that `npm run` sets, and returns its standard output. */
+export async function runAsUser(
+  file: string,
+  args: readonly string[],
+  cwd: string,
+): Promise<string> {
+  const variables = Object.entries(cliEnvironment()).filter(([name]) => !name.startsWith('npm_'));
+  // npm may use only its cache, which `npm ci` has filled.
+  const env = { ...Object.fromEntries(variables), npm_config_offline: 'true' };
+  return (await execa(file, args, { cwd, env, extendEnv: false })).stdout;
+}
+
+/** Installs into a new global prefix, and returns the path of the `omnikv` command. */
+export async function installGlobally(source: string, prefix: string): Promise<string> {
+  mkdirSync(prefix, { recursive: true });
+  await runAsUser('npm', ['install', '-g', '--install-links', '--prefix', prefix, source], prefix);
+  return join(prefix, 'bin/omnikv');
+}
+
+/** Installs into a new project, and returns the path of the `omnikv` command. */
+export async function installInProject(source: string, project: string): Promise<string> {
+  mkdirSync(project, { recursive: true });
+  writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
+  await runAsUser('npm', ['install', '--no-audit', source], project);
+  return join(project, 'node_modules/.bin/omnikv');
+}
+
+/** Creates a cluster in a new directory, writes to it, and crashes and recovers a node. */
+export async function expectWorkingCluster(command: string, directory: string): Promise<void> {
+  mkdirSync(directory, { recursive: true });
+  const omnikv = (line: string) => runAsUser(command, line.split(' '), directory);
+  await omnikv('init --nodes 3');
+  try {
+    await omnikv('start');
+    await omnikv('put key 5');
+    expect(await omnikv('get key')).toBe('5');
+    await omnikv('crash 2');
+    await omnikv('recover 2');
+    expect(await omnikv('get key')).toBe('5');
+  } finally {
+    await omnikv('destroy --yes');
+  }
+}
