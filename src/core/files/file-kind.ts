@@ -1,0 +1,95 @@
+/**
+ * Recognises a file by its first bytes, so that a command that was given the wrong kind of file can
+ * name the command that reads it.
+ */
+
+import { OmnikvError, type ErrorId } from '../errors.js';
+import { shellQuote } from '../text.js';
+import { nameOfInput, type Input } from './input.js';
+
+interface KindEntry {
+  /** Matches the first bytes, read as Latin-1. */
+  readonly signature: RegExp;
+  readonly what: string;
+  readonly advice: (file: string) => readonly string[];
+}
+
+const HEAD_BYTES = 512;
+
+/** The first match counts. */
+const KINDS = {
+  backup: {
+    signature: /^[^]{4}\x01\0\0\0[^]{24}OMNIKVSN/,
+    what: 'a backup',
+    advice: (file) => [
+      `omnikv restore ${file} creates a new cluster from it`,
+      `omnikv export ${file} | omnikv import adds its keys to a running cluster`,
+    ],
+  },
+  nodeFile: {
+    signature: /^OMNIKV(?:SG|ID)/,
+    what: "a log segment or another file from a node's data directory",
+    advice: () => [
+      'omnikv restore --from DIR creates a cluster from the whole data directory',
+      'omnikv entries NODE prints the log of a node',
+    ],
+  },
+  history: {
+    signature: /^(?:\xef\xbb\xbf)?\s*\{[^\n]*"format"\s*:\s*"omnikv-history"/,
+    what: 'a recorded history',
+    advice: (file) => [`omnikv check ${file}`],
+  },
+  spreadsheet: {
+    signature:
+      /^PK\x03\x04[^]*(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|opendocument)|^\xd0\xcf\x11\xe0/,
+    what: 'a spreadsheet or another office document',
+    advice: () => ['Save it as CSV (UTF-8), then run omnikv import on that file.'],
+  },
+  archive: {
+    signature:
+      /^(?:PK\x03\x04|BZh\d1AY|\xfd7zXZ|\x28\xb5\x2f\xfd|7z\xbc\xaf|\x1f\x8b|[^]{257}ustar(?:\0| {2}\0))/,
+    what: 'an archive (tar, zip, 7z, xz, bzip2, zstd or nested gzip)',
+    advice: () => [
+      'Unpack it first: omnikv decompresses only gzip.',
+      'omnikv restore reads a backup, omnikv restore --from a data directory, omnikv import an export',
+    ],
+  },
+  etcdDatabase: {
+    signature: /^\0{8}[^]{8}\xed\xda\x0c\xed/,
+    what: 'an etcd snapshot or another bbolt database',
+    advice: () => ["etcdctl get '' --prefix -w json | omnikv import"],
+  },
+  export: {
+    signature: /^(?:\xef\xbb\xbf)?\s*(?:\{\s*"op"\s*:|key,value\b)/,
+    what: 'an export or a list of operations',
+    advice: (file) => [`omnikv import ${file} stores its keys in a running cluster`],
+  },
+} as const satisfies Record<string, KindEntry>;
+
+type FileKind = keyof typeof KINDS;
+
+/**
+ * If text is expected, this reads no further than the first line, so that a program that waits for
+ * the answer to that line is not blocked.
+ */
+export async function kindOfInput(input: Input, expected: FileKind): Promise<FileKind | undefined> {
+  const head = await input.peek((bytes) => {
+    return bytes.length >= HEAD_BYTES || (expected !== 'backup' && bytes.includes('\n'));
+  });
+  const text = head.toString('latin1', 0, HEAD_BYTES);
+  return (Object.keys(KINDS) as FileKind[]).find((kind) => KINDS[kind].signature.test(text));
+}
+
+/** Throws `code` if the input is of a known kind other than `expected`. */
+export async function rejectOtherKind(
+  input: Input,
+  expected: FileKind,
+  code: ErrorId,
+): Promise<void> {
+  const kind = await kindOfInput(input, expected);
+  if (kind === undefined || kind === expected) return;
+  const { what, advice }: KindEntry = KINDS[kind];
+  const file = input.sizeBytes === undefined ? 'FILE' : shellQuote(input.path);
+  const message = `${nameOfInput(input.path)} is ${what}, which this command does not read`;
+  throw new OmnikvError(code, message, { suggestions: advice(file) });
+}

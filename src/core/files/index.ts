@@ -1,0 +1,6 @@
+/** Files that a user names on the command line: paths, `-`, pipes and gzip. */
+
+export { kindOfInput, rejectOtherKind } from './file-kind.js';
+export { adviceForDirectory, Input, nameOfInput, openRawInput, readError } from './input.js';
+export { isStandardOutput, writeOutput } from './output.js';
+export { TemporaryFile } from './temporary-file.js';

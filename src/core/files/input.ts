@@ -1,0 +1,155 @@
+/**
+ * Reads a file, a pipe or standard input (`-`) once, from front to back.
+ */
+
+import { constants, createReadStream, existsSync, fstatSync, openSync, statSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { join } from 'node:path';
+import { pipeline, type Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+
+import { isError, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
+import { shellQuote } from '../text.js';
+
+const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
+const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
+
+const READ_FAILURES: Readonly<Record<string, string>> = {
+  ENOENT: 'there is no such file',
+  EISDIR: 'it is a directory',
+  ENOTDIR: 'a part of the path is not a directory',
+};
+
+export function nameOfInput(path: string): string {
+  return path === '-' ? 'standard input' : JSON.stringify(path);
+}
+
+/** The bytes exactly as they are stored. Throws system errors; see `readError`. */
+export function openRawInput(path: string): Readable {
+  if (STANDARD_INPUT.has(path)) {
+    // Node presents a redirected directory as an empty stream.
+    return fstatSync(0).isDirectory() ? createReadStream('', { fd: 0 }) : process.stdin;
+  }
+  if (!statSync(path).isFIFO()) return createReadStream(path);
+  // A blocking read of a pipe would hold a worker thread, and the process could not exit on Ctrl-C.
+  const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  return new Socket({ fd, readable: true, writable: false });
+}
+
+/** Explains the common failures to read `path`, and returns any other error unchanged. */
+export function readError(path: string, cause: unknown, next: string, id: ErrorId = 'OMNIKV_USAGE'): unknown {
+  const code = isError(cause) && 'code' in cause ? String(cause.code) : '';
+  if (code.startsWith('Z_')) {
+    const message = `${nameOfInput(path)} is a damaged or incomplete gzip file: ${reasonOf(cause)}`;
+    const suggestions = ['Use another copy of the file; gzip -t FILE tests one.'];
+    return new OmnikvError('OMNIKV_CORRUPT_DATA', message, { suggestions, cause });
+  }
+  const reason = READ_FAILURES[code];
+  if (reason === undefined) return cause;
+  return new OmnikvError(id, `cannot read ${nameOfInput(path)}: ${reason}`, {
+    suggestions: (code === 'EISDIR' ? adviceForDirectory(path) : undefined) ?? [next],
+    cause,
+  });
+}
+
+/** Undefined unless the directory belongs to a cluster. */
+export function adviceForDirectory(path: string): readonly string[] | undefined {
+  const has = (name: string): boolean => existsSync(join(path, name));
+  const restore = (data: string): string =>
+    `omnikv restore --from ${shellQuote(data)} creates a cluster from the data of stopped nodes`;
+  if (has('config/cluster.toml')) {
+    const exporting = `omnikv export --dir ${shellQuote(path)} prints the keys of this cluster`;
+    return [exporting, restore(join(path, 'data'))];
+  }
+  const isData = ['', ...'123456789'].some((n) => has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`));
+  return isData ? [restore(path)] : undefined;
+}
+
+/** An input that is decompressed if it is gzip, and whose beginning can be inspected first. */
+export class Input implements AsyncIterable<Buffer> {
+  readonly path: string;
+  /** The size on disk; undefined unless the path names a regular file. */
+  readonly sizeBytes: number | undefined;
+  readonly #explain: (cause: unknown) => unknown;
+  readonly #raw: Readable;
+  #chunks: AsyncIterator<Buffer>;
+  #head: Buffer = Buffer.alloc(0);
+  #isCompressed = false;
+  #readBytes = 0;
+
+  /** `hint` and `id` describe the error for a path that cannot be read. The caller closes the input. */
+  constructor(path: string, hint: string, id?: ErrorId) {
+    this.path = path;
+    this.#explain = (cause) => readError(path, cause, hint, id);
+    try {
+      this.#raw = openRawInput(path);
+      const status = STANDARD_INPUT.has(path) ? undefined : statSync(path);
+      this.sizeBytes = status?.isFile() === true ? status.size : undefined;
+    } catch (cause) {
+      throw this.#explain(cause);
+    }
+    // The error is thrown to the reader, which may begin only after the stream has failed.
+    this.#raw.on('error', () => undefined);
+    this.#chunks = this.#decompressed();
+  }
+
+  /** Known after the first `peek`. */
+  get isCompressed(): boolean {
+    return this.#isCompressed;
+  }
+
+  /** Counted before decompression, like `sizeBytes`. */
+  get readBytes(): number {
+    return this.#readBytes;
+  }
+
+  /** Reads until `isEnough` or the end of the input. Iteration still begins at the first byte. */
+  async peek(isEnough: (head: Buffer) => boolean): Promise<Buffer> {
+    while (!isEnough(this.#head)) {
+      const next = await this.#chunks.next();
+      if (next.done === true) break;
+      this.#head = Buffer.concat([this.#head, next.value]);
+    }
+    return this.#head;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Buffer, void> {
+    const head = this.#head;
+    this.#head = Buffer.alloc(0);
+    if (head.length > 0) yield head;
+    yield* { [Symbol.asyncIterator]: () => this.#chunks };
+  }
+
+  /** A read that is waiting fails with ERR_STREAM_PREMATURE_CLOSE or ABORT_ERR. */
+  close(): void {
+    this.#raw.destroy();
+  }
+
+  async *#decompressed(): AsyncGenerator<Buffer, void> {
+    try {
+      const rest = this.#counted();
+      let first: Buffer = Buffer.alloc(0);
+      while (first.length < 2 && GZIP_MAGIC.subarray(0, first.length).equals(first)) {
+        const next = await rest.next();
+        if (next.done === true) break;
+        first = Buffer.concat([first, next.value]);
+      }
+      const all = (async function* () {
+        if (first.length > 0) yield first;
+        yield* rest;
+      })();
+      this.#isCompressed = first.subarray(0, 2).equals(GZIP_MAGIC);
+      if (!this.#isCompressed) yield* all;
+      else yield* pipeline(all, createGunzip(), () => undefined) as AsyncIterable<Buffer>;
+    } catch (cause) {
+      throw this.#explain(cause);
+    }
+  }
+
+  async *#counted(): AsyncGenerator<Buffer, void> {
+    for await (const chunk of this.#raw as AsyncIterable<Buffer>) {
+      this.#readBytes += chunk.length;
+      yield chunk;
+    }
+  }
+}

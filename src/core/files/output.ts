@@ -1,0 +1,188 @@
+/**
+ * Writes a stream of bytes to a new file, a pipe, a device or standard output (`-`).
+ *
+ * A file gets its name only when it is complete and synced, and never replaces another file. The
+ * partial file of a killed process is removed by the next write into the same directory.
+ */
+
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { open } from 'node:fs/promises';
+import { Socket } from 'node:net';
+import { hostname } from 'node:os';
+import { dirname, join } from 'node:path';
+import { pipeline, type Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isatty } from 'node:tty';
+import { createGzip } from 'node:zlib';
+
+import { isError, OmnikvError } from '../errors.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { isOutOfSpace, systemError } from '../system-error.js';
+
+export interface WriteOutputOptions {
+  /** Binary data is not written to a terminal. */
+  readonly isBinary: boolean;
+  readonly signal?: AbortSignal | undefined;
+  /** Receives a sentence about each partial file of an earlier run. */
+  readonly note?: ((text: string) => void) | undefined;
+}
+
+type Chunks = AsyncIterable<Uint8Array>;
+
+const STANDARD_OUTPUT: ReadonlySet<string> = new Set(['-', '/dev/stdout', '/dev/fd/1']);
+const PARTIAL_FILE = /\.omnikv-([0-9a-f]{8})-(\d+)\.tmp$/;
+const READER_POLL_MS = 20;
+
+export function isStandardOutput(path: string): boolean {
+  return STANDARD_OUTPUT.has(path);
+}
+
+/**
+ * A name that ends in .gz is compressed. The destination is opened before the first chunk is
+ * requested. Throws OMNIKV_IO unless every byte was written, also if the reader of a pipe exits.
+ */
+export async function writeOutput(
+  path: string,
+  chunks: Chunks,
+  options: WriteOutputOptions,
+): Promise<void> {
+  const bytes = path.endsWith('.gz') ? compressed(chunks) : chunks;
+  try {
+    if (isStandardOutput(path)) {
+      rejectTerminal(1, options);
+      await writeStream(process.stdout, bytes, options.signal);
+      return;
+    }
+    const status = fs.statSync(path, { throwIfNoEntry: false });
+    const isStream = status?.isFIFO() === true || status?.isCharacterDevice() === true;
+    if (isStream || /^\/(?:dev|proc\/self)\/fd\//.test(path)) await writeDevice(path, bytes, options);
+    else await writeNewFile(path, bytes, options);
+  } catch (cause) {
+    throw writeError(isStandardOutput(path) ? 'standard output' : path, cause);
+  }
+}
+
+async function* compressed(chunks: Chunks): Chunks {
+  yield* pipeline(chunks, createGzip(), () => undefined) as Chunks;
+}
+
+function writeError(name: string, cause: unknown): unknown {
+  if (cause instanceof OmnikvError || !isError(cause) || !('syscall' in cause)) return cause;
+  const failure = (why: string, next: string): OmnikvError =>
+    new OmnikvError('OMNIKV_IO', `writing ${name}: ${why}`, { suggestions: [next], cause });
+  if (codeOf(cause) === 'EPIPE') {
+    const why = 'the reader closed the pipe before the end, so its copy is incomplete';
+    return failure(why, 'Check the command that reads the pipe.');
+  }
+  if (isOutOfSpace(cause)) return failure(cause.message, 'Free some space, or use another disk.');
+  return systemError(cause, `writing ${name}`);
+}
+
+function codeOf(error: unknown): unknown {
+  return isError(error) && 'code' in error ? error.code : undefined;
+}
+
+function rejectTerminal(descriptor: number, { isBinary }: WriteOutputOptions): void {
+  if (!isBinary || !isatty(descriptor)) return;
+  throw new OmnikvError('OMNIKV_USAGE', 'binary data is not written to a terminal', {
+    suggestions: ['Name a file, or redirect the output to a file or a pipe.'],
+  });
+}
+
+async function writeStream(stream: Writable, chunks: Chunks, signal?: AbortSignal): Promise<void> {
+  for await (const chunk of chunks) {
+    signal?.throwIfAborted();
+    await new Promise<void>((resolve, reject) => {
+      const onAbort = (): void => reject(signal?.reason as Error);
+      signal?.addEventListener('abort', onAbort, { once: true });
+      stream.write(chunk, (error) => {
+        signal?.removeEventListener('abort', onAbort);
+        if (error) reject(error);
+        else resolve();
+      });
+    });
+  }
+}
+
+async function writeDevice(path: string, chunks: Chunks, options: WriteOutputOptions) {
+  const isPipe = fs.statSync(path).isFIFO();
+  const fd = isPipe ? await openPipe(path, options.signal) : fs.openSync(path, 'a');
+  const stream = isPipe ? new Socket({ fd, readable: false }) : fs.createWriteStream('', { fd });
+  // Each write reports its own error.
+  stream.on('error', () => undefined);
+  try {
+    rejectTerminal(fd, options);
+    await writeStream(stream, chunks, options.signal);
+  } finally {
+    stream.destroy();
+  }
+}
+
+/** Waits for a reader without blocking a thread, which would keep Ctrl-C from ending the process. */
+async function openPipe(path: string, signal: AbortSignal | undefined): Promise<number> {
+  for (;;) {
+    try {
+      return fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_NONBLOCK);
+    } catch (error) {
+      if (codeOf(error) !== 'ENXIO') throw error;
+    }
+    await sleep(READER_POLL_MS, undefined, { signal });
+  }
+}
+
+async function writeNewFile(path: string, chunks: Chunks, options: WriteOutputOptions) {
+  rejectExisting(path);
+  const host = createHash('sha256').update(hostname()).digest('hex').slice(0, 8);
+  removePartialFiles(dirname(path), host, options);
+  const partial = `${path}.omnikv-${host}-${process.pid}.tmp`;
+  const file = await open(partial, 'ax', 0o600);
+  try {
+    for await (const chunk of chunks) {
+      await file.appendFile(chunk);
+      options.signal?.throwIfAborted();
+    }
+    await file.datasync();
+    rejectExisting(path);
+    fs.renameSync(partial, path);
+    nodeFileSystem.syncDirectory(dirname(path));
+  } finally {
+    await file.close();
+    fs.rmSync(partial, { force: true });
+  }
+}
+
+function rejectExisting(path: string): void {
+  const found = fs.lstatSync(path, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  const what = found.isDirectory() ? 'is a directory' : 'is there already';
+  throw new OmnikvError('OMNIKV_IO', `${path} ${what}`, {
+    suggestions: ['Choose another name: a backup or an export never replaces anything.'],
+  });
+}
+
+/** A process id says nothing about a writer on another host, so its file is only reported. */
+function removePartialFiles(directory: string, host: string, { note }: WriteOutputOptions): void {
+  try {
+    for (const name of fs.readdirSync(directory)) {
+      const [, writerHost, pid] = PARTIAL_FILE.exec(name) ?? [];
+      const path = join(directory, name);
+      if (writerHost === undefined) continue;
+      if (writerHost !== host) note?.(`${path} is an unfinished file from another host`);
+      else if (!isOtherProcess(Number(pid))) {
+        fs.unlinkSync(path);
+        note?.(`removed ${path}, which an interrupted command left behind`);
+      }
+    }
+  } catch {
+    // A directory may be writable without being readable; the write reports real problems.
+  }
+}
+
+function isOtherProcess(pid: number): boolean {
+  try {
+    return pid !== process.pid && process.kill(pid, 0);
+  } catch (error) {
+    return codeOf(error) !== 'ESRCH';
+  }
+}
