@@ -1,0 +1,97 @@
+/**
+ * Decides from its first lines which format an input has. The content counts more than the name.
+ */
+
+import type { Input } from '../files/index.js';
+import { hasKnownHeader } from './csv-layout.js';
+import { ASSIGNMENT } from './read-env.js';
+import { isScanOutput } from './read-scan.js';
+import { MAX_RECORD_LENGTH } from './record.js';
+import { decoderFor, detectEncoding } from './text-input.js';
+
+export const IMPORT_FORMATS = [
+  'json',
+  'jsonl',
+  'json-object',
+  'csv',
+  'tsv',
+  'env',
+  'etcd',
+  'consul',
+  'scan',
+  'operations',
+] as const;
+
+export type ImportFormat = (typeof IMPORT_FORMATS)[number];
+
+/** `any-json` leaves the choice among the JSON formats to their reader. */
+export type DetectedFormat = ImportFormat | 'any-json';
+
+export interface DetectOptions {
+  readonly encoding?: string | undefined;
+  /** Whether `omnikv batch` accepts the line. */
+  readonly isOperation: (line: string) => boolean;
+}
+
+const SAMPLE_BYTES = 64 * 1024;
+
+export async function detectFormat(input: Input, options: DetectOptions): Promise<DetectedFormat> {
+  const { encoding, isOperation } = options;
+  // A program may wait for the answer to its first operation before it writes a second one.
+  const head = await input.peek((bytes) => {
+    return bytes.length >= SAMPLE_BYTES || contentLines(textOf(bytes, encoding)).length > 0;
+  });
+  const [first] = contentLines(textOf(head, encoding));
+  if (first !== undefined && isOperation(first)) return 'operations';
+
+  const sample = await readSample(input, encoding);
+  const lines = contentLines(`${sample}\n`);
+  const [line] = lines;
+  if (line === undefined || isOperation(line) || (await isLongOperation(input, line, options))) {
+    return 'operations';
+  }
+  if (/^\s*(?:\{|\/\/|\[\s*(?:[{["\]\d]|$))/.test(line)) {
+    const isOtherOperation = (text: string): boolean =>
+      !/"op"\s*:\s*"put"/.test(text) && isOperation(text);
+    return line.trim().endsWith('}') && lines.some(isOtherOperation) ? 'operations' : 'any-json';
+  }
+  const name = input.path.toLowerCase().replace(/\.gz$/, '');
+  if (/^"?sep=.\W*$/i.test(line) || name.endsWith('.csv')) return 'csv';
+  if (ASSIGNMENT.test(line) || name.endsWith('.env')) return 'env';
+  if (hasKnownHeader(sample)) return 'csv';
+  if (lines.some(isOperation) || /^\s*(?:put|get|del|incr|cas) [^,;\t]*$/.test(line)) {
+    return 'operations';
+  }
+  return isScanOutput(lines) ? 'scan' : 'csv';
+}
+
+/** The beginning of the input as text, without a last line that may be cut off. */
+export async function readSample(input: Input, encoding: string | undefined): Promise<string> {
+  const head = await input.peek((bytes) => bytes.length >= SAMPLE_BYTES);
+  const text = textOf(head, encoding);
+  const end = text.lastIndexOf('\n');
+  return head.length < SAMPLE_BYTES || end === -1 ? text : text.slice(0, end + 1);
+}
+
+/** An operation with a large value does not fit into the sample. */
+async function isLongOperation(
+  input: Input,
+  start: string,
+  { encoding, isOperation }: DetectOptions,
+): Promise<boolean> {
+  if (!/^\s*(?:\{|(?:omnikv\s+)?(?:put|cas|del)\s)/.test(start)) return false;
+  const head = await input.peek((bytes) => {
+    return bytes.length > MAX_RECORD_LENGTH || bytes.includes('\n', start.length);
+  });
+  return isOperation(contentLines(`${textOf(head, encoding)}\n`)[0] ?? '');
+}
+
+function textOf(bytes: Buffer, encoding: string | undefined): string {
+  return decoderFor(encoding ?? detectEncoding(bytes), false).decode(bytes, { stream: true });
+}
+
+/** The complete lines that are neither blank nor comments. */
+function contentLines(text: string): readonly string[] {
+  const lines = text.split(/\r?\n/).slice(0, -1);
+  return lines.filter((line) => !/^\s*(?:#[^\r]*)?$/.test(line));
+}

@@ -1,0 +1,59 @@
+/**
+ * Turns JSON values into stored values. No number passes through floating point.
+ */
+
+import { isUtf8 } from 'node:buffer';
+
+import type { Value } from '../kv/model/value.js';
+import type { JsonMember, JsonNode } from './json-parser.js';
+import { isKind, valueOfKind, valueOfText } from './record.js';
+
+const MAX_U64_DIGITS = 20;
+
+/** Field names are matched in any letter case. */
+export function fieldOf(members: readonly JsonMember[], name: string): JsonNode | undefined {
+  const lower = name.toLowerCase();
+  return members.findLast((member) => member.name.toLowerCase() === lower)?.node;
+}
+
+/**
+ * A string is text, a number that is exactly a u64 is one, and {"kind":…,"value":…} is what it says.
+ * Everything else is stored as its JSON text.
+ */
+export function valueOfJson(node: JsonNode): Value {
+  if (node.kind === 'string') return { kind: 'text', value: node.value };
+  if (node.kind === 'number') return valueOfNumber(node.text);
+  const typed = node.kind === 'object' ? typedValue(node.members) : undefined;
+  return typed ?? { kind: 'text', value: node.text };
+}
+
+/** etcd and Consul store bytes, which are usually text. */
+export function valueOfBytes(bytes: Buffer): Value {
+  const isText = isUtf8(bytes) && !bytes.includes(0);
+  return isText ? valueOfText(bytes.toString()) : { kind: 'bytes', value: bytes };
+}
+
+function typedValue(members: readonly JsonMember[]): Value | undefined {
+  if (members.some(({ name }) => !['kind', 'value', 'version'].includes(name))) return undefined;
+  const kind = fieldOf(members, 'kind');
+  const content = fieldOf(members, 'value');
+  if (kind?.kind !== 'string' || !isKind(kind.value) || content === undefined) return undefined;
+  if (content.kind === 'string') return valueOfKind(kind.value, content.value, content.line);
+  if (content.kind !== 'number' || kind.value !== 'u64') return undefined;
+  const number = valueOfNumber(content.text);
+  return number.kind === 'u64' ? number : valueOfKind('u64', content.text, content.line);
+}
+
+function valueOfNumber(text: string): Value {
+  const asText: Value = { kind: 'text', value: text };
+  const [, whole, fraction = '', exponent = '0'] =
+    /^(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text) ?? [];
+  if (whole === undefined) return asText;
+  const digits = (whole + fraction).replace(/^0+/, '');
+  if (digits === '') return { kind: 'u64', value: 0n };
+  const wholeLength = digits.length + Number(exponent) - fraction.length;
+  if (wholeLength < 1 || wholeLength > MAX_U64_DIGITS) return asText;
+  if (/[1-9]/.test(digits.slice(wholeLength))) return asText;
+  const value = valueOfText(digits.slice(0, wholeLength).padEnd(wholeLength, '0'));
+  return value.kind === 'u64' ? value : asText;
+}

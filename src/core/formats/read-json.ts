@@ -1,0 +1,236 @@
+/**
+ * Reads the formats that are JSON: records (as lines or in an array), one object that maps keys to
+ * values, `etcdctl get -w json`, `consul kv export`, and the --json output of `scan` and `export`.
+ */
+
+import { isUtf8 } from 'node:buffer';
+
+import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
+import { fieldOf, valueOfBytes, valueOfJson } from './json-value.js';
+import {
+  bytesOfBase64,
+  FormatError,
+  quoted,
+  type ColumnChoice,
+  type KeyRecord,
+  type RecordSink,
+} from './record.js';
+import type { TextChunks } from './text-input.js';
+
+/** `json` is records. */
+export type JsonShape = 'json' | 'json-object' | 'etcd' | 'consul';
+
+export interface JsonChoice extends ColumnChoice {
+  /** Undefined: the first document decides. */
+  readonly shape?: JsonShape | undefined;
+  /** Records are never taken for those of etcd or Consul, whose values are base64. */
+  readonly isLiteral?: boolean;
+}
+
+/** An outermost object with more members than this is a map, and is not held in memory. */
+const MAX_RECORD_FIELDS = 32;
+const RECORD_ADVICE = [
+  'A record is {"key":"city","value":"Berlin"}; --key-column and --value-column name other fields.',
+  '--format json-object stores each member of an object under its name',
+];
+
+/** Returns the shape that was found. */
+export async function readJson(
+  chunks: TextChunks,
+  choice: JsonChoice,
+  sink: RecordSink,
+): Promise<JsonShape> {
+  const reader = new JsonReader(choice, sink);
+  const parser = new JsonParser(reader);
+  for await (const chunk of chunks) parser.write(chunk);
+  parser.end();
+  return reader.shape ?? 'json';
+}
+
+/** The records of one line of JSON: none for the summary of `export --json`. Throws FormatError. */
+export function readJsonLine(text: string): readonly KeyRecord[] {
+  const records: KeyRecord[] = [];
+  const sink: RecordSink = {
+    add: (record) => records.push(record),
+    note: (note) => {
+      throw new FormatError(1, note);
+    },
+  };
+  const parser = new JsonParser(new JsonReader({ shape: 'json' }, sink));
+  parser.write(text);
+  parser.end();
+  return records;
+}
+
+class JsonReader implements JsonHandler {
+  shape: JsonShape | undefined;
+  readonly #choice: JsonChoice;
+  readonly #sink: RecordSink;
+  /** The members of the outermost object while it may still be a record. */
+  #held: JsonMember[] | undefined;
+  #line = 1;
+  #hasList = false;
+
+  constructor(choice: JsonChoice, sink: RecordSink) {
+    const hasColumns = choice.keyColumn !== undefined || choice.valueColumn !== undefined;
+    this.shape = choice.shape ?? (hasColumns ? 'json' : undefined);
+    this.#choice = choice;
+    this.#sink = sink;
+  }
+
+  beginDocument(kind: 'array' | 'object', line: number): void {
+    if (this.shape === 'json-object' && this.#choice.shape === undefined) {
+      const message = 'the file has several JSON objects, and the first has no "key" and "value"';
+      throw new FormatError(line, message, ...RECORD_ADVICE);
+    }
+    this.#held = kind === 'object' && this.shape !== 'json-object' ? [] : undefined;
+    this.#line = line;
+    this.#hasList = false;
+  }
+
+  isStreamed(name: string): boolean {
+    if (this.#held === undefined) return false;
+    if (name === 'kvs' && (this.shape === 'etcd' || isEtcdResponse(this.#held))) {
+      this.shape = 'etcd';
+    } else if (name !== 'items' || fieldOf(this.#held, 'ok')?.text !== 'true') return false;
+    this.#hasList = true;
+    return true;
+  }
+
+  member(member: JsonMember): void {
+    if (this.#held === undefined) this.#addMember(member);
+    else if (this.#held.push(member) > MAX_RECORD_FIELDS && this.shape === undefined) {
+      this.#becomeMap(this.#held);
+    }
+  }
+
+  item(node: JsonNode): void {
+    if (node.kind === 'object' && this.shape === 'json-object') {
+      for (const member of node.members) this.#addMember(member);
+    } else if (node.kind === 'object') this.#addObject(node.members, node.line);
+    else if (node.kind === 'array' && node.members.length === 2) {
+      const [key, value] = node.members.map((member) => member.node);
+      this.#sink.add({ key: keyOf(key!), value: valueOfJson(value!) }, node.line);
+    } else {
+      const message = `the item ${quoted(node.text)} is neither a record nor a pair of key and value`;
+      throw new FormatError(node.line, message, RECORD_ADVICE[0]!);
+    }
+  }
+
+  endDocument(): void {
+    const members = this.#held;
+    if (members === undefined) return;
+    const isEtcd = isEtcdResponse(members) && this.shape !== 'json';
+    if (isEtcd) this.shape = 'etcd';
+    if (isEtcd || this.#hasList) {
+      if (['more', 'hasMore'].some((name) => fieldOf(members, name)?.text === 'true')) {
+        this.#sink.note('the file says that its source has more keys: it was written with a limit');
+      }
+    } else if (isExportSummary(members)) this.shape ??= 'json';
+    else if (this.shape === undefined && !looksLikeRecord(members)) this.#becomeMap(members);
+    else this.#addObject(members, this.#line);
+  }
+
+  #becomeMap(members: readonly JsonMember[]): void {
+    this.shape = 'json-object';
+    this.#held = undefined;
+    for (const member of members) this.#addMember(member);
+  }
+
+  #addMember({ name, node }: JsonMember): void {
+    this.#sink.add({ key: name, value: valueOfJson(node) }, node.line);
+  }
+
+  #addObject(members: readonly JsonMember[], line: number): void {
+    const has = (name: string): boolean => fieldOf(members, name) !== undefined;
+    if (this.#choice.isLiteral === true) this.shape ??= 'json';
+    if (this.shape === undefined) {
+      const isConsul = has('key') && fieldOf(members, 'flags')?.kind === 'number';
+      this.shape = has('mod_revision') ? 'etcd' : isConsul ? 'consul' : 'json';
+    }
+    if (this.shape === 'etcd') this.#addEtcd(members, line);
+    else if (this.shape === 'consul') this.#addConsul(members, line);
+    else this.#addRecord(members, line);
+  }
+
+  #addRecord(members: readonly JsonMember[], line: number): void {
+    const op = fieldOf(members, 'op');
+    const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
+    const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
+    const used = ['op', keyColumn.toLowerCase(), valueColumn.toLowerCase()];
+    const unused = members.filter(({ name }) => !used.includes(name.toLowerCase()));
+    // A condition that was ignored would overwrite the value that it was meant to protect.
+    const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
+    if (condition !== undefined || (op !== undefined && op.text.toLowerCase() !== '"put"')) {
+      const what = op?.text === '"put"' || op === undefined ? quoted(condition!.name) : op.text;
+      const advice = 'omnikv batch runs any operation, written as one JSON object on each line';
+      throw new FormatError(line, `this format holds only plain puts, not ${what}`, advice);
+    }
+    const key = keyOf(required(members, keyColumn, line));
+    const value = valueOfJson(required(members, valueColumn, line));
+    for (const { name } of unused) this.#sink.note(`the field ${quoted(name)} is not imported`);
+    this.#sink.add({ key, value }, line);
+  }
+
+  #addEtcd(members: readonly JsonMember[], line: number): void {
+    const key = decoded(required(members, 'key', line));
+    if (!isUtf8(key)) {
+      const message = `the etcd key ${key.toString('base64')} (base64) is not UTF-8, as keys must be`;
+      throw new FormatError(line, message, 'Export a prefix that leaves out binary keys.');
+    }
+    const value = fieldOf(members, 'value');
+    if (value === undefined) {
+      this.#sink.note('keys without a value are stored as empty text (was --keys-only used?)');
+    }
+    if (isSet(members, 'lease')) this.#sink.note('etcd leases are not imported: the keys stay');
+    this.#sink.add({ key: key.toString(), value: valueOfBytes(decoded(value)) }, line);
+  }
+
+  #addConsul(members: readonly JsonMember[], line: number): void {
+    const key = keyOf(required(members, 'key', line));
+    const bytes = decoded(fieldOf(members, 'value'));
+    if (isSet(members, 'flags')) this.#sink.note('Consul flags are not imported');
+    if (key.endsWith('/') && bytes.length === 0) this.#sink.note('Consul folders were skipped');
+    else this.#sink.add({ key, value: valueOfBytes(bytes) }, line);
+  }
+}
+
+function looksLikeRecord(members: readonly JsonMember[]): boolean {
+  const has = (name: string): boolean => fieldOf(members, name) !== undefined;
+  if (has('key')) return has('value') || has('op');
+  return has('name') && has('value') && members.length === 2;
+}
+
+function isEtcdResponse(members: readonly JsonMember[]): boolean {
+  const header = fieldOf(members, 'header');
+  if (header?.kind !== 'object') return false;
+  return ['cluster_id', 'revision'].some((name) => fieldOf(header.members, name) !== undefined);
+}
+
+function isExportSummary(members: readonly JsonMember[]): boolean {
+  const isOurs = members.every(({ name }) => ['ok', 'keys', 'notes'].includes(name));
+  return isOurs && members[0]?.node.text === 'true' && fieldOf(members, 'keys')?.kind === 'number';
+}
+
+function isSet(members: readonly JsonMember[], name: string): boolean {
+  return !['0', '"0"', undefined].includes(fieldOf(members, name)?.text);
+}
+
+function required(members: readonly JsonMember[], name: string, line: number): JsonNode {
+  const node = fieldOf(members, name);
+  if (node !== undefined) return node;
+  throw new FormatError(line, `the object has no field ${quoted(name)}`, ...RECORD_ADVICE);
+}
+
+function keyOf(node: JsonNode): string {
+  if (node.kind === 'string') return node.value;
+  if (node.kind === 'number') return node.text;
+  throw new FormatError(node.line, `the key ${quoted(node.text)} is not a string`);
+}
+
+function decoded(node: JsonNode | undefined): Buffer {
+  if (node === undefined || node.text === 'null') return Buffer.alloc(0);
+  const advice = 'etcd and Consul write base64; --format json takes the values as they are';
+  if (node.kind === 'string') return bytesOfBase64(node.value, node.line, advice);
+  throw new FormatError(node.line, `${quoted(node.text)} is not a base64 string`, advice);
+}

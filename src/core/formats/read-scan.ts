@@ -1,0 +1,48 @@
+/**
+ * Reads the text output of `omnikv scan`: a key, a tab, and a number, a JSON string or base64.
+ */
+
+import type { Value } from '../kv/model/value.js';
+import { FormatError, valueOfKind, type RecordSink } from './record.js';
+import { forEachLine, type TextChunks } from './text-input.js';
+
+const SCAN_LINE = /^([^\t"][^\t]*)\t(\d+|".*"|base64:[\w+/=]*)$/s;
+const ADVICE = 'omnikv export writes every key and value in a form that import restores exactly';
+
+/** A file of numbers alone reads the same as TSV, and is left to that reader. */
+export function isScanOutput(lines: readonly string[]): boolean {
+  const values = lines.map((line) => SCAN_LINE.exec(line)?.[2]);
+  const isScan = values.every((text) => text !== undefined && (text[0] !== '"' || isJson(text)));
+  return isScan && values.some((text) => /^\D/.test(text ?? ''));
+}
+
+export async function readScan(chunks: TextChunks, sink: RecordSink): Promise<void> {
+  await forEachLine(chunks, (text, line) => {
+    if (text.trim() === '') return;
+    const [, key, value = ''] = SCAN_LINE.exec(text) ?? [];
+    if (key === undefined || (value.startsWith('"') && !isJson(value))) {
+      const message = 'the file begins like the output of omnikv scan, but this line differs';
+      throw new FormatError(line, message, '--format tsv reads the file as a table', ADVICE);
+    }
+    if (key.includes('\\')) {
+      const message = 'a backslash in a key from omnikv scan may or may not be an escape';
+      throw new FormatError(line, message, ADVICE, '--format tsv keeps the backslash');
+    }
+    sink.add({ key, value: parseValue(value, line) }, line);
+  });
+}
+
+function parseValue(text: string, line: number): Value {
+  if (text.startsWith('"')) return { kind: 'text', value: JSON.parse(text) as string };
+  if (text.startsWith('base64:')) return valueOfKind('bytes', text.slice('base64:'.length), line);
+  return valueOfKind('u64', text, line);
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

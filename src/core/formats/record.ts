@@ -1,0 +1,76 @@
+/**
+ * The one record type that every format reads and writes, and the rules that give a value its kind.
+ */
+
+import { parseU64, type Value } from '../kv/model/value.js';
+
+export interface KeyRecord {
+  readonly key: string;
+  readonly value: Value;
+}
+
+/** Where a reader delivers what it finds. */
+export interface RecordSink {
+  add(record: KeyRecord, line: number): void;
+  /** Reports something that was left out or assumed. A repeated note is shown once. */
+  note(text: string): void;
+}
+
+/** Which fields of a CSV row or a JSON object hold the key and the value. */
+export interface ColumnChoice {
+  readonly keyColumn?: string | undefined;
+  readonly valueColumn?: string | undefined;
+}
+
+/** A problem in the input. The importer adds the name of the file. */
+export class FormatError extends Error {
+  readonly line: number | undefined;
+  readonly advice: readonly string[];
+
+  constructor(line: number | undefined, message: string, ...advice: readonly string[]) {
+    super(message);
+    this.line = line;
+    this.advice = advice;
+  }
+}
+
+/** The longest row or JSON value: the largest value with every character escaped fits. */
+export const MAX_RECORD_LENGTH = 16 * 1024 * 1024;
+
+/** As `omnikv put` reads a word: plain digits that fit a u64 are a number, all else is text. */
+export function valueOfText(text: string): Value {
+  const value = /^(?:0|[1-9]\d{0,19})$/.test(text) ? parseU64(text) : undefined;
+  return value === undefined ? { kind: 'text', value: text } : { kind: 'u64', value };
+}
+
+export function isKind(name: unknown): name is Value['kind'] {
+  return name === 'u64' || name === 'text' || name === 'bytes';
+}
+
+/** The inverse of `textOfValue`. */
+export function valueOfKind(kind: Value['kind'], text: string, line: number): Value {
+  if (kind === 'text') return { kind, value: text };
+  if (kind === 'bytes') return { kind, value: bytesOfBase64(text, line) };
+  const value = valueOfText(text);
+  if (value.kind === 'u64') return value;
+  throw new FormatError(
+    line,
+    `${quoted(text)} has the kind u64, but is not a whole number from 0 to 2^64 - 1`,
+    'Write plain digits. A spreadsheet rounds long numbers unless their column is opened as text.',
+  );
+}
+
+export function textOfValue(value: Value): string {
+  return value.kind === 'bytes' ? Buffer.from(value.value).toString('base64') : `${value.value}`;
+}
+
+export function bytesOfBase64(text: string, line: number, ...advice: readonly string[]): Buffer {
+  const bytes = Buffer.from(text, 'base64');
+  // Buffer.from skips what it cannot decode.
+  if (bytes.toString('base64') === text.padEnd(Math.ceil(text.length / 4) * 4, '=')) return bytes;
+  throw new FormatError(line, `${quoted(text)} is not base64`, ...advice);
+}
+
+export function quoted(text: string): string {
+  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
+}

@@ -1,0 +1,51 @@
+/**
+ * The formats of `omnikv export`.
+ */
+
+import { escapeFormulas } from './formula-escape.js';
+import { textOfValue, type KeyRecord } from './record.js';
+
+interface RecordWriter {
+  readonly header: string;
+  readonly line: (record: KeyRecord) => string;
+}
+
+const WRITERS = {
+  jsonl: {
+    header: '',
+    line: ({ key, value }) => {
+      const typed = { kind: value.kind, value: textOfValue(value) };
+      return `${JSON.stringify({ op: 'put', key, value: typed })}\n`;
+    },
+  },
+  csv: {
+    header: 'key,value,kind\n',
+    line: ({ key, value }) => `${csvCell(key)},${csvCell(textOfValue(value))},${value.kind}\n`,
+  },
+} as const satisfies Record<string, RecordWriter>;
+
+export type ExportFormat = keyof typeof WRITERS;
+export const EXPORT_FORMATS = Object.keys(WRITERS) as readonly ExportFormat[];
+
+const CHUNK_LENGTH = 64 * 1024;
+
+/** Yields whole lines, many at a time. */
+export function* writeRecords(
+  records: Iterable<KeyRecord>,
+  format: ExportFormat,
+): Generator<string, void> {
+  const { header, line }: RecordWriter = WRITERS[format];
+  let text = header;
+  for (const record of records) {
+    text += line(record);
+    if (text.length < CHUNK_LENGTH) continue;
+    yield text;
+    text = '';
+  }
+  if (text !== '') yield text;
+}
+
+function csvCell(text: string): string {
+  const cell = escapeFormulas(text);
+  return /^[\w./:@+=-]*$/.test(cell) ? cell : `"${cell.replaceAll('"', '""')}"`;
+}
