@@ -23,18 +23,40 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
-const OPTIONS = { nodeCount: 3, mode: 'new', typed: 'omnikv restore FILE' } as const;
+const NOW_MS = Date.UTC(2030, 0, 1);
+const OPTIONS = { nodeCount: 3, mode: 'new', typed: 'omnikv restore FILE', nowMs: NOW_MS } as const;
 
-it('gives every node the state, 2^40 above the old log, in a cluster of its own', async () => {
+it('gives every node the state, at an index taken from the clock, in a cluster of its own', async () => {
   const made = await restoreCluster({ ...OPTIONS, source, directory });
   const other = await restoreCluster({ ...OPTIONS, source, directory: join(root, 'other') });
   expect(other.clusterId).not.toBe(made.clusterId);
   for (const pid of made.pids) {
     const found = await nodeSource(join(directory, 'data', `node${pid}`));
-    expect([found.snapshotIdx, found.undecidedCount]).toEqual([2 ** 40 + 6, 0]);
+    expect([found.snapshotIdx, found.undecidedCount]).toEqual([1_024 * NOW_MS, 0]);
     const [head] = found.parts();
     expect(head).toMatchObject({ kind: 'head', clusterId: made.clusterId });
   }
+});
+
+it('begins a later restore of the same backup above all that the first can have written', async () => {
+  const firstIndices = [];
+  for (const nowMs of [NOW_MS, NOW_MS + 1_000]) {
+    const made = await restoreCluster({ ...OPTIONS, mode: 'replace', source, directory, nowMs });
+    expect(made.hasUniqueVersions).toBe(true);
+    firstIndices.push((await nodeSource(join(directory, 'data'))).snapshotIdx);
+  }
+  expect(firstIndices[1]! - firstIndices[0]!).toBeGreaterThan(1_000_000);
+});
+
+it.each([
+  ['in 1970', 60_000, 6],
+  ['behind the source', NOW_MS, 1_024 * NOW_MS + 5],
+  ['centuries ahead', Date.UTC(2400, 0, 1), 6],
+])('begins 2^40 above the source, and says so, if the clock is %s', async (_, nowMs, snapshotIdx) => {
+  const options = { ...OPTIONS, nodeCount: 1, directory, nowMs };
+  const made = await restoreCluster({ ...options, source: { ...source, snapshotIdx } });
+  expect(made.hasUniqueVersions).toBe(false);
+  expect((await nodeSource(join(directory, 'data'))).snapshotIdx).toBe(snapshotIdx + 2 ** 40);
 });
 
 it('leaves nothing in the way of the next try where it is interrupted', async () => {
@@ -75,7 +97,7 @@ it('takes a backup that lies in the data which it moves aside', async () => {
   within.close();
   expect(made.movedTo).toBeDefined();
   const found = await nodeSource(join(directory, 'data', 'node1'));
-  expect(found.snapshotIdx).toBe(2 ** 40 + 6);
+  expect(found.snapshotIdx).toBe(1_024 * NOW_MS);
 });
 
 it('replaces no cluster unasked, and names the command that does', async () => {

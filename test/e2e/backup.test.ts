@@ -161,7 +161,7 @@ describe('omnikv restore', () => {
     await cluster.ok('start', '--dir', 'second');
     expect(await cluster.ok('get', 'first', '--dir', 'second')).toBe('2');
     const last = await cluster.json('put', 'new', 'z', '--dir', 'second');
-    expect(last.version).toBeGreaterThan(2 * FIRST_RESTORED);
+    expect(last.version).toBeGreaterThan(put.version);
   });
 
   it('touches no cluster that is there, and says what helps', async () => {

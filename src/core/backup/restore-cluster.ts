@@ -1,9 +1,9 @@
 /**
  * Makes a new cluster whose nodes all begin with the state of a backup, or of one old node.
  *
- * It has an id of its own, so that nodes of the old cluster never talk to it. Its log begins
- * RESTORED_DISTANCE above the old one: the version of a key is a log index, and one that a client
- * has seen must never be given to another value.
+ * It has an id of its own, so that nodes of the old cluster never talk to it. The version of a
+ * key is a log index, and a version that a client has seen must never be given to another value. So
+ * the new log begins above the old one, and above every earlier restore of the same backup (D39).
  */
 
 import type { Cluster } from '../cluster/directory/find-cluster.js';
@@ -18,7 +18,12 @@ import { SnapshotEncoder } from '../wire/snapshot-codec.js';
 import { ended, stopIfAborted } from './ended.js';
 import type { StateSource } from './state-source.js';
 
+/** The clock stays ahead of any log that grows by less than a million entries per second. */
+const INDICES_PER_MS = 1_024;
+/** How far above its source a log begins if the clock cannot be used. */
 const RESTORED_DISTANCE = 2 ** 40;
+/** Leaves 2^52 entries before an index stops being a safe integer. The clock gets there in 2109. */
+const MAX_CLOCK_IDX = 2 ** 52;
 
 export interface RestoreOptions {
   readonly source: StateSource;
@@ -29,22 +34,39 @@ export interface RestoreOptions {
   /** What a person types for it, for advice. */
   readonly typed: string;
   readonly signal?: AbortSignal | undefined;
+  /** The wall clock. Default: `Date.now()`. */
+  readonly nowMs?: number;
+}
+
+export interface RestoreReport extends InitReport {
+  /** False if the clock is implausible: another restore of this source may reuse versions. */
+  readonly hasUniqueVersions: boolean;
 }
 
 /** Throws what `initCluster` throws, OMNIKV_CORRUPT_DATA and OMNIKV_INTERRUPTED. */
-export async function restoreCluster(options: RestoreOptions): Promise<InitReport> {
-  const { directory, nodeCount, mode, typed } = options;
-  return await initCluster({
-    ...{ directory, nodeCount, mode, typed },
+export async function restoreCluster(options: RestoreOptions): Promise<RestoreReport> {
+  const { source, directory, nodeCount, mode, typed, nowMs = Date.now() } = options;
+  const clockIdx = Math.floor(nowMs) * INDICES_PER_MS;
+  // A machine without a real-time clock starts in 1970, within reach of the old log.
+  const hasUniqueVersions =
+    clockIdx > Math.max(source.snapshotIdx, RESTORED_DISTANCE) && clockIdx <= MAX_CLOCK_IDX;
+  const snapshotIdx = hasUniqueVersions ? clockIdx : source.snapshotIdx + RESTORED_DISTANCE;
+  const report = await initCluster({
+    directory,
+    nodeCount,
+    mode,
+    typed,
     fill: async (cluster) => {
-      for (const pid of cluster.pids) await fillNode(cluster, pid, options);
+      for (const pid of cluster.pids) await fillNode(cluster, pid, snapshotIdx, options);
     },
   });
+  return { ...report, hasUniqueVersions };
 }
 
 async function fillNode(
   cluster: Cluster,
   pid: number,
+  snapshotIdx: number,
   { source, signal }: RestoreOptions,
 ): Promise<void> {
   const { clusterId, layout } = cluster;
@@ -63,7 +85,6 @@ async function fillNode(
   try {
     const peers = cluster.pids.filter((other) => other !== pid);
     storage.holdToMembership(pid, membershipOf({ configurationId: 1, pid, peers }));
-    const snapshotIdx = source.snapshotIdx + RESTORED_DISTANCE;
     const encoder = new SnapshotEncoder(snapshotIdx);
     const writer = storage.snapshots.create(snapshotIdx);
     for (const part of source.parts()) {
