@@ -35,12 +35,14 @@ const MODULES = {
   admin:     { imports: ['client', 'config', BALLOT, LINK_FAULT], types: ['wire'], node: ['timers'] },
   cluster:   { imports: ['admin', 'client', 'config', 'platform', 'storage', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
-  backup:    { imports: ['client', 'cluster', 'kv', 'platform', 'storage', 'wire', BALLOT], node: ['path', 'timers'] },
+  files:     { imports: ['platform'], node: ANY },
+  formats:   { imports: ['files', 'kv/model'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse'] },
+  backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], node: ['path', 'timers'] },
   dashboard: { imports: ['admin', 'client', 'cluster', 'platform'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'simulator/base/seed'], node: ANY },
 
-  cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|load|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
+  commands:  { imports: ['cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|load|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 

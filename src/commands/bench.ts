@@ -9,6 +9,8 @@ import { custom, option, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/base/flags.js';
+import { isStandardOutput } from '../core/files/index.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { LineFile } from '../cli/operations/line-file.js';
 import { renderTable } from '../cli/terminal/output.js';
 import { shellQuote } from '../core/text.js';
@@ -82,10 +84,14 @@ export default class Bench extends ClusterCommand {
       if (measured.operationCount > 0 || measured.firstError === undefined) return measured;
       throw await withNextStep(cluster, measured.firstError);
     });
-    for (const line of renderTable(describe(report))) this.output.line(line);
+    const isRecordPiped = options.record !== undefined && isStandardOutput(options.record);
+    for (const line of renderTable(describe(report))) {
+      if (isRecordPiped) this.output.note(line, { isCommand: true });
+      else this.output.line(line);
+    }
     if (report.firstError !== undefined)
       this.output.note(`the first error: ${report.firstError.code} ${report.firstError.message}`);
-    if (options.record !== undefined)
+    if (options.record !== undefined && !isRecordPiped)
       this.output.note(`omnikv check ${shellQuote(options.record)} judges the history`);
     this.output.success(answer(options, report));
   }
@@ -97,6 +103,9 @@ export default class Bench extends ClusterCommand {
         import('../core/checker/recording.js'),
         import('../core/load/index.js'),
       ]);
+    if (flags.record === '-' && this.output.isJson) {
+      throw usageError('bench', '--record - and --json both need standard output');
+    }
     // Opened before anything is called: a file that cannot be written costs no load.
     const file = flags.record === undefined ? undefined : new LineFile(flags.record);
     const client = openHandle({

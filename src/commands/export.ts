@@ -1,69 +1,119 @@
 /**
- * omnikv export: all keys and values as lines of JSON, which omnikv import stores again.
+ * omnikv export: all keys and values as JSON Lines or CSV, which omnikv import stores again.
  */
 
-import { resolve } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 
-import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { string as stringArgument } from '@oclif/core/args';
+import { option, string } from '@oclif/core/flags';
+import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
-import { valueToJson } from '../cli/terminal/render-value.js';
-import { toJson } from '../cli/terminal/output.js';
-import {
-  openNewSnapshot,
-  readItems,
-  readOpenSnapshot,
-  type ReadPart,
-  readSnapshot,
-} from '../core/backup/index.js';
-import { nodeFileSystem } from '../core/platform/node/node-file-system.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { counted } from '../cli/terminal/counted.js';
+import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
+import { errorIdOf } from '../core/errors.js';
+import { isStandardOutput, writeOutput } from '../core/files/index.js';
+import { EXPORT_FORMATS, writeRecords, type ExportFormat } from '../core/formats/index.js';
+import { printable } from '../core/text.js';
 
-/** So many lines are written together. */
-const LINES_AT_ONCE = 1_000;
+interface ExportFlags extends DirectoryFlags {
+  readonly timeout: number;
+}
 
 export default class Export extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Print all keys and values, one a line, as JSON.';
+  static override summary = 'Print all keys and values, as JSON Lines or CSV.';
   static override description =
-    'One consistent state, in the order of the keys: of the running cluster, or of a file of omnikv ' +
-    'backup. Each line is a put that omnikv import runs, in this cluster or another one.';
+    'The export is one consistent state, in key order: that of the running cluster, or of a backup. ' +
+    'omnikv import restores every key, value and kind from either format.';
   static override examples = [
     '<%= config.bin %> export > data.ndjson',
-    '<%= config.bin %> export monday.omnikv',
-    '<%= config.bin %> import data.ndjson --dir other',
+    '<%= config.bin %> export --format csv',
+    '<%= config.bin %> export monday.omnikv --output monday.csv.gz',
   ];
   static override args = {
-    file: string({ description: 'a file of omnikv backup (the cluster)', ignoreStdin: true }),
+    file: stringArgument({
+      description: 'a backup to read instead of the cluster; - is standard input',
+      ignoreStdin: true,
+    }),
   };
-  static override flags = { timeout: snapshotTimeoutFlag() };
+  static override flags = {
+    format: option({ options: EXPORT_FORMATS })({
+      description: 'the format (jsonl, or csv if --output ends in .csv)',
+    }),
+    output: string({
+      description: 'a new file to write; a name that ends in .gz is compressed',
+      helpValue: 'FILE',
+    }),
+    timeout: snapshotTimeoutFlag(),
+  };
+
+  #keyCount = 0;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Export);
-    if (args.file !== undefined) {
-      await this.#print(readSnapshot(nodeFileSystem, resolve(workingDirectory(), args.file)));
-      return;
+    const { output: path } = flags;
+    const format = flags.format ?? (/\.csv(?:\.gz)?$/i.test(path ?? '') ? 'csv' : 'jsonl');
+    const isPrinted = path === undefined || isStandardOutput(path);
+    if (path === '') throw usageError('export', '--output is empty: it names the file to write');
+    if (isPrinted && format === 'csv' && this.output.isJson) {
+      throw usageError(
+        'export',
+        'CSV and --json cannot both use standard output: add --output FILE',
+      );
     }
-    const cluster = this.findCluster(flags);
-    const { path, file } = await openNewSnapshot(cluster, { deadlineMs: flags.timeout });
+    const texts = this.#texts(args.file, flags, format);
+    if (path === undefined) {
+      for await (const text of texts) {
+        // A write to a file never waits, so signals and write errors need a turn of the event loop.
+        await setImmediate();
+        // Unlike JSON, CSV leaves control characters as they are.
+        await this.output.lines(
+          format === 'csv' && this.output.isTerminal ? printable(text) : text,
+        );
+      }
+    } else await this.#write(path, texts);
+    if (!isPrinted) this.output.line(`${path}: ${counted(this.#keyCount, 'key')}`);
+    this.output.success({ keys: this.#keyCount });
+  }
+
+  async #write(path: string, texts: AsyncIterable<string>): Promise<void> {
+    const { interruption } = this;
+    const chunks = async function* () {
+      for await (const text of texts) yield Buffer.from(text);
+    };
+    interruption.begin();
     try {
-      await this.#print(readOpenSnapshot(file, path));
+      await writeOutput(path, chunks(), {
+        isBinary: false,
+        signal: interruption.signal,
+        note: (text) => this.output.note(text),
+      });
+    } catch (error) {
+      // A closed pipe also counts as an interruption, and has the better explanation.
+      if (errorIdOf(error) === 'OMNIKV_IO') throw error;
+      throw interruption.error('export was interrupted', ['Run the same command again.']) ?? error;
     } finally {
-      file.close();
+      interruption.end();
     }
   }
 
-  async #print(parts: Iterable<ReadPart>): Promise<void> {
-    let lines = '';
-    let count = 0;
-    for (const { key, value } of readItems(parts)) {
-      lines += `${toJson({ op: 'put', key, value: valueToJson(value) })}\n`;
-      count += 1;
-      if (count % LINES_AT_ONCE !== 0) continue;
-      await this.output.lines(lines);
-      lines = '';
+  async *#texts(backup: string | undefined, flags: ExportFlags, format: ExportFormat) {
+    const { signal } = this.interruption;
+    const { file, name } = await this.#open(backup, flags);
+    const sorter = await sortRecords(file, name, signal).finally(() => file.close());
+    try {
+      this.#keyCount = sorter.count;
+      yield* writeRecords(sorter.sorted(), format);
+    } finally {
+      sorter.close();
     }
-    if (lines !== '') await this.output.lines(lines);
-    this.output.success({ keys: count });
+  }
+
+  async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
+    if (backup !== undefined) return await openBackup(backup);
+    const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
+    const { file, path } = await openNewSnapshot(this.findCluster(flags), options);
+    return { file, name: path };
   }
 }

@@ -26,7 +26,10 @@ export default class Restore extends ClusterCommand {
     '<%= config.bin %> restore --from lost/data --dir rescued --nodes 3',
   ];
   static override args = {
-    file: stringArgument({ description: 'a file of omnikv backup', ignoreStdin: true }),
+    file: stringArgument({
+      description: 'a backup, plain or gzip; - is standard input',
+      ignoreStdin: true,
+    }),
   };
   static override flags = {
     from: string({
@@ -47,9 +50,15 @@ export default class Restore extends ClusterCommand {
     if (args.file === '' || flags.from === '') {
       throw usageError('restore', 'the name of what to restore is empty');
     }
+    if (args.file === '-' && process.stdin.isTTY) {
+      throw usageError(
+        'restore',
+        'a backup is not read from a terminal: name a file, or pipe it in',
+      );
+    }
     const report = await this.step('restoring', async () => {
       const node = flags.from === undefined ? undefined : await nodeSource(pathOf(flags.from));
-      const source = node ?? (await backupSource(pathOf(args.file!)));
+      const source = node ?? (await backupSource(args.file!));
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -74,11 +83,20 @@ export default class Restore extends ClusterCommand {
         `its last ${counted(undecidedCount, 'entry', 'entries')} may be of writes that were never acknowledged`,
       );
     }
+    if (!report.hasUniqueVersions) {
+      this.output.warn(
+        "this machine's clock seems wrong, so another restore of the same data may reuse this cluster's versions",
+      );
+    }
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
     if (!this.output.isJson) this.output.note('next: omnikv start');
     this.output.success({
-      ...{ directory, clusterId: report.clusterId, pids, movedTo: movedTo ?? null },
-      ...{ undecidedCount: undecidedCount ?? null, from: from ?? null },
+      directory,
+      clusterId: report.clusterId,
+      pids,
+      movedTo: movedTo ?? null,
+      undecidedCount: undecidedCount ?? null,
+      from: from ?? null,
     });
   }
 }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { readItems, readSnapshot } from '../../src/core/backup/index.js';
+import { readSnapshot, sortRecords } from '../../src/core/backup/index.js';
 import type { OmnikvError } from '../../src/core/errors.js';
 import { MAX_SCAN_LIMIT } from '../../src/core/limits.js';
 import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
@@ -24,10 +24,13 @@ function read(bytes: Uint8Array): unknown {
   }
 }
 
-it('gives all keys in their order, also more than one scan holds', () => {
+it('gives all keys in their order, also more than one scan holds', async () => {
   const count = MAX_SCAN_LIMIT + 10;
   writeBackup(file, countingEntries(count + 1));
-  const keys = Array.from(readItems(readSnapshot(nodeFileSystem, file)), ({ key }) => key);
+  const open = nodeFileSystem.open(file, 'read');
+  const sorter = await sortRecords(open, file).finally(() => open.close());
+  const keys = Array.from(sorter.sorted(), ({ key }) => key);
+  sorter.close();
   expect(keys).toEqual(Array.from({ length: count }, (_, i) => `key${i + 1}`).sort());
 });
 

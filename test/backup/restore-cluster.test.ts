@@ -52,12 +52,15 @@ it.each([
   ['in 1970', 60_000, 6],
   ['behind the source', NOW_MS, 1_024 * NOW_MS + 5],
   ['centuries ahead', Date.UTC(2400, 0, 1), 6],
-])('begins 2^40 above the source, and says so, if the clock is %s', async (_, nowMs, snapshotIdx) => {
-  const options = { ...OPTIONS, nodeCount: 1, directory, nowMs };
-  const made = await restoreCluster({ ...options, source: { ...source, snapshotIdx } });
-  expect(made.hasUniqueVersions).toBe(false);
-  expect((await nodeSource(join(directory, 'data'))).snapshotIdx).toBe(snapshotIdx + 2 ** 40);
-});
+])(
+  'begins 2^40 above the source, and says so, if the clock is %s',
+  async (_, nowMs, snapshotIdx) => {
+    const options = { ...OPTIONS, nodeCount: 1, directory, nowMs };
+    const made = await restoreCluster({ ...options, source: { ...source, snapshotIdx } });
+    expect(made.hasUniqueVersions).toBe(false);
+    expect((await nodeSource(join(directory, 'data'))).snapshotIdx).toBe(snapshotIdx + 2 ** 40);
+  },
+);
 
 it('leaves nothing in the way of the next try where it is interrupted', async () => {
   const abort = new AbortController();

@@ -54,8 +54,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Keep a copy',
-    about: 'Save the data while the cluster works, and make a new cluster of it.',
-    commands: ['backup', 'restore', 'export'],
+    about: 'Back up and restore a cluster, and move keys in and out.',
+    commands: ['backup', 'restore', 'export', 'import'],
   },
   {
     title: 'Files and shell',

@@ -7,8 +7,6 @@
 const OLD_NAMES: readonly (readonly [old: string, now: string])[] = [
   ['config show', 'config'],
   ['config validate', 'config'],
-  // The other end of export: a batch of puts.
-  ['import', 'batch'],
   ['isolate', 'cut --isolate'],
   ['log show', 'entries'],
   ['log verify', 'verify --files'],

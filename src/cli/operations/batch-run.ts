@@ -98,7 +98,7 @@ export class BatchRun {
     this.#progressed();
   }
 
-  async run(lines: AsyncIterable<BatchLine>): Promise<void> {
+  async run(lines: AsyncIterable<BatchLine> | Iterable<BatchLine>): Promise<void> {
     for await (const line of lines) {
       await this.#until(() => !this.#isFull());
       if (this.#stopReason !== undefined) break;

@@ -5,12 +5,17 @@
  * it finds a beginning of what was said, and nothing torn.
  */
 
-import { appendFileSync, closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, writeSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+
+import { isStandardOutput } from '../../core/files/index.js';
 
 const BUFFER_LENGTH = 64 * 1024;
+const STANDARD_OUTPUT = 1;
 
 export class LineFile {
   readonly #file: number;
+  readonly #isCompressed: boolean;
   readonly #onExit = (): void => {
     try {
       this.#flush();
@@ -21,9 +26,10 @@ export class LineFile {
   #waiting = '';
   #failure: { readonly cause: unknown } | undefined;
 
-  /** A file that is there already is emptied. */
+  /** An existing file is emptied. `-` is standard output, and a name that ends in .gz is compressed. */
   constructor(path: string) {
-    this.#file = openSync(path, 'w', 0o666);
+    this.#file = isStandardOutput(path) ? STANDARD_OUTPUT : openSync(path, 'w', 0o666);
+    this.#isCompressed = path.endsWith('.gz');
     process.on('exit', this.#onExit);
   }
 
@@ -38,7 +44,7 @@ export class LineFile {
     try {
       this.#flush();
     } finally {
-      closeSync(this.#file);
+      if (this.#file !== STANDARD_OUTPUT) closeSync(this.#file);
     }
   }
 
@@ -49,10 +55,23 @@ export class LineFile {
     this.#waiting = '';
     if (lines === '') return;
     try {
-      appendFileSync(this.#file, lines);
+      // Each write is a gzip member of its own, so the file is valid whenever the process ends.
+      writeAll(this.#file, this.#isCompressed ? gzipSync(lines) : Buffer.from(lines));
     } catch (cause) {
       this.#failure = { cause };
       throw cause;
+    }
+  }
+}
+
+/** Standard output may be a non-blocking pipe, which rejects a write while it is full. */
+function writeAll(file: number, bytes: Buffer): void {
+  for (let at = 0; at < bytes.length;) {
+    try {
+      at += writeSync(file, bytes, at);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
     }
   }
 }

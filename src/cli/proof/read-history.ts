@@ -5,11 +5,9 @@
  * What it began stays open then, which is what is known of it.
  */
 
-import { createReadStream } from 'node:fs';
 import { HistoryParser, type HistoryEntry } from '../../core/checker/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { readError } from '../operations/read-input.js';
+import { Input, nameOfInput, rejectOtherKind } from '../../core/files/index.js';
 import { utf8Of } from '../operations/utf8-input.js';
 
 export interface ReadHistory {
@@ -42,17 +40,18 @@ export async function readHistory(path: string): Promise<ReadHistory> {
 }
 
 async function* textOf(path: string): AsyncGenerator<string> {
-  const stream = path === '-' ? process.stdin : createReadStream(path);
+  const input = new Input(path, 'omnikv bench --record FILE writes a history');
   // No flush at the end: what a killed recorder left of a character belongs to a line that is cut.
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   try {
-    for await (const chunk of utf8Of(stream as AsyncIterable<Uint8Array>)) {
+    await rejectOtherKind(input, 'history', 'OMNIKV_INVALID_HISTORY');
+    for await (const chunk of utf8Of(input)) {
       yield decoder.decode(chunk, { stream: true });
     }
   } catch (cause) {
-    if (cause instanceof OmnikvError) throw cause;
-    if (cause instanceof TypeError) throw notText(path, cause);
-    throw readError(path, cause, 'omnikv bench --record FILE writes a history');
+    throw cause instanceof TypeError ? notText(path, cause) : cause;
+  } finally {
+    input.close();
   }
 }
 
@@ -66,13 +65,11 @@ function isJson(line: string): boolean {
 }
 
 function invalid(path: string, line: number, reason: string): OmnikvError {
-  return new OmnikvError('OMNIKV_INVALID_HISTORY', `${nameOf(path)}, line ${line}: ${reason}`);
+  return new OmnikvError('OMNIKV_INVALID_HISTORY', `${nameOfInput(path)}, line ${line}: ${reason}`);
 }
 
 function notText(path: string, cause: unknown): OmnikvError {
-  return new OmnikvError('OMNIKV_INVALID_HISTORY', `${nameOf(path)} is not UTF-8 text`, { cause });
-}
-
-function nameOf(path: string): string {
-  return path === '-' ? 'standard input' : quoteForMessage(path);
+  return new OmnikvError('OMNIKV_INVALID_HISTORY', `${nameOfInput(path)} is not UTF-8 text`, {
+    cause,
+  });
 }

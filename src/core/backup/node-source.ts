@@ -9,6 +9,7 @@
 import { dirname, join } from 'node:path';
 
 import { errorIdOf, OmnikvError } from '../errors.js';
+import { adviceForDirectory } from '../files/index.js';
 import { KvStateMachine } from '../kv/kv-state-machine.js';
 import { machine } from '../platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
@@ -154,7 +155,15 @@ class Replay {
 
 async function refuseRunning(path: string): Promise<void> {
   const status = withIo(path, 'looking at', () => fileSystem.status(path));
-  if (status?.kind !== 'directory') throw noNode(`${path} is not there`);
+  if (status === undefined) throw noNode(`${path} is not there`);
+  if (status.kind !== 'directory') {
+    throw new OmnikvError('OMNIKV_DATA_MISSING', `${path} is a file, not a data directory`, {
+      suggestions: [
+        'omnikv restore FILE, without --from, reads a backup',
+        'omnikv import FILE reads an export',
+      ],
+    });
+  }
   const held = await machine.readHeldDirectories(dirname(path));
   if (!held.isHeld(status.identity)) return;
   throw new OmnikvError('OMNIKV_DATA_IN_USE', `${path}: its node runs`, {
@@ -170,13 +179,15 @@ function identityOf(path: string): DirectoryIdentity {
     return readIdentity({ fileSystem, path });
   } catch (error) {
     if (errorIdOf(error) !== 'OMNIKV_DATA_MISSING') throw error;
-    throw noNode(`${path} is not the data of a node`);
+    throw noNode(`${path} is not the data of a node`, adviceForDirectory(path));
   }
 }
 
-function noNode(message: string): OmnikvError {
+function noNode(message: string, advice?: readonly string[]): OmnikvError {
   return new OmnikvError('OMNIKV_DATA_MISSING', message, {
-    suggestions: ['Name the data directory of a cluster, or of one node, such as data/node1.'],
+    suggestions: advice ?? [
+      'Name the data directory of a cluster, or of one node, such as data/node1.',
+    ],
   });
 }
 

@@ -30,7 +30,10 @@ export function* readSnapshot(fileSystem: FileSystem, path: string): Generator<R
 }
 
 /** The same of a file that is open, and stays open. */
-export function* readOpenSnapshot(file: FileHandle, path: string): Generator<ReadPart, void> {
+export function* readOpenSnapshot(
+  file: Pick<FileHandle, 'read'>,
+  path: string,
+): Generator<ReadPart, void> {
   const decoder = new SnapshotDecoder();
   const read = (at: number, length: number): Uint8Array =>
     withIo(path, 'reading', () => file.read(at, length));
@@ -57,7 +60,9 @@ function notWhole(path: string, position: number, isShort: boolean): OmnikvError
       'OMNIKV_CORRUPT_DATA',
       `${path} is no file of omnikv backup, and no snapshot`,
       {
-        suggestions: ['Name a file that omnikv backup has written.'],
+        suggestions: [
+          'Name a backup; omnikv import FILE reads exports and JSON, CSV and .env files.',
+        ],
       },
     );
   }

@@ -2,10 +2,9 @@
  * A whole state to make a cluster of.
  */
 
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import type { SnapshotEnd, SnapshotPart } from '../wire/snapshot-codec.js';
 import { nextTurn } from './ended.js';
-import { withIo } from '../storage/format/storage-errors.js';
+import { openBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 export type StatePart = Exclude<SnapshotPart, SnapshotEnd>;
@@ -23,10 +22,10 @@ export interface StateSource {
  * moves what lies in the data of the old cluster.
  */
 export async function backupSource(path: string): Promise<StateSource> {
-  const file = withIo(path, 'opening', () => nodeFileSystem.open(path, 'read'));
+  const { file, name } = await openBackup(path);
   let snapshotIdx = 0;
   try {
-    for (const read of readOpenSnapshot(file, path)) {
+    for (const read of readOpenSnapshot(file, name)) {
       ({ snapshotIdx } = read);
       await nextTurn();
     }
@@ -37,7 +36,7 @@ export async function backupSource(path: string): Promise<StateSource> {
   return {
     snapshotIdx,
     *parts() {
-      for (const { part } of readOpenSnapshot(file, path)) if (part.kind !== 'end') yield part;
+      for (const { part } of readOpenSnapshot(file, name)) if (part.kind !== 'end') yield part;
     },
     close: () => file.close(),
   };

@@ -5,22 +5,21 @@
  * Whatever ends this early leaves nothing behind.
  */
 
-import { removeIfThere } from '../cluster/directory/cluster-files.js';
 import type { Cluster } from '../cluster/directory/find-cluster.js';
-import { OmnikvError } from '../errors.js';
+import { errorIdOf } from '../errors.js';
+import { writeOutput } from '../files/index.js';
 import { countKeys } from '../kv/table/rows.js';
-import type { FileHandle, FileSystem } from '../platform/ports/index.js';
-import { ioError, withIo } from '../storage/format/storage-errors.js';
-import { ended, stopIfAborted } from './ended.js';
-import { openNewSnapshot, type NewSnapshot } from './new-snapshot.js';
+import { stopIfAborted } from './ended.js';
+import { openNewSnapshot } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 export interface TakeBackupOptions {
-  /** An absolute path. */
+  /** A new file, a pipe, or `-` for standard output. A name that ends in .gz is compressed. */
   readonly file: string;
   /** For the leader to make the snapshot. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  readonly note?: (text: string) => void;
 }
 
 export interface BackupReport {
@@ -28,70 +27,35 @@ export interface BackupReport {
   /** The entries below are in it. */
   readonly snapshotIdx: number;
   readonly keyCount: number;
+  /** Before compression. */
   readonly sizeBytes: number;
 }
 
 /** Throws OMNIKV_IO, OMNIKV_DISK_FULL, OMNIKV_INTERRUPTED, and what a read of the cluster throws. */
 export async function takeBackup(
   cluster: Cluster,
-  { file, timeoutMs, signal }: TakeBackupOptions,
+  { file, timeoutMs, signal, note }: TakeBackupOptions,
 ): Promise<BackupReport> {
-  const { fileSystem } = cluster;
-  refuseExisting(fileSystem, file);
-  const temporary = `${file}.${process.pid}.tmp`;
-  // First of all: a place that cannot be written costs the leader no snapshot.
-  const to = withIo(file, 'writing', () => {
-    removeIfThere(fileSystem, temporary);
-    return fileSystem.open(temporary, 'create');
-  });
-  try {
+  const report = { file, snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
+  async function* chunks(): AsyncGenerator<Uint8Array, void> {
     const snapshot = await openNewSnapshot(cluster, { deadlineMs: timeoutMs, signal });
-    const copied = await copy(snapshot, to, { file, signal }).finally(() => snapshot.file.close());
-    refuseExisting(fileSystem, file);
-    withIo(file, 'writing', () => {
-      fileSystem.rename(temporary, file);
-      fileSystem.syncDirectory(file.slice(0, file.lastIndexOf('/')) || '/');
-    });
-    return { file, ...copied };
+    try {
+      for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.path)) {
+        report.snapshotIdx = snapshotIdx;
+        report.keyCount += part.kind === 'rows' ? countKeys(part.records) : 0;
+        report.sizeBytes += chunk.length;
+        yield chunk;
+      }
+    } finally {
+      snapshot.file.close();
+    }
+  }
+  try {
+    await writeOutput(file, chunks(), { isBinary: true, signal, note });
   } catch (error) {
-    removeIfThere(fileSystem, temporary);
-    stopIfAborted(signal, 'backup');
+    // A closed pipe also aborts the signal, and has the better explanation.
+    if (errorIdOf(error) !== 'OMNIKV_IO') stopIfAborted(signal, 'backup');
     throw error;
-  } finally {
-    to.close();
   }
-}
-
-function refuseExisting(fileSystem: FileSystem, file: string): void {
-  const found = withIo(file, 'looking at', () => fileSystem.status(file));
-  if (found === undefined) return;
-  const what = found.kind === 'directory' ? 'is a directory' : 'is there already';
-  throw new OmnikvError('OMNIKV_IO', `${file} ${what}`, {
-    suggestions: ['Choose another name: a backup never replaces anything.'],
-  });
-}
-
-async function copy(
-  snapshot: NewSnapshot,
-  to: FileHandle,
-  { file, signal }: Pick<TakeBackupOptions, 'file' | 'signal'>,
-): Promise<Omit<BackupReport, 'file'>> {
-  let report = { snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
-  const writing = async (call: Parameters<typeof ended>[0]): Promise<void> => {
-    await ended(call).catch((error: unknown) => {
-      throw ioError(file, 'writing', error);
-    });
-    stopIfAborted(signal, 'backup');
-  };
-  for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.path)) {
-    const { keyCount, sizeBytes } = report;
-    await writing((done) => to.write(chunk, sizeBytes, done));
-    report = {
-      snapshotIdx,
-      keyCount: keyCount + (part.kind === 'rows' ? countKeys(part.records) : 0),
-      sizeBytes: sizeBytes + chunk.length,
-    };
-  }
-  await writing((done) => to.sync(done));
   return report;
 }

@@ -37,7 +37,12 @@ export function openRawInput(path: string): Readable {
 }
 
 /** Explains the common failures to read `path`, and returns any other error unchanged. */
-export function readError(path: string, cause: unknown, next: string, id: ErrorId = 'OMNIKV_USAGE'): unknown {
+export function readError(
+  path: string,
+  cause: unknown,
+  next: string,
+  id: ErrorId = 'OMNIKV_USAGE',
+): unknown {
   const code = isError(cause) && 'code' in cause ? String(cause.code) : '';
   if (code.startsWith('Z_')) {
     const message = `${nameOfInput(path)} is a damaged or incomplete gzip file: ${reasonOf(cause)}`;

@@ -56,7 +56,8 @@ export async function writeOutput(
     }
     const status = fs.statSync(path, { throwIfNoEntry: false });
     const isStream = status?.isFIFO() === true || status?.isCharacterDevice() === true;
-    if (isStream || /^\/(?:dev|proc\/self)\/fd\//.test(path)) await writeDevice(path, bytes, options);
+    if (isStream || /^\/(?:dev|proc\/self)\/fd\//.test(path))
+      await writeDevice(path, bytes, options);
     else await writeNewFile(path, bytes, options);
   } catch (cause) {
     throw writeError(isStandardOutput(path) ? 'standard output' : path, cause);

@@ -131,7 +131,10 @@ function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvCho
   }
   const keyAt = columnOf(header, choice.keyColumn, KEY_NAMES);
   const valueAt = columnOf(header, choice.valueColumn, VALUE_NAMES);
-  for (const [column, chosen] of [[keyAt, choice.keyColumn], [valueAt, choice.valueColumn]] as const) {
+  for (const [column, chosen] of [
+    [keyAt, choice.keyColumn],
+    [valueAt, choice.valueColumn],
+  ] as const) {
     const name = header[column]?.toLowerCase();
     if (chosen === undefined && header.filter((cell) => cell.toLowerCase() === name).length > 1) {
       throw new FormatError(at + 1, `two columns are named ${quoted(name ?? '')}`, NAME_COLUMNS);
@@ -177,7 +180,10 @@ function chooseTable(tables: readonly Table[]): Table {
 }
 
 function layoutByPosition({ delimiter, rows }: Table, choice: CsvChoice): CsvLayout {
-  const start = Math.max(0, rows.findIndex((row) => row.length > 1 && widthOf(row) > 0));
+  const start = Math.max(
+    0,
+    rows.findIndex((row) => row.length > 1 && widthOf(row) > 0),
+  );
   const first = rows[start] ?? [];
   const width = Math.max(2, widthOf(first));
   if (width > 2 && (choice.keyColumn === undefined || choice.valueColumn === undefined)) {

@@ -121,7 +121,11 @@ export class JsonParser {
     } else if (token === TokenType.COLON) {
       if (frame?.expects !== 'colon') throw this.#unexpected('colon');
       frame.expects = 'value';
-    } else if (frame?.expects === 'name' && typeof value === 'string' && token === TokenType.STRING) {
+    } else if (
+      frame?.expects === 'name' &&
+      typeof value === 'string' &&
+      token === TokenType.STRING
+    ) {
       frame.name = value;
       frame.expects = 'colon';
     } else if (frame !== undefined && frame.expects !== 'value') {

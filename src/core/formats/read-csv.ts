@@ -5,7 +5,13 @@
 import { pipeline } from 'node:stream/promises';
 import { CsvError, parse } from 'csv-parse';
 
-import { isBlankOrComment, parserOptions, widthOf, type CsvLayout, type Row } from './csv-layout.js';
+import {
+  isBlankOrComment,
+  parserOptions,
+  widthOf,
+  type CsvLayout,
+  type Row,
+} from './csv-layout.js';
 import { unescapeFormulas } from './formula-escape.js';
 import {
   FormatError,
@@ -18,7 +24,8 @@ import {
 } from './record.js';
 import type { TextChunks } from './text-input.js';
 
-const QUOTING = 'Put double quotes around a cell that holds a separator, and double a quote inside it.';
+const QUOTING =
+  'Put double quotes around a cell that holds a separator, and double a quote inside it.';
 
 export async function readCsv(
   chunks: TextChunks,
@@ -36,7 +43,10 @@ export async function readCsv(
     line += row.reduce((count, cell) => count + cell.split('\n').length - 1, 1);
   };
   try {
-    await pipeline(chunks, parse({ ...parserOptions(layout.delimiter), on_record: onRow }).resume());
+    await pipeline(
+      chunks,
+      parse({ ...parserOptions(layout.delimiter), on_record: onRow }).resume(),
+    );
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     const isUnclosed = ['CSV_QUOTE_NOT_CLOSED', 'CSV_MAX_RECORD_SIZE'].includes(error.code);
@@ -53,7 +63,8 @@ function describeLayout(layout: CsvLayout, sink: RecordSink): void {
     return;
   }
   const unused = header.filter((name, at) => name !== '' && ![keyAt, valueAt, kindAt].includes(at));
-  if (unused.length > 0) sink.note(`columns that are not imported: ${unused.map(quoted).join(', ')}`);
+  if (unused.length > 0)
+    sink.note(`columns that are not imported: ${unused.map(quoted).join(', ')}`);
 }
 
 /** Files that were joined with `cat` repeat their header. */
@@ -75,6 +86,7 @@ function recordOf(row: Row, layout: CsvLayout, line: number): KeyRecord {
   }
   const kind = row[layout.kindAt]?.toLowerCase() ?? '';
   if (kind === '') return { key, value: valueOfText(text) };
-  if (!isKind(kind)) throw new FormatError(line, `the kind ${quoted(kind)} is not u64, text or bytes`);
+  if (!isKind(kind))
+    throw new FormatError(line, `the kind ${quoted(kind)} is not u64, text or bytes`);
   return { key: unescapeFormulas(key), value: valueOfKind(kind, unescapeFormulas(text), line) };
 }

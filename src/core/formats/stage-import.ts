@@ -62,7 +62,9 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
     const format = await readRecords(input, options, sink);
     const { keyCount, duplicateCount, example } = countKeys(sorter.sorted());
     if (example !== undefined) {
-      notes.add(`some keys occur more than once, such as ${quoted(example)}; the last value counts`);
+      notes.add(
+        `some keys occur more than once, such as ${quoted(example)}; the last value counts`,
+      );
     }
     return {
       format,

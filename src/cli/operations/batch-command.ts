@@ -1,0 +1,115 @@
+/**
+ * What `batch` and `import` share: running a list of operations, with one answer for each line.
+ *
+ * The input is read no faster than the cluster answers and the reader reads. Ctrl-C, or a reader
+ * that goes away, ends the run between operations: sent operations are awaited, and the others are
+ * reported as not sent.
+ */
+
+import { OmnikvError } from '../../core/errors.js';
+import { rejectOtherKind, type Input } from '../../core/files/index.js';
+import { MAX_CLIENT_SESSIONS } from '../../core/limits.js';
+import { countFlag, timeoutFlag } from '../base/flags.js';
+import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
+import { BatchRun, type BatchLine } from './batch-run.js';
+import { MAX_LINE_BYTES, readLines } from './line-reader.js';
+import { runOperation } from './operation-outcome.js';
+import { StoreCommand, type StoreFlags } from './store-command.js';
+
+export interface BatchFlags extends StoreFlags {
+  readonly concurrency: number;
+}
+
+export function batchFlags(command: string) {
+  return {
+    concurrency: countFlag({
+      name: 'concurrency',
+      command,
+      max: MAX_CLIENT_SESSIONS,
+      typical: 64,
+      description: 'operations in flight',
+    }),
+    timeout: timeoutFlag(),
+  };
+}
+
+export abstract class BatchCommand extends StoreCommand {
+  /** The caller closes `input`. */
+  protected async runBatch(
+    flags: BatchFlags,
+    input: Input,
+    parseLine = parseOperationLine,
+  ): Promise<void> {
+    const client = await this.openClient(flags);
+    const batch = new BatchRun({
+      concurrency: flags.concurrency,
+      run: async (operation) => {
+        return await runOperation(client, operation, {
+          deadlineMs: flags.timeout,
+          changesAs: 'sessions',
+        });
+      },
+      write: (lines) => this.output.lines(lines),
+      onStop: () => input.close(),
+    });
+    const { signal } = this.interruption;
+    signal.addEventListener('abort', () => batch.stop('the batch was interrupted'));
+    this.interruption.begin();
+    try {
+      await batch.run(this.#linesOf(input, parseLine));
+    } finally {
+      this.interruption.end();
+      client.close();
+    }
+    this.#conclude(batch);
+  }
+
+  async *#linesOf(
+    input: Input,
+    parseLine: typeof parseOperationLine,
+  ): AsyncGenerator<BatchLine, void> {
+    try {
+      await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
+      for await (const line of readLines(input)) {
+        const parsed = line.kind === 'text' ? parseLine(line.text) : unreadable(line.kind);
+        if (parsed?.kind === 'operation' && parsed.warning !== undefined) {
+          this.output.warn(`line ${line.number}, ${parsed.warning}`);
+        }
+        if (parsed !== undefined) yield { line: line.number, parsed };
+      }
+    } catch (cause) {
+      // Where the run was stopped, the input was closed on purpose.
+      if (isClosed(cause)) return;
+      throw cause;
+    }
+  }
+
+  #conclude(batch: BatchRun): void {
+    const { tally, stopReason } = batch;
+    const summary =
+      stopReason === undefined ? '' : `; ${stopReason}: the lines behind were not read`;
+    const interrupted = this.interruption.error(`${tally.describe()}${summary}`, [
+      'the last line of the output is the last that was read',
+    ]);
+    const error = tally.error();
+    const told = error && new OmnikvError(error.code, `${error.message}${summary}`, error);
+    this.conclude(tally.toJson(), interrupted ?? told);
+  }
+}
+
+function unreadable(kind: 'notUtf8' | 'tooLong'): ParsedOperation {
+  const isLong = kind === 'tooLong';
+  const message = isLong
+    ? `a line has at most ${MAX_LINE_BYTES} bytes`
+    : 'the line is not valid UTF-8; the file may have another encoding, such as Windows-1252';
+  const next = isLong
+    ? 'put values that are larger with omnikv put KEY --file PATH'
+    : 'save the file as UTF-8; bytes are written as base64: put KEY aGVsbG8= --base64';
+  const error = new OmnikvError('OMNIKV_USAGE', message, { suggestions: [next] });
+  return { kind: 'bad', column: 1, error };
+}
+
+function isClosed(cause: unknown): boolean {
+  if (!(cause instanceof Error) || !('code' in cause)) return false;
+  return cause.code === 'ERR_STREAM_PREMATURE_CLOSE' || cause.code === 'ABORT_ERR';
+}

@@ -1,0 +1,48 @@
+/**
+ * Opens a backup that a user names. A pipe or a gzip file is first copied to a temporary file,
+ * because a backup is verified completely before it is used, and then read once for each node.
+ */
+
+import { resolve } from 'node:path';
+
+import { Input, kindOfInput, rejectOtherKind, TemporaryFile } from '../files/index.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import type { FileHandle } from '../platform/ports/index.js';
+import { withIo } from '../storage/format/storage-errors.js';
+
+export interface OpenBackup {
+  /** What messages call the file. */
+  readonly name: string;
+  /** The caller closes it. */
+  readonly file: Pick<FileHandle, 'read' | 'close'>;
+}
+
+/** `-` is standard input. Throws OMNIKV_IO, and OMNIKV_CORRUPT_DATA for another kind of file. */
+export async function openBackup(path: string): Promise<OpenBackup> {
+  const name = path === '-' ? 'standard input' : resolve(path);
+  const input = new Input(path, 'Name a file that omnikv backup has written.', 'OMNIKV_IO');
+  try {
+    await rejectOtherKind(input, 'backup', 'OMNIKV_CORRUPT_DATA');
+    const isSeekable = input.sizeBytes !== undefined && !input.isCompressed;
+    if (!isSeekable) return { name, file: await copyOf(input) };
+    return { name, file: withIo(name, 'opening', () => nodeFileSystem.open(name, 'read')) };
+  } finally {
+    input.close();
+  }
+}
+
+async function copyOf(input: Input): Promise<TemporaryFile> {
+  const isBackup = (await kindOfInput(input, 'backup')) === 'backup';
+  const file = new TemporaryFile();
+  try {
+    for await (const chunk of input) {
+      file.append(chunk);
+      // Any other input may be endless, and its first bytes are enough to reject it.
+      if (!isBackup) break;
+    }
+    return file;
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+}
