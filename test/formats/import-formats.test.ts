@@ -1,0 +1,211 @@
+/** Files as people really save them give the same keys as clean ones, or an error that names the cause. */
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { afterAll, describe, expect, it } from 'vitest';
+import { isOperation, recordsOfLine } from '../../src/cli/operations/import-lines.js';
+import { Input } from '../../src/core/files/index.js';
+import {
+  detectFormat,
+  RecordSorter,
+  stageImport,
+  writeRecords,
+  type KeyRecord,
+} from '../../src/core/formats/index.js';
+import type { StageOptions } from '../../src/core/formats/stage-import.js';
+
+const root = mkdtempSync(join(tmpdir(), 'omnikv-formats-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+async function read(content: string | Buffer, options: Partial<StageOptions> = {}) {
+  writeFileSync(join(root, 'input'), content);
+  const input = new Input(join(root, 'input'), '');
+  try {
+    const format = options.format ?? (await detectFormat(input, { ...options, isOperation }));
+    const staged = await stageImport(input, { readOperation: recordsOfLine, ...options, format });
+    const records = [...staged.records()];
+    staged.close();
+    const values = Object.fromEntries(records.map(({ key, value }) => [key, value.value]));
+    return { ...staged, records, values };
+  } finally {
+    input.close();
+  }
+}
+
+const base64 = (text: string | Buffer): string => Buffer.from(text).toString('base64');
+const TABLE = 'key,value\ntown,Zürich\nport,80\n';
+
+describe('the same two keys', () => {
+  it.each<[string, string | Buffer]>([
+    ['CSV', TABLE],
+    ['CSV with a BOM, CRLF and blank rows', '\ufeffKey,VALUE\r\n\r\ntown,Zürich\r\n,\r\nport,80'],
+    ['CSV with CR', TABLE.replaceAll('\n', '\r')],
+    ['CSV with a sep= line', 'sep=;\nkey;value\ntown;Zürich\nport;80\n'],
+    ['CSV with a title', 'Settings, May;;\n;;\nSchlüssel;Wert;Notiz\ntown;Zürich;a, b\nport;80;\n'],
+    ['CSV with other columns first', 'id,value,key\n1,Zürich,town\n2,80,port\n'],
+    ['CSV with padding and quotes', 'key , value\n "town" , "Zürich" \nport, 80\n'],
+    ['CSV without a header', 'town;Zürich\nport;80\n'],
+    ['CSV with a duplicate', 'key,value\nport,1\ntown,Zürich\nport,80\n'],
+    ['two CSV files joined', TABLE + TABLE],
+    ['TSV in UTF-16', Buffer.from(`\ufeff${TABLE.replaceAll(',', '\t')}`, 'utf16le')],
+    ['UTF-16 without a BOM', Buffer.from(TABLE, 'utf16le').swap16()],
+    ['gzip', gzipSync(TABLE)],
+    ['JSON Lines', '{"key":"town","value":"Zürich"}\n\n{"Key":"port","Value":80}\n'],
+    [
+      'puts with plain values',
+      '{"op":"put","key":"town","value":"Zürich"}\n{"op":"put","key":"port","value":80}',
+    ],
+    ['a JSON array', '[\n{"name":"town","value":"Zürich"},\n["port",80],\n]'],
+    ['a JSON object', '// settings\n{\n"town": "Zürich",\n"port": 8e1\n}'],
+    ['.env', '# settings\nexport town="Zürich" # a city\r\n\nport = 80\n'],
+    ['the output of scan', 'port\t80\ntown\t"Zürich"\n'],
+    [
+      'the output of export --json',
+      '{"op":"put","key":"port","value":80}\n{"op":"put","key":"town","value":"Zürich"}\n{"ok":true,"keys":2}\n',
+    ],
+    ['lines of batch', 'put town Zürich\nput port 80\n'],
+  ])('are read from %s', async (_, content) => {
+    expect((await read(content)).values).toEqual({ town: 'Zürich', port: 80n });
+  });
+});
+
+describe('values', () => {
+  it('are never rounded', async () => {
+    const exact = {
+      '1e3': 1000n,
+      '5.0': 5n,
+      '0.0': 0n,
+      '1200e-2': 12n,
+      '18446744073709551615': 2n ** 64n - 1n,
+    };
+    const texts = [
+      '1.10',
+      '-3',
+      '-0',
+      '1e999999999',
+      '4503599627370497.4',
+      '18446744073709551616',
+      'true',
+      'null',
+      '{"a":[1.0,12345678901234567890123]}',
+    ];
+    const members = [...Object.keys(exact), ...texts].map(
+      (text) => `${JSON.stringify(text)}:${text}`,
+    );
+    const asText = Object.fromEntries(texts.map((text) => [text, text]));
+    expect((await read(`{${members.join()}}`)).values).toEqual({ ...exact, ...asText });
+    const rounded = 'put a 1\n{"op":"put","key":"b","value":4503599627370497.4}\n';
+    expect((await read(rounded)).values).toEqual({ a: 1n, b: '4503599627370497.4' });
+  });
+
+  it('of a table keep quoted newlines, leading zeros and decimal commas', async () => {
+    const { values } = await read('key;value\na;"x\r\n""y"""\nb;007\nc;1,5\nd;\ne;5" disk\n');
+    expect(values).toEqual({ a: 'x\r\n"y"', b: '007', c: '1,5', d: '', e: '5" disk' });
+  });
+
+  it('of a .env file keep #, backslashes and several lines', async () => {
+    const { values } = await read('A=x#y\nB=C:\\new\nC="1\n2\\n\\"3\\""\nD=\'$x\\n\'\nE=\nF=a=b\n');
+    expect(values).toEqual({ A: 'x#y', B: 'C:\\new', C: '1\n2\n"3"', D: '$x\\n', E: '', F: 'a=b' });
+  });
+
+  it('of etcd may be binary or absent', async () => {
+    const binary = Buffer.from([0xff, 0]);
+    const kvs = [
+      { key: base64('a'), value: base64(binary) },
+      { key: base64('b') },
+      { key: base64('c'), value: base64('7') },
+    ];
+    const found = await read(JSON.stringify({ header: { revision: 4 }, kvs, more: true }));
+    expect(found.values).toEqual({ a: binary, b: '', c: 7n });
+    expect(found.notes.join()).toContain('written with a limit');
+    expect((await read('{"header":{"revision":1}}')).keyCount).toBe(0);
+  });
+
+  it('of Consul may be null, and its folders are no keys', async () => {
+    const entries = Object.entries({ 'a/': null, 'a/b': null, 'a/c': base64('x') });
+    const found = await read(
+      JSON.stringify(entries.map(([key, value]) => ({ key, flags: 0, value }))),
+    );
+    expect(found.values).toEqual({ 'a/b': '', 'a/c': 'x' });
+  });
+
+  it('follow the options', async () => {
+    const latin = Buffer.from('sku,stock,price\nb\xe4r,1,5 \x80\n', 'latin1');
+    const options = { encoding: 'windows-1252', keyColumn: 'SKU', valueColumn: '3', prefix: 'p/' };
+    expect((await read(latin, options)).values).toEqual({ 'p/bär': '5 €' });
+    expect((await read('a,b\nc,d\n', { hasHeader: true })).values).toEqual({ c: 'd' });
+  });
+});
+
+it.each(['', '\n', '[]', '{}', 'key,value\n'])('finds no key in %j', async (content) => {
+  expect((await read(content)).keyCount).toBe(0);
+});
+
+it.each<[string | Buffer, RegExp]>([
+  [Buffer.from(TABLE, 'latin1'), /line 2: .*not valid UTF-8/],
+  ['key,value\na,"x\ny"\nb,1,5\n', /line 4: the row has 3 cells/],
+  ['key,value\na,1\nb,"x\nc,2\n', /line 3: a quote is never closed/],
+  ['key,value\na\n', /line 2: .*no value column/],
+  ['key,value\n,1\n', /line 2: a key has at least 1 byte/],
+  ['key,value,value\na,1,2\n', /two columns are named/],
+  ['a,1\nkey,value\n', /rows above it look like data/],
+  ['a,b;c\n', /both ; and ,/],
+  ['a,b,c\n1,2,3\n', /3 columns/],
+  ['key,value,kind\na,1.8E+19,u64\n', /line 2: .*kind u64/],
+  ['A=1\nB\n', /line 2: .*NAME=value/],
+  ['A="1\nB=2\n', /line 1: .*never closed/],
+  ['[{"key":"a","value":1},\n{"key":"b"', /line 2: the file ends inside/],
+  ['{"a":1 "b":2}', /not valid JSON/],
+  ['{"id":1}\n{"id":2}\n', /line 2: .*several JSON objects/],
+  ['[{"op":"del","key":"a"}]', /only plain puts/],
+  ['[{"key":"a","value":1,"ifAbsent":true}]', /only plain puts/],
+  ['[{"key":"a","flags":0,"value":"not base64!"}]', /not base64/],
+  ['a\\tb\t"x"\n', /backslash/],
+  ['Dear reader\n', /format is not recognised/],
+  [gzipSync(TABLE).subarray(0, 30), /incomplete gzip/],
+])('names what is wrong with input %#', async (content, message) => {
+  await expect(read(content)).rejects.toThrow(message);
+});
+
+describe('an export', () => {
+  const unit = fc.constantFrom(...'\'"=+-@,;\t\r\n #\\\0\ufeff\u00a0a1é', '😀');
+  const value = fc.oneof(
+    fc.string({ unit }).map((text) => ({ kind: 'text', value: text }) as const),
+    fc.bigInt(0n, 2n ** 64n - 1n).map((number) => ({ kind: 'u64', value: number }) as const),
+    fc.uint8Array().map((bytes) => ({ kind: 'bytes', value: Buffer.from(bytes) }) as const),
+  );
+  const record = fc.record(
+    { key: fc.string({ unit, minLength: 1 }), value },
+    { noNullPrototype: true },
+  );
+  const byKey = (a: KeyRecord, b: KeyRecord) => Buffer.from(a.key).compare(Buffer.from(b.key));
+  const all = fc.sample(record, { seed: 1, numRuns: 5_000 });
+  const records = [...new Map(all.map((item) => [item.key, item])).values()].sort(byKey);
+
+  it.each(['csv', 'jsonl'] as const)('as %s is imported exactly', async (format) => {
+    const text = [...writeRecords(records, format)].join('');
+    expect((await read(text)).records).toEqual(records);
+    expect((await read(text, { format })).records).toEqual(records);
+  });
+
+  it.each(['csv', 'jsonl'] as const)('as %s may begin with the largest value', async (format) => {
+    const large = [{ key: 'a', value: { kind: 'text', value: '5\n'.repeat(2 ** 19) } } as const];
+    expect((await read([...writeRecords(large, format)].join(''))).records).toEqual(large);
+  });
+
+  it('as CSV has no cell that begins a formula, whatever the separator', () => {
+    const texts = ['=1+1', '+1', '-1', '@SUM(A1)', '\t=1', '\r=1', ' =1', 'a;=1', 'a\t@b'];
+    const risky = texts.map((key) => ({ key, value: { kind: 'text', value: key } }) as const);
+    expect([...writeRecords(risky, 'csv')].join('')).not.toMatch(/(?:^|[\n,;\t])"?\s*[=+\-@]/);
+  });
+
+  it('is sorted stably through any number of runs on disk', () => {
+    const sorter = new RecordSorter(2_000);
+    for (const item of all) sorter.add(item);
+    expect([...sorter.sorted()]).toEqual(all.toSorted(byKey));
+    sorter.close();
+  });
+});
