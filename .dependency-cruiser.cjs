@@ -13,6 +13,7 @@ const ANY = ['[^/]+'];
 const PORTS = 'platform/ports';
 const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
+const REAL_TIME = 'platform/node/real-time';
 
 // prettier-ignore
 const MODULES = {
@@ -27,22 +28,22 @@ const MODULES = {
   replica:   { imports: ['kv', 'omnipaxos', 'storage', 'wire', PORTS] },
   server:    { imports: ['config', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY },
   library:   { imports: ['config', 'omnipaxos', 'platform', 'storage', 'wire'] },
-  client:    { imports: ['kv/model', 'kv/operations', 'transport', 'wire', PORTS, 'platform/node/node-(clock|random|scheduler)'], types: ['kv'], node: ['util'] },
-  checker:   { imports: ['client', 'platform/node/node-clock'], types: ['kv', 'wire', PORTS] },
-  compat:    { imports: ['client'], types: ['kv', 'wire'] },
+  client:    { imports: ['kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['util'] },
+  checker:   { imports: ['client', REAL_TIME], types: ['kv', 'wire', PORTS] },
+  compat:    { imports: ['checker/recording', 'client', 'kv/model', REAL_TIME], types: ['kv', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['checker', 'client/callback-client', 'kv', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client'] },
-  admin:     { imports: ['client', 'config', BALLOT, LINK_FAULT], types: ['wire'], node: ['timers'] },
-  cluster:   { imports: ['admin', 'client', 'config', 'platform', 'storage', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'proper-lockfile'] },
+  admin:     { imports: ['client', 'config', BALLOT, LINK_FAULT, REAL_TIME], types: ['wire'] },
+  cluster:   { imports: ['admin', 'client', 'config', 'platform', 'storage', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
   formats:   { imports: ['files', 'kv/model'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse'] },
   backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], node: ['path', 'timers'] },
   dashboard: { imports: ['admin', 'client', 'cluster', 'platform'], node: ANY, packages: ['execa'] },
-  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'simulator/base/seed'], node: ANY },
+  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'simulator/base/seed', REAL_TIME], node: ANY },
 
   cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|load|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|load|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 

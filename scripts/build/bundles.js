@@ -71,6 +71,13 @@ async function bundleForNode(input, output, plugins = []) {
     // @iarna/toml uses eval to look for node:util. A dynamic import marks code that one entry
     // point can defer, even if another imports it statically.
     checks: { eval: false, ineffectiveDynamicImport: false },
+    // Jest's jsdom environment lacks these globals.
+    transform: {
+      inject: {
+        TextDecoder: ['node:util', 'TextDecoder'],
+        TextEncoder: ['node:util', 'TextEncoder'],
+      },
+    },
     // Importing one name from an index.ts must not load everything that it re-exports.
     treeshake: { moduleSideEffects: false },
     output: { comments: COMMENTS, ...output },

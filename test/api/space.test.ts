@@ -31,6 +31,20 @@ const invalid = (text: string): unknown =>
   });
 
 describe('a space', () => {
+  it('calls `validate` as a method, so a schema may use `this`', async () => {
+    const { kv, until } = opened();
+    const standard = {
+      version: 1 as const,
+      vendor: 'by hand',
+      validate(value: unknown) {
+        return { value: `${this.vendor}: ${String(value)}` };
+      },
+    };
+    const space = kv.space('', { schema: { '~standard': standard } });
+    await until(space.put('key', 'value'));
+    expect(await until(space.get('key'))).toBe('by hand: value');
+  });
+
   it('hides its prefix in every call', async () => {
     const { kv, until } = opened();
     const users = kv.space('user:');

@@ -7,12 +7,12 @@ import { describe, expect, it } from 'vitest';
 import { KvStateMachine } from '../../src/core/kv/index.js';
 import { KEY_SORT_SLICE, REST_TICKS, SCAN_SLICE } from '../../src/core/limits.js';
 import { Reader } from '../../src/core/replica/requests/reader.js';
-import type { ReadBody } from '../../src/core/replica/requests/request.js';
+import type { RequestFor } from '../../src/core/wire/requests.js';
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
 import { ReplicaWorld } from '../support/replica-world.js';
 
 const KEY_COUNT = 3 * KEY_SORT_SLICE + 1;
-const SCAN: ReadBody = {
+const SCAN: RequestFor<'reader'> = {
   kind: 'scan',
   consistency: 'local',
   range: {
@@ -70,7 +70,7 @@ function benchOf() {
   });
   const replies = new Map<number, ServerReplyBody>();
   const sink = { reply: (id: number, body: ServerReplyBody) => void replies.set(id, body) };
-  const ask = (requestId: number, body: ReadBody): void => {
+  const ask = (requestId: number, body: RequestFor<'reader'>): void => {
     reader.submit({ sink, requestId, arrivedAtMs: 0, deadlineAtMs: 1_000, body });
   };
   return { stateMachine, reader, replies, ask, put };

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 
 import { RELAY_PATIENCE_MS } from '../../src/core/limits.js';
 import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
+import type { RequestOf } from '../../src/core/wire/requests.js';
 import { put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
 
 interface Setting {
@@ -40,7 +41,7 @@ function relayed(node: ReplicaNode, body: ClientRequestBody, deadlineMs = 5_000)
   return node.ask(body, deadlineMs, { isRelayable: true });
 }
 
-function execute(nonce: number, key: string, value: bigint): ClientRequestBody {
+function execute(nonce: number, key: string, value: bigint): RequestOf<'execute'> {
   const command = {
     kind: 'oneShot',
     nonce: new Uint8Array(16).fill(nonce),
@@ -50,7 +51,7 @@ function execute(nonce: number, key: string, value: bigint): ClientRequestBody {
   return { kind: 'execute', command };
 }
 
-const get = (key: string): ClientRequestBody => ({ kind: 'get', key, consistency: 'linearizable' });
+const get = (key: string): RequestOf<'get'> => ({ kind: 'get', key, consistency: 'linearizable' });
 
 describe('a follower that hears the leader', () => {
   it('passes on what only the leader can answer, over one hop', () => {

@@ -29,7 +29,8 @@ export function operationToJson(operation: HistoryOperation): Json {
 /** Of a field: a value is an object that holds one. */
 function toJson(field: unknown): unknown {
   if (typeof field === 'bigint') return String(field);
-  if (field instanceof Uint8Array) return hexOf(field);
+  // `instanceof` would miss a Buffer, which Jest's jsdom environment takes from another realm.
+  if (ArrayBuffer.isView(field)) return hexOf(field as Uint8Array);
   if (typeof field !== 'object' || field === null) return field;
   const { kind, value } = field as Value;
   return { kind, value: toJson(value) };

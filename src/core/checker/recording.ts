@@ -12,7 +12,7 @@ import type { Settle } from '../client/exchanges/exchange.js';
 import { EXIT, OmnikvError } from '../errors.js';
 import type { OperationReply } from '../kv/operations/command.js';
 import type { Operation } from '../kv/operations/index.js';
-import { nodeClock } from '../platform/node/node-clock.js';
+import { realClock } from '../platform/node/real-time.js';
 import type { Clock } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
 import type { AnswerTo } from '../wire/requests.js';
@@ -39,7 +39,7 @@ const TELL_NOTHING: readonly string[] = ['OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL'];
  * cannot be joined afterwards, as their clocks may stamp an answer before the call that caused it.
  */
 export function startRecording(options: RecordHistoryOptions): (client: Client) => Client {
-  const { writeLine, clock = nodeClock } = options;
+  const { writeLine, clock = realClock } = options;
   writeLine(HISTORY_HEADER);
   const recorder = new HistoryRecorder({
     nowUs: () => clock.nowMs() * 1_000,

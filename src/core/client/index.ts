@@ -2,9 +2,8 @@
 
 import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_SESSIONS } from '../limits.js';
-import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeRandom } from '../platform/node/node-random.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { realClock, realScheduler } from '../platform/node/real-time.js';
 import { CallbackClient } from './callback-client.js';
 import { Client } from './client.js';
 import type { HandleOptions } from './options.js';
@@ -40,8 +39,8 @@ export function openHandle(options: HandleOptions): Client {
   if (findNodes().length === 0)
     throw new OmnikvError('OMNIKV_USAGE', 'a cluster has at least one node');
   const ports = options.ports ?? {
-    clock: nodeClock,
-    scheduler: nodeScheduler,
+    clock: realClock,
+    scheduler: realScheduler,
     random: nodeRandom,
   };
   const { clusterId, nodes, deadlineMs, signal } = options;

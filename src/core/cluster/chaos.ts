@@ -6,10 +6,9 @@
  * itself, or does not come back, is a problem: it ends the run, and the report names it.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../limits.js';
+import { nowMs, sleep } from '../platform/node/real-time.js';
 import {
   chooseVictim,
   drawFault,
@@ -96,7 +95,7 @@ async function laneCountOf(cluster: LocalCluster, atOnce: ChaosOptions['atOnce']
 class Chaos {
   readonly #cluster: LocalCluster;
   readonly #options: ChaosOptions;
-  readonly #startedMs = performance.now();
+  readonly #startedMs = nowMs();
   /** Nodes that a lane has broken, or lost for good. */
   readonly #taken = new Set<number>();
   readonly #counts = { crash: 0, pause: 0, leader: 0 };
@@ -192,31 +191,31 @@ class Chaos {
   }
 
   async #recover(pid: number): Promise<void> {
-    const startedMs = performance.now();
+    const startedMs = nowMs();
     const { nodes } = await this.#patiently(async () => {
       return await recoverNodes(this.#cluster, { pids: [pid] });
     });
     const { fromIdx = 0, toIdx = 0 } = nodes[0] ?? {};
-    const tookMs = Math.round(performance.now() - startedMs);
+    const tookMs = Math.round(nowMs() - startedMs);
     this.#options.onAction({ atMs: this.#elapsedMs, pid, kind: 'recover', fromIdx, toIdx, tookMs });
   }
 
   /** If another command or lane holds the cluster's lock, that is not a problem of the node. */
   async #patiently<Result>(work: () => Promise<Result>): Promise<Result> {
-    const deadlineMs = performance.now() + DEFAULT_START_TIMEOUT_MS;
+    const deadlineMs = nowMs() + DEFAULT_START_TIMEOUT_MS;
     for (;;) {
       try {
         return await work();
       } catch (error) {
         const isBusy = error instanceof OmnikvError && error.code === 'OMNIKV_CLUSTER_BUSY';
-        if (!isBusy || performance.now() > deadlineMs) throw error;
+        if (!isBusy || nowMs() > deadlineMs) throw error;
         await sleep(LOCK_RETRY_MS);
       }
     }
   }
 
   get #elapsedMs(): number {
-    return Math.round(performance.now() - this.#startedMs);
+    return Math.round(nowMs() - this.#startedMs);
   }
 
   get #isOver(): boolean {
@@ -228,7 +227,7 @@ class Chaos {
     const { signal } = this.#options;
     const leftMs = this.#options.durationMs - this.#elapsedMs;
     const restMs = Math.max(Math.min(durationMs, leftMs), 0);
-    await sleep(restMs, undefined, { signal }).catch(() => undefined);
+    await sleep(restMs, signal).catch(() => undefined);
   }
 
   async #leader(): Promise<number | undefined> {

@@ -16,17 +16,28 @@ import { ConditionFailedError, errorOfReply, nodeStatus } from '../client/result
 import { scanAll, scanPages, type ScanPage } from '../client/scan-pages.js';
 import { OmnikvError } from '../errors.js';
 import type { Value } from '../kv/model/value.js';
-import { nodeClock } from '../platform/node/node-clock.js';
+import { realClock } from '../platform/node/real-time.js';
 import type { Clock } from '../platform/ports/index.js';
 import type { NodeStatus } from '../wire/node-status.js';
 import type * as Legacy from './client-types.js';
 
-export class LegacyHandle extends Client implements Legacy.Client {
+export class LegacyHandle implements Legacy.Client {
+  readonly sender: Sender;
+  readonly #client: Client;
   readonly #clock: Clock;
 
-  constructor(sender: Sender, clock: Clock = nodeClock) {
-    super(sender);
+  constructor(sender: Sender, clock: Clock = realClock) {
+    this.sender = sender;
+    this.#client = new Client(sender);
     this.#clock = clock;
+  }
+
+  send<R extends Request>(request: R, options?: SendOptions): Promise<ResponseTo<R>> {
+    return this.#client.send(request, options);
+  }
+
+  close(): void {
+    this.#client.close();
   }
 
   put(key: string, value: bigint | Value, options: PutOptions = {}): Promise<Written> {

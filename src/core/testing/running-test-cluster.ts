@@ -6,7 +6,6 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { nameOf } from '../client/kv/call-check.js';
 import type { Kv } from '../api/index.js';
@@ -41,6 +40,7 @@ import {
 } from '../admin/index.js';
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
+import { nowMs, sleep } from '../platform/node/real-time.js';
 import { randomOf } from '../simulator/base/seed.js';
 import { inWordsOfTest, refuse } from './advice.js';
 import { judgeHistory, judgeStates } from './judge.js';
@@ -115,7 +115,7 @@ export class RunningTestCluster implements TestCluster {
       const pids = await this.#named('pause', nodes);
       await pauseNodes(this.#cluster, { pids });
       if (forMs === undefined) return;
-      await sleep(forMs, undefined, { signal: this.#closing.signal });
+      await sleep(forMs, this.#closing.signal);
       await resumeNodes(this.#cluster, { pids });
     };
     await this.#track(() => (forMs === undefined ? pause() : this.#beside(pause)));
@@ -189,10 +189,10 @@ export class RunningTestCluster implements TestCluster {
   async verify(): Promise<void> {
     await this.#track(async () => {
       const timeoutMs = DEFAULT_START_TIMEOUT_MS;
-      const deadlineMs = performance.now() + timeoutMs;
+      const deadlineMs = nowMs() + timeoutMs;
       const states = judgeStates(await verifyCluster(this.#cluster, { timeoutMs }));
       const lines = this.#lines;
-      const shouldStop = () => performance.now() > deadlineMs;
+      const shouldStop = () => nowMs() > deadlineMs;
       const history = lines.length === 0 ? undefined : judgeHistory(lines, { shouldStop });
       // A wrong answer says more than a node that cannot be compared.
       const error = history?.code === 'OMNIKV_NOT_LINEARIZABLE' ? history : (states ?? history);

@@ -33,9 +33,9 @@ export async function spawnReaper(directory: string): Promise<Reaper> {
   });
   // It may have been killed, which is no reason to fail a test.
   child.stdin.on('error', () => undefined);
-  try {
-    await once(child, 'spawn');
-  } catch (error) {
+  // The `spawn` event would never arrive if the test has replaced `process.nextTick`.
+  if (child.pid === undefined) {
+    const [error] = (await once(child, 'error')) as [unknown];
     throw systemError(error, 'the process that tidies up cannot be started');
   }
   child.unref();

@@ -4,8 +4,7 @@
  * Takes no lock and changes nothing.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-
+import { sleep } from '../../platform/node/real-time.js';
 import { NEW_FOR_MS, overviewOf, type ClusterOverview } from '../status/cluster-overview.js';
 import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
 import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.js';

@@ -5,6 +5,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
+import { nowMs } from '../../platform/node/real-time.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../nodes/current-members.js';
 import type { Membership } from '../../membership.js';
@@ -52,14 +53,14 @@ export interface WaitForOptions {
 /** Throws `OMNIKV_WAIT_TIMEOUT` (exit 124), naming what is missing. */
 export async function waitFor(cluster: ManagedCluster, options: WaitForOptions): Promise<void> {
   const { condition, timeoutMs, signal } = options;
-  const startedMs = performance.now();
+  const startedMs = nowMs();
   await askUntil(cluster, timeoutMs, async (answers, isOver) => {
     const membership = await membersInForce(cluster, answers);
     const found = whatIsMissing(condition, answers, membership);
     const missing = found ?? (await whoLostQuorum(cluster, condition, answers));
     if (missing === undefined) return true;
     if (!isOver && signal?.aborted !== true) return undefined;
-    const waitedMs = Math.min(Math.round(performance.now() - startedMs), timeoutMs);
+    const waitedMs = Math.min(Math.round(nowMs() - startedMs), timeoutMs);
     throw new OmnikvError('OMNIKV_WAIT_TIMEOUT', `after ${waitedMs / 1000} s ${missing}`);
   });
 }

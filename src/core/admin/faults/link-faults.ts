@@ -7,6 +7,7 @@
 
 import type { Client } from '../../client/index.js';
 import { OmnikvError } from '../../errors.js';
+import { epochMs } from '../../platform/node/real-time.js';
 import type { DirectedFault } from '../../wire/link-fault.js';
 import {
   faultsOf,
@@ -56,7 +57,7 @@ const RELOAD_TIMEOUT_MS = 1_000;
 
 /** What is wrong with the links now, also while no node runs. */
 export function linkFaultsOf(cluster: ManagedCluster): readonly DirectedFault[] {
-  return withoutExpired(cluster.readLinks(), Date.now()).faults;
+  return withoutExpired(cluster.readLinks(), epochMs()).faults;
 }
 
 export async function breakLinks(
@@ -98,7 +99,7 @@ async function changeLinksFile(
 ): Promise<{ readonly before: LinksFile; readonly after: LinksFile }> {
   let changed!: { readonly before: LinksFile; readonly after: LinksFile };
   await cluster.updateLinks((file) => {
-    const nowEpochMs = Date.now();
+    const nowEpochMs = epochMs();
     const before = withoutExpired(file, nowEpochMs);
     changed = { before, after: change(before, nowEpochMs) };
     return changed.after;

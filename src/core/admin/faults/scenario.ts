@@ -5,8 +5,7 @@
  * leaves at most one cut, which expires by itself.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-
+import { nowMs, sleep } from '../../platform/node/real-time.js';
 import { breakLinks, healLinks, type LinksReport } from './link-faults.js';
 import { NodeContact, requireRunning } from '../nodes/node-contact.js';
 import {
@@ -84,10 +83,10 @@ async function fallBehind(
   const links = plan.firstLinks;
   const cut = { links, change: { kind: 'cut' }, before: 'healed' } as const;
   await breakLinks(cluster, { ...cut, durationMs: FIRST_CUT_MS, onStep });
-  const deadlineMs = performance.now() + FALL_BEHIND_MS;
+  const deadlineMs = nowMs() + FALL_BEHIND_MS;
   const contact = new NodeContact(cluster);
   try {
-    while (performance.now() < deadlineMs) {
+    while (nowMs() < deadlineMs) {
       // The leader first: what it has decided and the hub does not have later is a lag.
       const leaderIdx = (await contact.askOne(pidOf('leader'), ASK_MS)).status?.decidedIdx ?? 0;
       const hubIdx = (await contact.askOne(pidOf('hub'), ASK_MS)).status?.acceptedIdx ?? leaderIdx;

@@ -5,6 +5,7 @@
  * election like any other.
  */
 
+import { nowMs } from '../../platform/node/real-time.js';
 import { askUntil, requireRunning } from '../nodes/node-contact.js';
 import { findLeader } from '../nodes/selectors.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
@@ -26,8 +27,8 @@ export async function moveLeader(
   cluster: ManagedCluster,
   { to, timeoutMs }: MoveLeaderOptions,
 ): Promise<MoveLeaderReport> {
-  const deadlineMs = performance.now() + timeoutMs;
-  const leftMs = () => Math.max(1, deadlineMs - performance.now());
+  const deadlineMs = nowMs() + timeoutMs;
+  const leftMs = () => Math.max(1, deadlineMs - nowMs());
   const client = await cluster.connect();
   try {
     const { leader: from } = await findLeader(cluster, timeoutMs);

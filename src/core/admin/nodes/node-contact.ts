@@ -4,11 +4,10 @@
  * A process that runs need not answer (N4): only an answer counts as up.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import type { Client } from '../../client/index.js';
 import { nodeStatus } from '../../client/results.js';
 import { OmnikvError } from '../../errors.js';
+import { nowMs, realScheduler, sleep } from '../../platform/node/real-time.js';
 import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
 
 const POLL_MS = 20;
@@ -32,18 +31,18 @@ export async function askUntil<Result>(
     contact: NodeContact,
   ) => Result | undefined | Promise<Result | undefined>,
 ): Promise<Result> {
-  const startedAtMs = performance.now();
+  const startedAtMs = nowMs();
   const deadlineMs = startedAtMs + timeoutMs;
   const contact = new NodeContact(cluster);
   try {
     for (;;) {
-      const leftMs = Math.max(deadlineMs - performance.now(), 1);
-      const askedAtMs = performance.now();
+      const leftMs = Math.max(deadlineMs - nowMs(), 1);
+      const askedAtMs = nowMs();
       const answers = await contact.ask(cluster.pids, Math.min(leftMs, MAX_ASK_MS));
-      const pauseMs = pauseAfter(performance.now() - askedAtMs);
-      const result = await evaluate(answers, performance.now() >= deadlineMs, contact);
+      const pauseMs = pauseAfter(nowMs() - askedAtMs);
+      const result = await evaluate(answers, nowMs() >= deadlineMs, contact);
       if (result !== undefined) return result;
-      const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (performance.now() - startedAtMs));
+      const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (nowMs() - startedAtMs));
       await sleep(Math.min(pollMs, MAX_PAUSE_MS, leftMs));
     }
   } finally {
@@ -81,7 +80,11 @@ export class NodeContact {
     };
     // The client would retry a node that exits meanwhile until the deadline. If the check itself
     // fails, its error is thrown again below.
-    const timer = setInterval(() => void check().catch(() => ended.abort()), STATE_POLL_MS);
+    const poll = (): void => {
+      timer = realScheduler.after(STATE_POLL_MS, poll);
+      check().catch(() => ended.abort());
+    };
+    let timer = realScheduler.after(STATE_POLL_MS, poll);
     try {
       const client = await (this.#client ??= this.#cluster.connect());
       const options = { deadlineMs: timeoutMs, signal: ended.signal };
@@ -91,7 +94,7 @@ export class NodeContact {
       if (!ended.signal.aborted) return { ...silent, problem: error.message };
       return { ...silent, process: { kind: await stateOf(pid) }, problem: undefined };
     } finally {
-      clearInterval(timer);
+      timer.cancel();
     }
   }
 

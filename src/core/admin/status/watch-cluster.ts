@@ -5,8 +5,7 @@
  * most.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-
+import { nowMs, sleep } from '../../platform/node/real-time.js';
 import { overviewOf, type ClusterOverview } from './cluster-overview.js';
 import { describeAnswers, type ClusterStatus } from './cluster-status.js';
 import { NodeContact, pauseAfter } from '../nodes/node-contact.js';
@@ -39,10 +38,10 @@ export async function watchCluster(
 ): Promise<ClusterSample> {
   const { intervalMs, durationMs = Number.POSITIVE_INFINITY, signal, onSample } = options;
   const pause = async (ms: number) => {
-    await sleep(ms, undefined, { signal }).catch(() => undefined);
+    await sleep(ms, signal).catch(() => undefined);
   };
-  const startedMs = performance.now();
-  const elapsed = () => performance.now() - startedMs;
+  const startedMs = nowMs();
+  const elapsed = () => nowMs() - startedMs;
   const contact = new NodeContact(cluster);
   try {
     for (let pollAtMs = 0; ;) {

@@ -14,14 +14,21 @@ import { jsonCodec, plainCodec, plainValue, schemaCodec, type ValueCodec } from 
 
 type SpaceOptions = { readonly json: true } | { readonly schema: StandardSchema };
 
-export class KvHandle extends KeySpace<KvValue, KvValue> implements Kv {
+export class KvHandle implements Kv {
   readonly #client: Client;
+  readonly #all: KeySpace<KvValue, KvValue>;
 
   /** The handle takes ownership of the client, and closes it. */
   constructor(client: Client) {
-    super(client, '', plainCodec);
     this.#client = client;
+    this.#all = new KeySpace(client, '', plainCodec);
   }
+
+  readonly get: Kv['get'] = (key, options) => this.#all.get(key, options);
+  readonly entry: Kv['entry'] = (key, options) => this.#all.entry(key, options);
+  readonly put: Kv['put'] = (key, value, options) => this.#all.put(key, value, options);
+  readonly delete: Kv['delete'] = (keys, options) => this.#all.delete(keys, options);
+  readonly scan: Kv['scan'] = (options) => this.#all.scan(options);
 
   async increment(key: string, by = 1n, options?: CallOptions): Promise<bigint> {
     try {

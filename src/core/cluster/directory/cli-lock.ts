@@ -7,11 +7,11 @@
  */
 
 import { statSync, utimesSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { encodeRunDirectoryFile, parseSpawnFile } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
 import { machine } from '../../platform/machine.js';
+import { epochMs, nowMs, sleep } from '../../platform/node/real-time.js';
 import { isOutOfSpace, systemError } from '../../system-error.js';
 import {
   ensureDirectory,
@@ -61,12 +61,12 @@ async function acquire(
   cluster: LockedCluster,
   options: CliLockOptions,
 ): Promise<() => Promise<void>> {
-  const startedMs = performance.now();
+  const startedMs = nowMs();
   let isShown = false;
   for (;;) {
     const release = await tryLock(cluster, options);
     if (release !== undefined) return release;
-    const waitedMs = performance.now() - startedMs;
+    const waitedMs = nowMs() - startedMs;
     const holder = readHolder(cluster);
     // One that does not say who it is was killed before it could.
     const isDead = holder === undefined || (await machine.processes.look(holder)) === undefined;
@@ -116,10 +116,10 @@ async function tryLock(
  */
 function expireLockOfDead({ layout }: LockedCluster): void {
   try {
-    const nowMs = Date.now();
-    const ageMs = nowMs - statSync(layout.cliLockFile).mtimeMs;
+    const nowEpochMs = epochMs();
+    const ageMs = nowEpochMs - statSync(layout.cliLockFile).mtimeMs;
     if (-LOCK_UPDATE_MS < ageMs && ageMs < 2 * LOCK_UPDATE_MS) return;
-    const longAgo = new Date(nowMs - 2 * LOCK_STALE_MS);
+    const longAgo = new Date(nowEpochMs - 2 * LOCK_STALE_MS);
     utimesSync(layout.cliLockFile, longAgo, longAgo);
   } catch (error) {
     // Given back or taken over meanwhile.

@@ -6,11 +6,10 @@
  * quick way; a node that has lost them is found by the guard of its data.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { parseRunFile, parseSpawnFile, type RunFile } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
 import { machine } from '../../platform/machine.js';
+import { nowMs, sleep } from '../../platform/node/real-time.js';
 import type { LivingProcess, ProcessIdentity } from '../../platform/ports/processes.js';
 import { hasCode, readIfThere, removeIfThere } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -157,9 +156,9 @@ async function waitUntil(
   isTrue: (process: LivingProcess | undefined) => boolean,
   timeoutMs: number,
 ): Promise<boolean> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = nowMs() + timeoutMs;
   while (!isTrue(await machine.processes.look(identity))) {
-    if (performance.now() >= deadlineMs) return false;
+    if (nowMs() >= deadlineMs) return false;
     await sleep(STATE_POLL_MS);
   }
   return true;

@@ -6,7 +6,7 @@
  * node's end. The caller holds the cluster's lock.
  */
 
-import type { Options } from 'execa';
+import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -69,27 +69,19 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   ensureDirectory(fileSystem, dirname(loggerFile));
-  // execa's types know the descriptors up to 9; it takes any.
-  const output = writing(loggerFile, () => openSync(loggerFile, 'a', 0o600)) as 3;
+  const output = writing(loggerFile, () => openSync(loggerFile, 'a', 0o600));
   try {
-    const { execa } = await import('./execa.js');
     const isForeground = options.channel === 'ipc';
-    const settings = {
+    // execa would fail in a jsdom test environment, whose AbortSignal is not Node's.
+    const child = spawn(process.execPath, argumentsOf(cluster, options), {
       cwd: layout.directory,
       env: nodeEnvironment(),
-      extendEnv: false,
       detached: true,
-      cleanup: false,
-      reject: false,
-      stdio: ['ignore', output, output],
-      ipc: isForeground,
-    } satisfies Options;
-    const child = execa(process.execPath, argumentsOf(cluster, options), settings);
-    const ended = child.then((result) => {
-      if (result.signal !== undefined) return result.signal;
-      return result.exitCode === undefined
-        ? (result.message ?? '')
-        : `exit status ${result.exitCode}`;
+      stdio: ['ignore', output, output, ...(isForeground ? ['ipc' as const] : [])],
+    });
+    const ended = new Promise<string>((resolve) => {
+      child.on('error', (error) => resolve(error.message));
+      child.on('exit', (status, signal) => resolve(signal ?? `exit status ${String(status)}`));
     });
     if (child.pid === undefined) {
       throw new OmnikvError('OMNIKV_IO', `node ${pid} cannot be started: ${await ended}`);

@@ -12,10 +12,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, rmdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { OmnikvError } from '../../errors.js';
 import { systemError } from '../../system-error.js';
+import { sleep } from '../node/real-time.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
 import { refusalOf, tryPrivateDirectory } from '../node/private-directory.js';
 import {

@@ -4,7 +4,9 @@
  * Asked once: the clock may be set while the process runs.
  */
 
-const OWN_START_TIME = Math.floor(Date.now() / 1_000 - process.uptime());
+import { epochMs } from '../node/real-time.js';
+
+const OWN_START_TIME = Math.floor(epochMs() / 1_000 - process.uptime());
 
 export function ownStartTime(): number {
   return OWN_START_TIME;

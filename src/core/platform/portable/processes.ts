@@ -9,6 +9,7 @@
 import { execFile } from 'node:child_process';
 
 import { systemError } from '../../system-error.js';
+import { epochMs, realScheduler } from '../node/real-time.js';
 import type {
   LivingProcess,
   NodeCommand,
@@ -46,7 +47,7 @@ export class PortableProcesses implements ProcessTable {
   }
 
   spawned(osPid: number): ProcessIdentity {
-    return { osPid, startTime: Math.floor(Date.now() / 1_000), bootId: BOOT_ID };
+    return { osPid, startTime: Math.floor(epochMs() / 1_000), bootId: BOOT_ID };
   }
 
   /** Whose start time was written in our unit, by whatever adapter. */
@@ -91,7 +92,7 @@ export class PortableProcesses implements ProcessTable {
 }
 
 function endOfTurn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
+  return new Promise((resolve) => realScheduler.defer(resolve));
 }
 
 function isTaken(osPid: number): boolean {

@@ -1,0 +1,134 @@
+/** A call uses its arguments as they were when it was made, and its results belong to the caller. */
+
+import { describe, expect, it } from 'vitest';
+
+import type { Kv, OmnikvError, StandardSchema } from '../../src/core/api/index.js';
+import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
+import { MAX_SCAN_LIMIT } from '../../src/core/limits.js';
+import { FakeCluster } from '../client/fake-cluster.js';
+
+function opened() {
+  const cluster = new FakeCluster();
+  const client = cluster.connect();
+  const kv: Kv = new KvHandle(client);
+  return { cluster, client, kv, until: <T>(promise: Promise<T>) => cluster.time.until(promise) };
+}
+
+const filled = (size: number, byte: number) => new Uint8Array(size).fill(byte);
+const tagged = (value: Uint8Array) => ({ kind: 'bytes', value }) as const;
+
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+describe('Kv', () => {
+  // Small, medium and large values are copied in different ways.
+  it.each([4, 1_000, 20_000])(
+    'stores what a reused buffer of %i bytes held at each call',
+    async (size) => {
+      const { kv, until } = opened();
+      const buffer = new Uint8Array(size);
+      await until(Promise.all([1, 2, 3].map((n) => kv.put(`key${n}`, buffer.fill(n)))));
+      for (const n of [1, 2, 3]) expect(await until(kv.get(`key${n}`))).toEqual(filled(size, n));
+    },
+  );
+
+  it('compares and sets the bytes that it was given', async () => {
+    const { kv, until } = opened();
+    await until(kv.put('key', filled(2, 1)));
+    const [expected, replacement] = [filled(2, 1), filled(2, 2)];
+    const call = kv.compareAndSet('key', expected, replacement);
+    expected.fill(9);
+    replacement.fill(9);
+    await until(call);
+    expect(await until(kv.get('key'))).toEqual(filled(2, 2));
+  });
+
+  it('deletes the keys that it was given', async () => {
+    const { kv, until } = opened();
+    await until(kv.put('kept', 1n));
+    const keys = ['absent'];
+    const call = kv.delete(keys);
+    keys[0] = 'kept';
+    expect(await until(call)).toBe(0);
+  });
+
+  it('scans the range that it was given, even if the iteration starts later', async () => {
+    const { kv, until } = opened();
+    await until(Promise.all([kv.put('a', 1n), kv.put('b', 2n)]));
+    const options = { prefix: 'a' };
+    const entries = kv.scan(options);
+    options.prefix = 'b';
+    expect(await until(collect(entries))).toMatchObject([{ key: 'a' }]);
+  });
+
+  it('keeps the condition and the value of a put while an asynchronous schema runs', async () => {
+    const { kv, until } = opened();
+    const schema: StandardSchema = {
+      '~standard': { version: 1, vendor: 'test', validate: (value) => Promise.resolve({ value }) },
+    };
+    const space = kv.space('', { schema });
+    const [value, options] = [{ n: 1 }, { ifAbsent: true }];
+    const calls = [space.put('key', value, options), space.put('key', value, options)];
+    value.n = 2;
+    options.ifAbsent = false;
+    const outcomes = await until(Promise.allSettled(calls));
+    expect(outcomes.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected']);
+    expect(await until(space.get('key'))).toEqual({ n: 1 });
+  });
+
+  it('gives each error its own suggestions', async () => {
+    const { kv } = opened();
+    const fail = () => kv.get('key', { deadlineMs: 0 }).catch((error: unknown) => error);
+    const [first, second] = (await Promise.all([fail(), fail()])) as OmnikvError[];
+    expect(first!.suggestions).toEqual(second!.suggestions);
+    expect(first!.suggestions).not.toBe(second!.suggestions);
+  });
+});
+
+describe('the deprecated Client', () => {
+  it('copies values, operations and key lists', async () => {
+    const { client, until } = opened();
+    const bytes = filled(2, 1);
+    const text = { kind: 'text' as const, value: 'before' };
+    const operation = {
+      kind: 'put' as const,
+      key: 'change',
+      value: tagged(bytes),
+      condition: undefined,
+    };
+    const keys = ['absent'];
+    const calls: Promise<unknown>[] = [
+      client.put('put', tagged(bytes)),
+      client.put('text', text),
+      client.change(operation),
+    ];
+    operation.key = 'execute';
+    calls.push(client.execute(operation), client.delete(keys));
+    operation.key = 'other';
+    text.value = 'after';
+    keys[0] = 'put';
+    bytes.fill(9);
+    await until(Promise.all(calls));
+    expect((await until(client.scan())).items).toMatchObject([
+      { key: 'change', value: tagged(filled(2, 1)) },
+      { key: 'execute', value: tagged(filled(2, 1)) },
+      { key: 'put', value: tagged(filled(2, 1)) },
+      { key: 'text', value: { value: 'before' } },
+    ]);
+  });
+
+  it('continues a scan correctly after the caller has changed its options and reordered a page', async () => {
+    const { client, until } = opened();
+    const keys = Array.from({ length: MAX_SCAN_LIMIT + 1 }, (_, n) => `key${n}`).toSorted();
+    await until(Promise.all(keys.map((key) => client.put(key, 1n))));
+    const options = { prefix: 'key' };
+    const pages = client.scanPages(options);
+    options.prefix = 'other';
+    const first = (await until(pages.next())).value!;
+    (first.items as unknown[]).reverse();
+    expect(await until(collect(pages))).toMatchObject([{ items: [{ key: keys.at(-1) }] }]);
+  });
+});

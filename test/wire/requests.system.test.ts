@@ -1,0 +1,83 @@
+/** A request kind that is only partly wired does not compile. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import ts from 'typescript';
+import { expect, it } from 'vitest';
+
+const ROOT = join(import.meta.dirname, '../..');
+const MESSAGES = 'wire/client-messages.ts';
+const TABLE = 'wire/requests.ts';
+const REPLIES = 'wire/server-reply-codec.ts';
+const GATEWAY = 'server/client-gateway.ts';
+const READER = 'replica/requests/reader.ts';
+const REPLICA = 'replica/replica.ts';
+const CHECKED = [TABLE, REPLIES, GATEWAY, READER, REPLICA];
+
+/** Inserts `text` after `anchor` in a file below src/core. */
+type Edit = readonly [file: string, anchor: string, text: string];
+
+const pathOf = (file: string) => join(ROOT, 'src/core', file);
+const config = ts.readConfigFile(join(ROOT, 'tsconfig.json'), (path) => ts.sys.readFile(path));
+const { options } = ts.parseJsonConfigFileContent(config.config, ts.sys, ROOT);
+const host = ts.createCompilerHost(options);
+const parsed = new Map<string, ts.SourceFile | undefined>();
+
+function filesWithErrors(...edits: readonly Edit[]): string[] {
+  const getSourceFile: ts.CompilerHost['getSourceFile'] = (path, target) => {
+    const own = edits.filter(([file]) => pathOf(file) === path);
+    if (own.length === 0) {
+      if (!parsed.has(path)) parsed.set(path, host.getSourceFile(path, target));
+      return parsed.get(path);
+    }
+    let source = readFileSync(path, 'utf8');
+    for (const [, anchor, text] of own) {
+      expect(source).toContain(anchor);
+      source = source.replace(anchor, anchor + text);
+    }
+    return ts.createSourceFile(path, source, target);
+  };
+  const program = ts.createProgram(CHECKED.map(pathOf), options, { ...host, getSourceFile });
+  const hasErrors = (file: string) =>
+    program.getSemanticDiagnostics(program.getSourceFile(pathOf(file))).length > 0;
+  return CHECKED.filter(hasErrors);
+}
+
+const KIND: Edit = [MESSAGES, 'export type ClientRequestBody =', ` | { readonly kind: 'probe' }`];
+
+function row(columns: string): Edit {
+  const codec = `write: noFields, read: () => ({ kind: 'probe' })`;
+  return [
+    TABLE,
+    'export const REQUESTS = {',
+    `probe: { code: 99, sinceVersion: 9, reply: 'pong', ${codec}, ${columns} },`,
+  ];
+}
+
+const rowFor = (handler: string) =>
+  row(`route: 'anyNode', isRelayable: false, handler: '${handler}'`);
+const SERVED: Edit = [GATEWAY, `case 'ping':`, ` case 'probe':`];
+
+it('compiles a kind that has a row and a handler', () => {
+  expect(filesWithErrors(KIND, rowFor('gateway'), SERVED)).toEqual([]);
+});
+
+it.each<readonly [string, readonly Edit[], string]>([
+  ['a kind without a row', [KIND], TABLE],
+  ['a row without a route', [KIND, row(`isRelayable: false, handler: 'gateway'`), SERVED], TABLE],
+  [
+    'a relayable kind that only the gateway serves',
+    [KIND, row(`route: 'leader', isRelayable: true, handler: 'gateway'`), SERVED],
+    TABLE,
+  ],
+  ['a kind that the gateway does not serve', [KIND, rowFor('gateway')], GATEWAY],
+  ['a kind that the reader does not serve', [KIND, rowFor('reader')], READER],
+  ['a kind that the proposer does not serve', [KIND, rowFor('proposer')], REPLICA],
+  [
+    'a response without a codec',
+    [[MESSAGES, 'export type ServerReplyBody =', ` | { readonly kind: 'probed' }`]],
+    REPLIES,
+  ],
+])('rejects %s', (_name, edits, file) => {
+  expect(filesWithErrors(...edits)).toContain(file);
+});

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+
+import { DECLARATIONS } from '../../src/core/kv/operations/index.js';
+import { PROTOCOL_VERSIONS } from '../../src/core/wire/handshake-codec.js';
+import { REQUESTS } from '../../src/core/wire/requests.js';
+import { REPLIES } from '../../src/core/wire/server-reply-codec.js';
+
+const RELAY_MARKER = 8;
+
+it('gives each request kind and each response kind its own code', () => {
+  const requests = [RELAY_MARKER, ...Object.values(REQUESTS).map(({ code }) => code)];
+  const replies = Object.values(REPLIES).map(({ code }) => code);
+  for (const codes of [requests, replies]) expect([...new Set(codes)]).toEqual(codes);
+});
+
+it('has no request kind that needs a version above the highest one', () => {
+  const versions = Object.values(REQUESTS).map(({ sinceVersion }) => sinceVersion);
+  expect(Math.max(...versions)).toBeLessThanOrEqual(PROTOCOL_VERSIONS.highest);
+});
+
+it('names no request kind like an operation, because Client.send takes both', () => {
+  expect(Object.keys(DECLARATIONS).filter((kind) => kind in REQUESTS)).toEqual([]);
+});
