@@ -79,7 +79,8 @@ async function isLongOperation(
   start: string,
   { encoding, isOperation }: DetectOptions,
 ): Promise<boolean> {
-  if (!/^\s*(?:\{|(?:omnikv\s+)?(?:put|cas|del)\s)/.test(start)) return false;
+  if (!/^\s*(?:\{\s*"(?:op|keys?|value)"|(?:omnikv\s+)?(?:put|cas|del)\s)/.test(start))
+    return false;
   const head = await input.peek((bytes) => {
     return bytes.length > MAX_RECORD_LENGTH || bytes.includes('\n', start.length);
   });
