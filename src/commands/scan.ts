@@ -37,7 +37,7 @@ export default class Scan extends VerbCommand {
     const options = { ...readCommand(SCAN, flags, [args.prefix ?? '']), deadlineMs: flags.timeout };
     const items: unknown[] = [];
     let count = 0;
-    let hasEscapes = false;
+    let escapedCount = 0;
     await this.withClient(flags, async (client) => {
       for await (const page of scanPages(client, options)) {
         count += page.items.length;
@@ -46,13 +46,13 @@ export default class Scan extends VerbCommand {
           else if (flags.null) this.output.bytes(zeroTerminated(item.key));
           else {
             this.output.line(scanLine(item, options.isKeysOnly));
-            hasEscapes ||= scanKey(item.key) !== item.key;
+            if (scanKey(item.key) !== item.key) escapedCount += 1;
           }
         }
       }
     });
     if (count === 0 && this.output.isTerminal) this.output.note(whyEmpty(options));
-    if (hasEscapes && !this.output.isTerminal)
+    if (escapedCount > 0 && !this.output.isTerminal)
       this.output.note(
         'control characters in keys were escaped; --keys --null and --json give exact keys',
       );

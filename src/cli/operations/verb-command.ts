@@ -74,7 +74,7 @@ export function flagsOf<Own extends object>(
 
 function flagOf({ type, description, placeholder, choices }: Field): unknown {
   if (type === 'switch') return boolean({ description });
-  return custom<string>({
+  return custom({
     description,
     ...(placeholder === undefined ? {} : { helpValue: placeholder }),
     ...(choices === undefined ? {} : { options: [...choices], default: choices[0]! }),
