@@ -6,7 +6,7 @@
  */
 
 import { OmnikvError } from '../core/errors.js';
-import { nearest } from './terminal/edit-distance.js';
+import { nearest } from '../core/text.js';
 import { OTHER_FLAGS, OTHER_WORDS } from './base/other-words.js';
 import { quoteForMessage } from './terminal/output.js';
 

@@ -4,7 +4,7 @@
 
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { nearest } from '../cli/terminal/edit-distance.js';
+import { nearest } from '../core/text.js';
 import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.js';
 import type { GlossaryEntry } from '../cli/glossary.js';
 import { quoteForMessage, renderTable } from '../cli/terminal/output.js';

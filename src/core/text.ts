@@ -24,6 +24,25 @@ export function utf8ByteLength(text: string): number {
   return sizeBytes;
 }
 
+/** Finds the candidate that a mistyped word most likely means, for "did you mean". */
+export function nearest(word: string, candidates: readonly string[]): string | undefined {
+  // No candidate is this long, and the cost is the product of both lengths.
+  if (word.length > 64) return undefined;
+  const normalize = (text: string) => text.toLowerCase().replaceAll(/[-_]/g, '');
+  const typed = normalize(word);
+  const near = candidates.flatMap((candidate) => {
+    const known = normalize(candidate);
+    let shared = 0;
+    while (shared < typed.length && typed[shared] === known[shared]) shared += 1;
+    const isAbbreviation = shared >= 4 && shared === typed.length && typed !== known;
+    const distance = isAbbreviation ? 1 : editDistance(typed, known);
+    // A short word is close to everything: "a" must not suggest "del".
+    const max = Math.min(Math.max(2, word.length / 3), Math.max(candidate.length - 2, 0));
+    return distance <= max ? [{ candidate, distance, shared }] : [];
+  });
+  return near.sort((a, b) => a.distance - b.distance || b.shared - a.shared)[0]?.candidate;
+}
+
 /** How many letters must be changed, added or taken away to make one word the other. */
 export function editDistance(left: string, right: string): number {
   let beforePrevious: readonly number[] = [];

@@ -6,9 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { givenDirectory, prepareArguments, wantsJson } from '../../src/cli/base/arguments.js';
 import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
 import { parseDuration } from '../../src/cli/base/units.js';
-import { nearest } from '../../src/cli/terminal/edit-distance.js';
 import { parseWholeNumber } from '../../src/cli/base/value-argument.js';
-import { editDistance } from '../../src/core/text.js';
+import { editDistance, nearest } from '../../src/core/text.js';
 import { commandLine, formatDuration } from '../../src/core/text.js';
 
 describe('raw arguments', () => {

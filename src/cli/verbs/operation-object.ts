@@ -4,7 +4,7 @@
  * Unknown fields are rejected, so that a misspelled condition cannot become an unconditional put.
  */
 
-import { nearest } from '../terminal/edit-distance.js';
+import { nearest } from '../../core/text.js';
 import { quoteForMessage, type JsonObject } from '../terminal/output.js';
 import { FIELD_TYPES, isJsonObject, type Field, type FieldValue } from './fields.js';
 import { VERBS, VERB_NAMES } from './index.js';

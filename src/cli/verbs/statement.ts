@@ -3,7 +3,7 @@
  */
 
 import { COMMAND_GROUPS } from '../base/command-groups.js';
-import { nearest } from '../terminal/edit-distance.js';
+import { nearest } from '../../core/text.js';
 import { toFlag } from './fields.js';
 import { LineError } from './line-error.js';
 import type { Statement, Word } from './line-syntax.js';

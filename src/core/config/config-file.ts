@@ -26,7 +26,7 @@ import {
   type OptionProblem,
   type ServerOptions,
 } from './config-schema.js';
-import { nearestKey } from './nearest-key.js';
+import { nearest } from '../text.js';
 import type { OmniPaxosConfigOptions } from './omnipaxos-config.js';
 import {
   readTomlDocument,
@@ -226,7 +226,7 @@ function missing(key: string, table: string): string {
 }
 
 function unknownKey(name: string, candidates: readonly string[], key = name): string {
-  const nearest = nearestKey(key, candidates);
-  const guess = nearest === undefined ? '' : `; did you mean ${nearest}?`;
+  const meant = nearest(key, candidates);
+  const guess = meant === undefined ? '' : `; did you mean ${meant}?`;
   return `unknown key ${shown(name)}${guess} (allowed here: ${candidates.join(', ')})`;
 }

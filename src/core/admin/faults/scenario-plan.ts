@@ -5,7 +5,7 @@
  * Pure. Every cut is in both directions.
  */
 
-import { nearestKey } from '../../config/nearest-key.js';
+import { nearest } from '../../text.js';
 import { OmnikvError } from '../../errors.js';
 import { linksOfSplit, type DirectedLink } from './link-spec.js';
 
@@ -44,7 +44,7 @@ export function parseScenario(text: string): ScenarioName {
   if (name !== undefined) return name;
   const shown = JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
   const message = `${shown} is not a scenario; there are ${SCENARIOS.join(', ')}`;
-  const guess = nearestKey(text, SCENARIOS) ?? 'chained';
+  const guess = nearest(text, SCENARIOS) ?? 'chained';
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv scenario ${guess}`] });
 }
 

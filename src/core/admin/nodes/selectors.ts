@@ -4,7 +4,7 @@
  * The nodes are asked only for the words that need it.
  */
 
-import { nearestKey } from '../../config/nearest-key.js';
+import { nearest } from '../../text.js';
 import { OmnikvError } from '../../errors.js';
 import { askUntil, nodesThatAre, servingLeader } from './node-contact.js';
 import type { ManagedCluster } from './managed-cluster.js';
@@ -51,8 +51,8 @@ function parse(cluster: ManagedCluster, word: string): number | Word {
   }
   const known = NODE_WORDS.find((candidate) => candidate === word);
   if (known !== undefined) return known;
-  const nearest = nearestKey(word, NODE_WORDS);
-  const guess = nearest === undefined ? '' : `; did you mean ${nearest}?`;
+  const meant = nearest(word, NODE_WORDS);
+  const guess = meant === undefined ? '' : `; did you mean ${meant}?`;
   throw unknown(
     cluster,
     `${JSON.stringify(word)} is neither a node nor one of ${NODE_WORDS.join(', ')}${guess}`,
