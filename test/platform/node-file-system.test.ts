@@ -6,7 +6,7 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { freeBytesOf, nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { writeFully, writeFullySync } from '../../src/core/platform/node/write-fully.js';
 
 let directory: string;
@@ -203,5 +203,18 @@ describe('short writes (mutant 14)', () => {
       );
     });
     expect(stuck).toMatchObject({ code: 'EIO' });
+  });
+});
+
+describe('free space', () => {
+  const virtiofs = { type: 0x65735546, bavail: 10, bsize: 1024 * 1024 };
+
+  it('is counted in fragments, not in the preferred size of a transfer', () => {
+    expect(freeBytesOf({ ...virtiofs, frsize: 512 })).toBe(5120);
+  });
+
+  it('is underestimated on FUSE, and only there, if Node does not report the fragment size', () => {
+    expect(freeBytesOf(virtiofs)).toBe(40_960);
+    expect(freeBytesOf({ type: 0x2fc12fc1, bavail: 10, bsize: 131_072 })).toBe(1_310_720);
   });
 });

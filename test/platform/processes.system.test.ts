@@ -114,3 +114,9 @@ describe('what the machine prints', () => {
     ]);
   });
 });
+
+it('a process that could not read the boot id is still found by its pid and start time', async () => {
+  const self = { ...linuxProcesses.current(), bootId: 'unknown' };
+  expect(await linuxProcesses.look(self)).toBeDefined();
+  expect(await linuxProcesses.look({ ...self, startTime: self.startTime + 1 })).toBeUndefined();
+});

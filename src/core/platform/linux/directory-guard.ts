@@ -15,16 +15,12 @@ import { OmnikvError } from '../../errors.js';
 import { systemError } from '../../system-error.js';
 import { NamedDirectoryGuard } from '../portable/directory-guard.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
+import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';
 
 export const namedGuard = new NamedDirectoryGuard();
 
-/** What the names of all guards begin with, before the `dev:inode`. */
-export const GUARD_NAME = 'omnikv-data-';
-
-/** The leading zero byte makes the name abstract. */
-function socketName(directoryIdentity: string): string {
-  return `\0${GUARD_NAME}${directoryIdentity}`;
-}
+/** The size of `sun_path`, to which Node 20 pads an abstract name with zeros. Node 22 and later do not pad. */
+const SOCKET_PATH_BYTES = 108;
 
 function releaser(server: Server): HeldGuard {
   let released: Promise<void> | undefined;
@@ -38,26 +34,43 @@ function releaser(server: Server): HeldGuard {
   };
 }
 
-function refusal(directoryIdentity: string, error: NodeJS.ErrnoException): OmnikvError {
-  if (error.code === 'EADDRINUSE') {
-    return new OmnikvError(
-      'OMNIKV_DATA_IN_USE',
-      `the data directory (dev:inode ${directoryIdentity}) is open in another process, or twice in this one`,
-    );
-  }
-  return systemError(error, 'the data directory cannot be guarded');
+function inUse(directoryIdentity: string): OmnikvError {
+  return new OmnikvError(
+    'OMNIKV_DATA_IN_USE',
+    `the data directory (dev:inode ${directoryIdentity}) is open in another process, or twice in this one`,
+  );
 }
 
-function listen(directoryIdentity: string): Promise<HeldGuard> {
+/** Resolves to undefined if the name is taken. */
+function listen(path: string): Promise<HeldGuard | undefined> {
   return new Promise((resolve, reject) => {
     // Nothing is said over this socket, so connections are closed at once.
     const server = createServer((socket) => socket.destroy());
-    server.once('error', (error) => reject(refusal(directoryIdentity, error)));
-    server.listen({ path: socketName(directoryIdentity), exclusive: true }, () => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'EADDRINUSE') resolve(undefined);
+      else reject(systemError(error, 'the data directory cannot be guarded'));
+    });
+    server.listen({ path, exclusive: true }, () => {
       server.unref();
       resolve(releaser(server));
     });
   });
+}
+
+/**
+ * The kernel treats the padded and the unpadded name as different addresses, so the holder binds both. If the padded
+ * one is taken, either Node 20 has just bound it for this call or another process has it. The kernel's list of sockets
+ * tells which, and also shows an unpadded name, which Node 20 cannot bind.
+ */
+async function bindBothNames(identity: string, held: HeldGuard[]): Promise<void> {
+  // The leading zero byte makes the name abstract.
+  const name = `\0${GUARD_NAME}${identity}`;
+  const plain = await listen(name);
+  if (plain === undefined) throw inUse(identity);
+  held.push(plain);
+  const padded = await listen(name.padEnd(SOCKET_PATH_BYTES, '\0'));
+  if (padded !== undefined) held.push(padded);
+  else if (countAbstractGuards(identity) > 1) throw inUse(identity);
 }
 
 /** If the file system takes no sockets or is full, only the second guard is missing: see above. */
@@ -72,18 +85,17 @@ async function addNamed(identity: string, directory: string): Promise<HeldGuard 
 
 export const linuxDirectoryGuard: DirectoryGuard = Object.freeze({
   async acquire(directoryIdentity: string, directory?: string): Promise<HeldGuard> {
-    const held = await listen(directoryIdentity);
-    if (directory === undefined) return held;
+    const held: HeldGuard[] = [];
+    const release = async (): Promise<void> => {
+      for (const guard of held.toReversed()) await guard.release();
+    };
     try {
-      const named = await addNamed(directoryIdentity, directory);
-      return {
-        async release() {
-          await named?.release();
-          await held.release();
-        },
-      };
+      await bindBothNames(directoryIdentity, held);
+      const named = directory === undefined ? undefined : await addNamed(directoryIdentity, directory);
+      if (named !== undefined) held.push(named);
+      return { release };
     } catch (error) {
-      await held.release();
+      await release();
       throw error;
     }
   },

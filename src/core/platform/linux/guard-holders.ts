@@ -9,7 +9,9 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 import type { HeldDirectories } from '../ports/held-directories.js';
-import { GUARD_NAME } from './directory-guard.js';
+
+/** The prefix of every guard's name, before the `dev:inode`. */
+export const GUARD_NAME = 'omnikv-data-';
 
 /** `dev:inode` of the guarded directories, by the inode of the guard's socket. */
 type Guards = ReadonlyMap<string, string>;
@@ -21,9 +23,14 @@ export function readAbstractGuards(): HeldDirectories {
   const guards = readGuards();
   return {
     isEmpty: guards.size === 0,
-    heldBy: (osPid) => (guards.size === 0 ? [] : guardsOf(osPid, guards)),
+    heldBy: (osPid) => (guards.size === 0 ? [] : [...new Set(guardsOf(osPid, guards))]),
     isHeld: (identity) => [...guards.values()].includes(identity),
   };
+}
+
+/** How many sockets guard this directory, under either spelling of the name. */
+export function countAbstractGuards(identity: string): number {
+  return [...readGuards().values()].filter((directory) => directory === identity).length;
 }
 
 /** None if the machine does not show them. */

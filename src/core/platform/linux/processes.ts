@@ -16,6 +16,8 @@ import type {
   ProcessTable,
 } from '../ports/processes.js';
 
+const UNKNOWN_BOOT_ID = 'unknown';
+
 export interface ProcessStat {
   /** R, S, D, T, Z … as in proc(5). */
   readonly state: string;
@@ -69,8 +71,21 @@ export function parseProcessStat(text: string): ProcessStat | undefined {
   return { state, group: Number(fields[2]), session: Number(fields[3]), startTime };
 }
 
+/** A /proc that is mounted with `subset=pid` has no /proc/sys. */
 function readBootId(): string {
-  return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  try {
+    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'EACCES') return UNKNOWN_BOOT_ID;
+    throw error;
+  }
+}
+
+/** If either side could not read its boot id, the pid and the start time alone identify a process. */
+function isOfThisBoot({ bootId }: ProcessIdentity): boolean {
+  const ours = readBootId();
+  return bootId === ours || bootId === UNKNOWN_BOOT_ID || ours === UNKNOWN_BOOT_ID;
 }
 
 /** A process that has ended already has start time 0, which no live one has. */
@@ -79,7 +94,7 @@ function identify(osPid: number): ProcessIdentity {
 }
 
 function lookAt(identity: ProcessIdentity): LivingProcess | undefined {
-  if (identity.bootId !== readBootId()) return undefined;
+  if (!isOfThisBoot(identity)) return undefined;
   const stat = readProcessStat(identity.osPid);
   if (stat?.startTime !== identity.startTime || stat.state === 'X') return undefined;
   // The first thread can be a zombie while others still hold files and sockets.

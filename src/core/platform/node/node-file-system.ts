@@ -142,6 +142,21 @@ function startDirectorySync(path: string, done: (error: Error | undefined) => vo
   });
 }
 
+const FUSE_SUPER_MAGIC = 0x65735546;
+const USUAL_FRAGMENT_BYTES = 4096;
+
+/**
+ * Blocks are counted in `frsize`, which only recent versions of Node report. `bsize` is the preferred size of a
+ * transfer and usually equal, but on FUSE (such as the shared folders of Docker Desktop) it can be 256 times as much.
+ */
+export function freeBytesOf(
+  stats: Pick<fs.StatsFs, 'type' | 'bavail' | 'bsize'> & { readonly frsize?: number },
+): number {
+  const { type, bavail, bsize, frsize = 0 } = stats;
+  if (frsize > 0) return bavail * frsize;
+  return bavail * (type === FUSE_SUPER_MAGIC ? Math.min(bsize, USUAL_FRAGMENT_BYTES) : bsize);
+}
+
 export const nodeFileSystem: FileSystem = Object.freeze({
   status,
   keepsPermissions,
@@ -157,8 +172,5 @@ export const nodeFileSystem: FileSystem = Object.freeze({
   },
   syncDirectory,
   startDirectorySync,
-  freeBytes: (path: string) => {
-    const { bavail, bsize } = fs.statfsSync(path);
-    return bavail * bsize;
-  },
+  freeBytes: (path: string) => freeBytesOf(fs.statfsSync(path)),
 });
