@@ -6,7 +6,7 @@
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { drawCluster, hasOddLink } from '../cli/views/draw-cluster.js';
-import { timeoutFlag } from '../cli/base/flags.js';
+import { durationFlag, timeoutFlag } from '../cli/base/flags.js';
 import { renderFaults } from '../cli/views/render-faults.js';
 import {
   detailTable,
@@ -33,13 +33,14 @@ export default class Status extends ClusterCommand {
     timeout: timeoutFlag(),
     detail: boolean({ description: 'also all links, processes, versions, disks, whole ballots' }),
     watch: boolean({ hidden: true }),
+    interval: durationFlag({ hidden: true, dependsOn: ['watch'] }),
+    for: durationFlag({ hidden: true, dependsOn: ['watch'] }),
   };
 
   async run(): Promise<void> {
-    // What `top` was called once.
+    // `status --watch` is the deprecated name of `top`.
     if (this.argv.includes('--watch')) {
-      const argv = this.argv.filter((argument) => argument !== '--watch');
-      await this.config.runCommand('top', argv);
+      await this.config.runCommand('top', this.argv);
       return;
     }
     const { flags } = await this.parse(Status);

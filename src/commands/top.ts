@@ -2,9 +2,11 @@
  * omnikv top: the cluster as it changes, with throughput and a log of events.
  */
 
+import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { durationFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
+import { StatusWatch } from '../cli/views/status-watch.js';
 import { TopRun } from '../cli/views/top-run.js';
 import { watchCluster } from '../core/admin/index.js';
 
@@ -24,6 +26,10 @@ export default class Top extends ClusterCommand {
   static override flags = {
     interval: durationFlag({ description: 'how often to look (500ms)' }),
     for: durationFlag({ description: 'end after this time; else at Ctrl-C' }),
+    // `status --watch` passes its flags on. The last two never had an effect on watching.
+    watch: boolean({ hidden: true }),
+    detail: boolean({ hidden: true, dependsOn: ['watch'] }),
+    timeout: durationFlag({ hidden: true, dependsOn: ['watch'] }),
   };
 
   readonly #end = new AbortController();
@@ -38,13 +44,14 @@ export default class Top extends ClusterCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Top);
     const cluster = this.findCluster(flags);
-    const top = new TopRun(this.output, await openPastEvents(cluster));
+    const statusWatch = flags.watch ? new StatusWatch() : undefined;
+    const top = new TopRun(this.output, await openPastEvents(cluster), statusWatch);
     await watchCluster(cluster, {
       intervalMs: () => flags.interval ?? DEFAULT_INTERVAL_MS,
       durationMs: flags.for,
       signal: this.#end.signal,
       onSample: (look) => top.look(look),
     });
-    this.conclude(top.answer(), top.problem);
+    this.conclude(statusWatch?.extend(top.answer()) ?? top.answer(), top.problem);
   }
 }

@@ -8,7 +8,7 @@ import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { lostMajority } from '../cli/views/render-status.js';
-import { commandsOf, renderWhy, whyToJson } from '../cli/views/render-why.js';
+import { commandsOf, renderWhy, whyLeaderCommandToJson, whyToJson } from '../cli/views/render-why.js';
 import {
   explainCluster,
   pastEventToJson,
@@ -32,6 +32,8 @@ export default class Why extends ClusterCommand {
   static override flags = {
     all: boolean({ description: 'tell of all that the logs of the nodes hold' }),
     timeout: timeoutFlag(),
+    // Set by the deprecated name `why leader`.
+    'as-leader': boolean({ hidden: true }),
   };
 
   async run(): Promise<void> {
@@ -46,7 +48,8 @@ export default class Why extends ClusterCommand {
     for (const line of renderWhy(why)) this.output.prose(line, '    ');
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
-    this.conclude({ ...whyToJson(why), lately }, errorOf(why, cluster.layout.dataDirectory));
+    const answer = flags['as-leader'] ? whyLeaderCommandToJson(why) : whyToJson(why);
+    this.conclude({ ...answer, lately }, errorOf(why, cluster.layout.dataDirectory));
   }
 }
 

@@ -11,7 +11,7 @@ const OLD_NAMES: readonly (readonly [old: string, now: string])[] = [
   ['log show', 'entries'],
   ['log verify', 'verify --files'],
   ['split', 'cut'],
-  ['why leader', 'why'],
+  ['why leader', 'why --as-leader'],
   ['why stuck', 'why'],
 ];
 

@@ -14,6 +14,7 @@ import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
 import { Scenes, type ToldEvent, type ToldScene } from '../../core/dashboard/scenes.js';
 import { drawTop, type Sample } from './draw-top.js';
 import { timedLine, type TimedLine } from './event-lines.js';
+import type { StatusWatch } from './status-watch.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { Screen } from '../terminal/screen.js';
 
@@ -28,6 +29,7 @@ export class TopRun {
   readonly #screen: Screen;
   readonly #readPast: () => Past;
   readonly #scenes: Scenes;
+  readonly #statusWatch: StatusWatch | undefined;
   #first: Sample | undefined;
   #samples: readonly Sample[] = [];
   #events: readonly TimedLine[] = [];
@@ -35,7 +37,8 @@ export class TopRun {
   #scene: ToldScene | undefined;
 
   /** `readPast` gives what the nodes have logged so far. */
-  constructor(output: Output, readPast: () => Past = () => NO_PAST) {
+  constructor(output: Output, readPast: () => Past = () => NO_PAST, statusWatch?: StatusWatch) {
+    this.#statusWatch = statusWatch;
     this.#output = output;
     this.#readPast = readPast;
     this.#scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });
@@ -51,7 +54,11 @@ export class TopRun {
     this.#first ??= sample;
     this.#samples = [...this.#samples, sample].slice(-KEPT);
     if (isFirst && this.#output.canRedraw) this.#events = this.#pastLines(atMs);
+    this.#statusWatch?.update(look);
     for (const event of scene.events) this.#add(atMs, event);
+    if (this.#statusWatch?.hasUnprintedChange === true) {
+      this.#stream(atMs, { kind: 'status', text: scene.sentence });
+    }
     if (this.#output.canRedraw) this.#draw(scene, atMs);
     else if (isFirst) this.#output.line(scene.sentence);
   }
@@ -87,7 +94,12 @@ export class TopRun {
     if (!isShownElsewhere(event)) this.#events = [...this.#events, line].slice(-KEPT);
     this.#eventCount += 1;
     if (!this.#output.canRedraw) this.#output.line(timedLine(line));
-    this.#output.streamItem({ atMs: Math.round(atMs), ...event });
+    this.#stream(atMs, { ...event });
+  }
+
+  #stream(atMs: number, event: JsonObject): void {
+    const line = { atMs: Math.round(atMs), ...event };
+    this.#output.streamItem(this.#statusWatch?.extend(line) ?? line);
   }
 
   #draw({ picture, writesPerSecond }: ToldScene, elapsedMs: number): void {
