@@ -5,13 +5,12 @@
  * Re-exports only. What is not here is not for users and may change in any version.
  */
 
-export {
-  OmniPaxosConfig,
-  type BuildOptions,
-  type OmniPaxosConfigOptions,
-} from './config/omnipaxos-config.js';
 export { connect } from './compat/client.js';
 export type { Client, Value } from './compat/client-types.js';
+export type { LegacyMessage, Message, MessageBody } from './compat/messages.js';
+export type { OmniPaxosStatus } from './compat/protocol-status.js';
+export type { BuildOptions, OmniPaxosConfigOptions } from './config/omnipaxos-config.js';
+export { OmniPaxos, OmniPaxosConfig } from './library/omnipaxos.js';
 export {
   describeError,
   ERROR_IDS,
@@ -47,8 +46,6 @@ export type {
   HeartbeatRequest,
   LeaderProgress,
   LogSlice,
-  Message,
-  MessageBody,
   NotAccepted,
   Prepare,
   PrepareRequest,
@@ -59,25 +56,23 @@ export type {
   SnapshotInfo,
   SnapshotOffer,
 } from './omnipaxos/model/messages.js';
-export {
-  OmniPaxos,
-  type ElectionStatus,
-  type LogRead,
-  type OmniPaxosOptions,
-  type OmniPaxosStatus,
-  type ParticipantStatus,
-  type ProtocolEvent,
-  type ReadFailure,
-  type ReadOutcome,
+export type {
+  ElectionStatus,
+  LogRead,
+  OmniPaxosOptions,
+  ParticipantStatus,
+  ProtocolEvent,
+  ReadFailure,
+  ReadOutcome,
 } from './omnipaxos/omnipaxos.js';
 export type { NextMembers } from './omnipaxos/reconfiguration.js';
 export type { StopSign, StopSigns } from './omnipaxos/model/stop-sign.js';
 export type {
   FlushOutcome,
+  ReportedState as StoredState,
   Storage,
   StorageBatch,
   StorageOperation,
-  StoredState,
 } from './omnipaxos/model/storage-port.js';
 export {
   bytesCodec,

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { LogTail, type RecordBlock } from '../../src/core/storage/log/log-tail.js';
 
-const PENDING = { kind: 'pending', entries: [], encoded: [] } as const;
+const PENDING = { kind: 'pending', encoded: [] } as const;
 /** What a block costs beside its bytes. */
 const OVERHEAD = 200;
 
@@ -15,8 +15,8 @@ function record(lsn: number, sizeBytes = 100): RecordBlock {
 }
 
 /** A tail with records 1 to `count`, each of 100 bytes, as extents 0 to `count` - 1. */
-function tailOf(count: number, budgetBlocks: number): LogTail<string> {
-  const tail = new LogTail<string>(budgetBlocks * (100 + OVERHEAD), 0);
+function tailOf(count: number, budgetBlocks: number): LogTail {
+  const tail = new LogTail(budgetBlocks * (100 + OVERHEAD), 0);
   for (let i = 0; i < count; i++) {
     tail.push(PENDING);
     tail.replace(i, record(i + 1));
@@ -24,7 +24,7 @@ function tailOf(count: number, budgetBlocks: number): LogTail<string> {
   return tail;
 }
 
-function held(tail: LogTail<string>, count: number): number[] {
+function held(tail: LogTail, count: number): number[] {
   return Array.from({ length: count }, (_, i) => i).filter((i) => tail.block(i) !== undefined);
 }
 
@@ -41,7 +41,7 @@ describe('the tail of the log in memory', () => {
   });
 
   it('counts what a block costs beside its bytes', () => {
-    const tail = new LogTail<string>(10 * OVERHEAD, 0);
+    const tail = new LogTail(10 * OVERHEAD, 0);
     for (let i = 0; i < 50; i++) {
       tail.push(PENDING);
       tail.replace(i, record(i + 1, 1));
@@ -59,7 +59,7 @@ describe('the tail of the log in memory', () => {
   });
 
   it('never drops what was not laid out, nor anything behind it', () => {
-    const tail = new LogTail<string>(0, 0);
+    const tail = new LogTail(0, 0);
     tail.push(PENDING);
     tail.push(PENDING);
     tail.replace(1, record(1));
@@ -101,7 +101,7 @@ describe('the tail of the log in memory', () => {
   });
 
   it('finds each block where it was, however many went before', () => {
-    const tail = new LogTail<string>(3 * (100 + OVERHEAD), 0);
+    const tail = new LogTail(3 * (100 + OVERHEAD), 0);
     for (let i = 0; i < 5_000; i++) {
       tail.push(PENDING);
       tail.replace(i, record(i + 1));

@@ -61,14 +61,7 @@ export interface BuildOptions<T> {
   readonly stopSigns?: StopSigns<T> | undefined;
 }
 
-/**
- * The configuration of one server: checked, and never changed afterwards.
- *
- * ```ts
- * const config = new OmniPaxosConfig({ configurationId: 1, pid: 1, peers: [2, 3] });
- * const omniPaxos = config.build(new MemoryStorage<string>());
- * ```
- */
+/** The validated, immutable configuration of one server. Programs get a subclass, which builds a copying instance. */
 export class OmniPaxosConfig {
   readonly configurationId: number;
   readonly pid: number;
@@ -89,7 +82,10 @@ export class OmniPaxosConfig {
     this.configurationId = options.configurationId;
     this.pid = options.pid;
     this.peers = Object.freeze([...options.peers]);
-    this.flexibleQuorum = options.flexibleQuorum;
+    const quorum = options.flexibleQuorum;
+    this.flexibleQuorum =
+      quorum &&
+      Object.freeze({ readQuorumSize: quorum.readQuorumSize, writeQuorumSize: quorum.writeQuorumSize });
     this.leaderPriority = options.leaderPriority ?? 0;
     this.electionTickTimeout = options.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
     this.resendMessageTickTimeout =

@@ -9,8 +9,10 @@ import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import {
+  LogOptions,
   PersistentStorage as PortableStorage,
   type OpenedStorage,
+  type PersistentStorageOptions,
   type PersistentStorageSettings,
   type StoragePorts,
 } from '../storage/index.js';
@@ -45,15 +47,15 @@ export const PersistentStorage = Object.freeze({
 });
 
 /** Field by field: a config may be an object whose fields are getters of its class. */
-function withPorts<T>(config: PersistentStorageSettings<T>): PersistentStorageSettings<T> & {
-  readonly ports: StoragePorts;
-} {
+function withPorts<T>(config: PersistentStorageSettings<T>): PersistentStorageOptions<T> {
   const { path, logOptions, codec, identity, tailCacheBytes, lockText } = config;
   return {
     path,
-    logOptions,
+    // Opening is asynchronous, and reads these two later.
+    logOptions: new LogOptions(logOptions),
     codec,
-    identity,
+    identity: identity && { clusterId: identity.clusterId, pid: identity.pid },
+    isCopying: true,
     tailCacheBytes,
     lockText,
     ports: { ...sharedPorts, directFiles: machine.newDirectFiles() },

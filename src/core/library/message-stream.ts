@@ -7,7 +7,9 @@
 
 import { OmnikvError } from '../errors.js';
 import { MAX_PEER_FRAME_BYTES } from '../limits.js';
-import type { Message, MessageBody } from '../omnipaxos/model/messages.js';
+import type { Message } from '../compat/messages.js';
+import type { MessageBody } from '../omnipaxos/model/messages.js';
+import { copyBytes } from '../storage/copy-value.js';
 import type { EntryCodec } from '../storage/index.js';
 import { decodePeerMessage, encodePeerMessage, FRAME_KIND, FrameReader } from '../wire/index.js';
 
@@ -25,7 +27,8 @@ const MAX_ENTRIES_BYTES = MAX_PEER_FRAME_BYTES - 1_024;
 export function encodeMessage<T>(message: Message<T>, codec: EntryCodec<T>): Uint8Array {
   let entriesBytes = 0;
   const body = mapEntries(message.body, (entry) => {
-    const bytes = codec.encode(entry);
+    // A codec may reuse its output buffer.
+    const bytes = copyBytes(codec.encode(entry));
     entriesBytes += bytes.length + ENTRY_OVERHEAD_BYTES;
     return bytes;
   });
@@ -50,7 +53,8 @@ export class MessageReader<T> {
    * close the connection and connect again, with a new reader. The messages lost with it do no harm.
    */
   push(chunk: Uint8Array): Message<T>[] {
-    this.#frames.push(chunk);
+    // The frame reader keeps its input, and decoded entries may be views of it.
+    this.#frames.push(copyBytes(chunk));
     const messages: Message<T>[] = [];
     for (;;) {
       const frame = this.#frames.next();

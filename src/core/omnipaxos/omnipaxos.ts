@@ -39,19 +39,7 @@ export type {
   ReadOutcome,
 };
 
-/**
- * One server of a replicated log. You bring the network and the clock:
- *
- * ```ts
- * omniPaxos.tick(); // every 10 ms
- * omniPaxos.durable(await storage.flush());
- * for (const message of omniPaxos.takeOutgoingMessages()) send(message);
- * // and whenever a message arrives: omniPaxos.handleIncoming(message)
- * ```
- *
- * It runs nothing by itself, and the same inputs give the same outputs. An instance whose storage has failed
- * takes no further input.
- */
+/** Keeps references to its inputs and returns references to its state. Programs get the subclass that copies both. */
 export class OmniPaxos<T> {
   readonly #storage: Storage<T>;
   readonly #log: ReplicatedLog<T>;

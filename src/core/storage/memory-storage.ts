@@ -8,17 +8,24 @@
 
 import type {
   FlushOutcome,
+  ReportedState,
   Storage,
   StorageBatch,
   StoredState,
 } from '../omnipaxos/model/storage-port.js';
 import { utf8ByteLength } from '../text.js';
+import { copyValue } from './copy-value.js';
 import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
-/** How large entries are. */
+/** How entries are measured and copied. */
 export interface MemoryStorageOptions<T> {
   /** The bytes of an entry, as your codec writes it. Without it they are estimated. */
   readonly sizeOf?: (entry: T) => number;
+  /**
+   * Returns a deep copy of an entry. The default copies plain objects, arrays, bytes, dates, maps, sets and instances
+   * of classes without methods. It stores any other instance by reference, because a copy would lose private fields.
+   */
+  readonly copyEntry?: (entry: T) => T;
 }
 
 /** What an entry counts in addition to its texts and bytes. */
@@ -62,6 +69,7 @@ export class MemoryStorage<T> implements Storage<T> {
   /** There is no disk that could fail. */
   readonly failure: Error | undefined = undefined;
   readonly #sizeOf: (entry: T) => number;
+  readonly #copyEntry: (entry: T) => T;
   /** From `compactedIdx` on. */
   #entries: T[] = [];
   #state: StoredState = EMPTY_STATE;
@@ -70,6 +78,7 @@ export class MemoryStorage<T> implements Storage<T> {
   /** Empty. */
   constructor(options: MemoryStorageOptions<T> = {}) {
     this.#sizeOf = options.sizeOf ?? defaultSizeOf;
+    this.#copyEntry = options.copyEntry ?? copyValue;
   }
 
   get isUsed(): boolean {
@@ -80,8 +89,12 @@ export class MemoryStorage<T> implements Storage<T> {
     return this.#position;
   }
 
-  state(): StoredState {
-    return this.#state;
+  state(): ReportedState {
+    return copyValue(this.#state);
+  }
+
+  copyEntry(entry: T): T {
+    return this.#copyEntry(entry);
   }
 
   sizeOf(entry: T): number {
@@ -93,18 +106,21 @@ export class MemoryStorage<T> implements Storage<T> {
     checkRange({ fromIdx, toIdx, compactedIdx, acceptedIdx });
     const from = fromIdx - compactedIdx;
     const to = toIdx - compactedIdx;
-    if (maxBytes === Infinity) return this.#entries.slice(from, to);
-    let end = from;
+    let end = maxBytes === Infinity ? to : from;
     let bytes = 0;
     while (end < to) {
       bytes += this.#sizeOf(this.#entries[end] as T);
       if (bytes > maxBytes && end > from) break;
       end += 1;
     }
-    return this.#entries.slice(from, end);
+    return this.#entries.slice(from, end).map((entry) => this.#copyEntry(entry));
   }
 
-  submit(batch: StorageBatch<T>): number {
+  submit(operations: StorageBatch<T>): number {
+    const batch = operations.map((operation) => {
+      if (operation.kind !== 'appendOnPrefix') return copyValue(operation);
+      return { ...operation, entries: operation.entries.map((entry) => this.#copyEntry(entry)) };
+    });
     let { compactedIdx } = this.#state;
     this.#state = applyBatch(this.#state, batch);
     for (const operation of batch) {

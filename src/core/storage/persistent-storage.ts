@@ -18,6 +18,7 @@ import type {
   FlushOutcome,
   Storage,
   StorageBatch,
+  StorageOperation,
   StoredState,
 } from '../omnipaxos/model/storage-port.js';
 import {
@@ -28,7 +29,8 @@ import {
 } from './format/batch-codec.js';
 import { isDataAbsent, logPathOf, withoutTrailingSlash } from './directory/data-directory.js';
 import { DiskReserve, type DiskRoom } from './directory/disk-reserve.js';
-import { jsonCodec, type EntryCodec } from './format/entry-codec.js';
+import { copyBytes, copyValue } from './copy-value.js';
+import { copyingCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
 import { EntryLog } from './log/entry-log.js';
 import { FlushQueue, type Placed } from './log/flush-queue.js';
 import { recordSeed, type DirectoryIdentity } from './format/identity.js';
@@ -63,6 +65,7 @@ export class PersistentStorage<T> implements Storage<T> {
   readonly identity: DirectoryIdentity;
   readonly #data: OpenedData;
   readonly #codec: EntryCodec<T>;
+  readonly #isCopying: boolean;
   readonly #log: EntryLog<T>;
   readonly #reader: SegmentReader;
   readonly #writer: SegmentWriter;
@@ -113,11 +116,14 @@ export class PersistentStorage<T> implements Storage<T> {
     const { segmentBytes, sync } = logOptions;
     const logPath = logPathOf(path);
     const failed = (error: Error): void => this.#fail(error);
-    this.identity = identity;
+    this.identity = { ...identity };
     this.#data = data;
     this.#logger = logger;
     this.#state = log.state;
-    this.#codec = options.codec ?? jsonCodec<T>();
+    this.#isCopying = options.isCopying ?? false;
+    const { codec } = options;
+    if (codec === undefined) this.#codec = jsonCodec<T>();
+    else this.#codec = this.#isCopying ? copyingCodec(codec) : codec;
     this.#preparer = new SegmentPreparer({ fileSystem, logFiles, logPath, segmentBytes, failed });
     this.#writer = new SegmentWriter({
       fileSystem,
@@ -184,8 +190,8 @@ export class PersistentStorage<T> implements Storage<T> {
 
   /**
    * Keeps your snapshot of all entries below `snapshotIdx` beside the log, and reads it back. Give `OmniPaxos.compact`
-   * what it resolves to: then the entries go that it stands for, and their space on the disk. Until it has ended, the
-   * bytes may not change.
+   * what it resolves to: then the entries go that it stands for, and their space on the disk. The bytes are copied
+   * during the call.
    *
    * Rejects with OMNIKV_INVALID_INPUT while another one is saved, or if the log names one of as many entries; with
    * OMNIKV_DISK_FULL, and then the log goes on without it.
@@ -198,7 +204,7 @@ export class PersistentStorage<T> implements Storage<T> {
       throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
     }
     this.#isTrimmedAtOnce = true;
-    return await this.#ownSnapshots.save(snapshotIdx, bytes);
+    return await this.#ownSnapshots.save(snapshotIdx, copyBytes(bytes));
   }
 
   /**
@@ -228,13 +234,17 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   state(): StoredState {
-    return this.#state;
+    return this.#isCopying ? copyValue(this.#state) : this.#state;
+  }
+
+  copyEntry(entry: T): T {
+    return this.#codec.decode(this.#encode(entry));
   }
 
   holdToMembership(pid: number, membership: Membership, isJoining = false): void {
     // Once it has met a stop sign, the log says what the server is.
     const hasJoined = this.#state.configuration !== undefined;
-    const holder = { pid, membership, isJoining: isJoining || hasJoined };
+    const holder = { pid, membership: copyValue(membership), isJoining: isJoining || hasJoined };
     this.#membership.hold(holder, { isUsed: this.isUsed });
   }
 
@@ -242,7 +252,6 @@ export class PersistentStorage<T> implements Storage<T> {
     return ENTRY_PREFIX_BYTES + this.#encode(entry).length;
   }
 
-  /** For a codec of bytes these are views of shared memory: never change them. */
   entries(fromIdx: number, toIdx: number, maxBytes = Infinity): readonly T[] {
     const { compactedIdx, acceptedIdx } = this.#state;
     checkRange({ fromIdx, toIdx, compactedIdx, acceptedIdx });
@@ -256,9 +265,10 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   /** If an entry cannot be encoded, throws OMNIKV_INVALID_ENTRY and changes nothing. */
-  submit(batch: StorageBatch<T>): number {
+  submit(given: StorageBatch<T>): number {
     if (this.#failure !== undefined) throw this.#failure;
     this.#refuseWhenClosed();
+    const batch = this.#isCopying ? given.map(copyUnlessAppend) : given;
     const operations = batch.map((operation): EncodedOperation => {
       if (operation.kind !== 'appendOnPrefix') {
         assert(isOperationWritable(operation), `${operation.kind} does not fit its format`);
@@ -281,7 +291,7 @@ export class PersistentStorage<T> implements Storage<T> {
     }
     const state = applyBatch(this.#state, batch);
     this.#state = state;
-    const placed = this.#appendAll(batch, operations);
+    const placed = this.#appendAll(operations);
     const firstIdx = lowestIndex(operations, state.acceptedIdx);
     this.#position += 1;
     const position = this.#position;
@@ -416,22 +426,23 @@ export class PersistentStorage<T> implements Storage<T> {
   /**
    * Makes the entries visible to reads. Each append is told its place when its record is written.
    */
-  #appendAll(
-    batch: StorageBatch<T>,
-    operations: readonly EncodedOperation[],
-  ): (Placed | undefined)[] {
+  #appendAll(operations: readonly EncodedOperation[]): (Placed | undefined)[] {
     const placed: (Placed | undefined)[] = [];
-    batch.forEach((operation, i) => {
+    for (const operation of operations) {
       if (operation.kind === 'setSnapshot') {
         this.#log.compact(operation.compactedIdx, operation.snapshotIdx);
       }
-      const encoded = operations[i];
-      if (operation.kind !== 'appendOnPrefix' || encoded?.kind !== 'appendOnPrefix') return;
-      const pending = this.#log.append(operation.entries, encoded);
+      if (operation.kind !== 'appendOnPrefix') continue;
+      const pending = this.#log.append(operation);
       placed.push(pending && ((place, record) => this.#log.place(pending, place, record)));
-    });
+    }
     return placed;
   }
+}
+
+/** An append needs no copy: `submit` encodes its entries during the call. */
+function copyUnlessAppend<T>(operation: StorageOperation<T>): StorageOperation<T> {
+  return operation.kind === 'appendOnPrefix' ? operation : copyValue(operation);
 }
 
 function syncing(fileSystem: FileSystem, path: () => string): DiskCall {

@@ -7,6 +7,12 @@ import { areEntriesEqual } from '../../../src/core/omnipaxos/model/entry-equalit
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 
+function circular(n: number): object {
+  const entry = { self: {}, n };
+  entry.self = entry;
+  return entry;
+}
+
 describe('entries are equal', () => {
   test.each([
     ['the same text', 'a', 'a'],
@@ -18,6 +24,8 @@ describe('entries are equal', () => {
     ['copies of nested values', { a: [1, { b: bytes(7) }] }, { a: [1, { b: bytes(7) }] }],
     ['empty objects', {}, {}],
     ['empty lists', [], []],
+    ['copies of a map of dates', new Map([[1, new Date(1)]]), new Map([[1, new Date(1)]])],
+    ['copies that contain themselves', circular(1), circular(1)],
   ])('%s', (_name, a, b) => {
     expect([areEntriesEqual(a, b), areEntriesEqual(b, a)]).toEqual([true, true]);
   });
@@ -26,6 +34,11 @@ describe('entries are equal', () => {
 describe('entries differ', () => {
   test.each([
     ['in a text', 'a', 'b'],
+    ['in a date', new Date(1), new Date(2)],
+    ['in a value of a map', new Map([[1, 1]]), new Map([[1, 2]])],
+    ['in an item of a set', new Set([1]), new Set([2])],
+    ['in an ArrayBuffer', bytes(1).buffer, bytes(2).buffer],
+    ['beside a reference to themselves', circular(1), circular(2)],
     ['in the kind of a value', 1, '1'],
     ['a text from an object', 'a', {}],
     ['an undefined value from an object', undefined, {}],

@@ -27,7 +27,7 @@ import {
 } from '../model/ballot.js';
 import type { LogSlice, SnapshotInfo } from '../model/messages.js';
 import type { StopSign, StopSigns } from '../model/stop-sign.js';
-import type { Storage, StorageBatch, StorageOperation } from '../model/storage-port.js';
+import { storedStateOf, type Storage, type StorageBatch, type StorageOperation } from '../model/storage-port.js';
 import { UndecidedSizes } from './undecided-sizes.js';
 
 /** Entries and the encoded size of each. Measured once: some storages encode an entry to know it. */
@@ -72,7 +72,7 @@ export class ReplicatedLog<T> {
 
   constructor(options: ReplicatedLogOptions<T>) {
     const { storage, pid, isEqualEntry, stopSigns, firstConfiguration } = options;
-    const state = storage.state();
+    const state = storedStateOf(storage);
     this.#storage = storage;
     this.#pid = pid;
     this.#isEqualEntry = isEqualEntry;

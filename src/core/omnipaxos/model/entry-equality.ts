@@ -1,27 +1,60 @@
 /**
  * Structural equality of two log entries.
  *
- * Servers compare decided entries that they both have, and a difference stops them, so entries must
- * be compared by content. Covers what entries are made of: primitives, bigint, bytes, arrays and
- * plain objects. Owners with other types give `build` an equality of their own.
+ * Servers compare decided entries that they both have, and a difference stops them, so entries must be compared by
+ * content. This covers primitives, bytes, arrays, dates, maps, sets and the enumerable fields of other objects. A
+ * program whose entries have private state passes its own equality to `build`.
  */
 
 import { hasEqualBytes } from '../../bytes.js';
 
+/** The pairs of objects that are being compared, or were found equal. An entry in memory may contain itself. */
+type Visited = Map<object, Set<object>>;
+
 export function areEntriesEqual(a: unknown, b: unknown): boolean {
+  return areEqual(a, b, undefined);
+}
+
+function areEqual(a: unknown, b: unknown, known: Visited | undefined): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (a instanceof Uint8Array || b instanceof Uint8Array) {
     return a instanceof Uint8Array && b instanceof Uint8Array && hasEqualBytes(a, b);
   }
   if (Array.isArray(a) !== Array.isArray(b)) return false;
+  const visited = known ?? new Map<object, Set<object>>();
+  const partners = visited.get(a) ?? new Set();
+  if (partners.has(b)) return true;
+  visited.set(a, partners.add(b));
+  if (tagOf(a) === tagOf(b) && !areEqual(contentOf(a), contentOf(b), visited)) return false;
   const keys = Object.keys(a);
   return (
     keys.length === Object.keys(b).length &&
     keys.every(
-      (key) =>
-        Object.hasOwn(b, key) &&
-        areEntriesEqual((a as Record<string, unknown>)[key], (b as Record<string, unknown>)[key]),
+      (key) => Object.hasOwn(b, key) && areEqual(Reflect.get(a, key), Reflect.get(b, key), visited),
     )
   );
+}
+
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value);
+}
+
+/** The state that a built-in object keeps outside its fields. */
+function contentOf(value: object): unknown {
+  switch (tagOf(value)) {
+    case '[object Date]':
+      return value.valueOf();
+    case '[object Map]':
+    case '[object Set]':
+      return [...(value as Iterable<unknown>)];
+    case '[object ArrayBuffer]':
+      return new Uint8Array(value as ArrayBuffer);
+    case '[object DataView]': {
+      const { buffer, byteOffset, byteLength } = value as DataView;
+      return new Uint8Array(buffer, byteOffset, byteLength);
+    }
+    default:
+      return undefined;
+  }
 }

@@ -28,7 +28,14 @@ export interface StopSigns<T> {
 /** For entries that are plain objects, or mixed with some: `{ stopSign }`. */
 export function plainStopSigns<T>(): StopSigns<T> {
   return {
-    of: (entry) => (entry as { readonly stopSign?: StopSign } | null | undefined)?.stopSign,
+    of: plainStopSignOf,
     entryOf: (stopSign) => ({ stopSign }) as T,
   };
+}
+
+/** Only the exact shape counts, because a program's own entries may have a field called `stopSign`. */
+function plainStopSignOf(entry: unknown): StopSign | undefined {
+  const stopSign = (entry as { readonly stopSign?: Partial<StopSign> | null } | null)?.stopSign;
+  if (!Number.isInteger(stopSign?.ends) || !Array.isArray(stopSign?.next?.members)) return undefined;
+  return Object.keys(entry as object).length === 1 ? (stopSign as StopSign) : undefined;
 }

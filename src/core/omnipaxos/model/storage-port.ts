@@ -57,6 +57,28 @@ export interface StoredState {
   readonly configuration?: Configuration | undefined;
 }
 
+/** The state that a storage reports. A storage that knows nothing of snapshots may omit `snapshotIdx`. */
+export interface ReportedState extends Omit<StoredState, 'snapshotIdx'> {
+  /** A number: the log names a snapshot of all entries below this index. 0 or absent if there is none. */
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Programs both omit it and read it as a number.
+  readonly snapshotIdx?: any;
+}
+
+export function storedStateOf(storage: Pick<Storage<unknown>, 'state'>): StoredState {
+  const state = storage.state();
+  const { promise, acceptedRound, decidedRound, decidedIdx, acceptedIdx, compactedIdx } = state;
+  return {
+    promise,
+    acceptedRound,
+    decidedRound,
+    decidedIdx,
+    acceptedIdx,
+    snapshotIdx: Number(state.snapshotIdx ?? 0),
+    compactedIdx,
+    configuration: state.configuration,
+  };
+}
+
 /** How a flush has ended. */
 export type FlushOutcome =
   | { readonly kind: 'durable'; readonly position: StoragePosition }
@@ -72,7 +94,7 @@ export interface Storage<T> {
   readonly isUsed: boolean;
 
   /** What was submitted last, durable or not. */
-  state(): StoredState;
+  state(): ReportedState;
 
   /**
    * Remembers what the data is written under, before anything is promised, and throws
@@ -92,6 +114,12 @@ export interface Storage<T> {
 
   /** The bytes of an entry, by which limits are kept. Throws `OMNIKV_INVALID_ENTRY`. */
   sizeOf(entry: T): number;
+
+  /**
+   * Returns a copy that shares no mutable memory with `entry`. A storage that has this method also returns copies from
+   * `entries`. Without it, the library copies entries itself, in the way that `MemoryStorage` does by default.
+   */
+  copyEntry?(entry: T): T;
 
   /** Applies the batch to what reads see and queues it for the disk. Positions are 1, 2, 3 … */
   submit(batch: StorageBatch<T>): StoragePosition;

@@ -151,7 +151,7 @@ export class Snapshots {
   }
 
   /** Loads the snapshot that the log names: without it, the first entries are missing. */
-  start({ snapshotIdx, compactedIdx }: StoredState): void {
+  start({ snapshotIdx = 0, compactedIdx = 0 }: Partial<StoredState>): void {
     if (snapshotIdx > 0) this.#load(snapshotIdx, compactedIdx);
   }
 

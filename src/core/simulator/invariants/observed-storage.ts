@@ -6,12 +6,7 @@
  */
 
 import type { Membership } from '../../membership.js';
-import type {
-  FlushOutcome,
-  Storage,
-  StorageBatch,
-  StoredState,
-} from '../../omnipaxos/model/storage-port.js';
+import { storedStateOf, type FlushOutcome, type Storage, type StorageBatch, type StoredState } from '../../omnipaxos/model/storage-port.js';
 import { commandStopSigns } from '../../wire/index.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { NodeShadow } from './node-shadow.js';
@@ -59,7 +54,7 @@ export class ObservedStorage implements Storage<Uint8Array> {
   }
 
   state(): StoredState {
-    return this.#inner.state();
+    return storedStateOf(this.#inner);
   }
 
   entries(fromIdx: number, toIdx: number, maxBytes?: number): readonly Uint8Array[] {

@@ -7,6 +7,7 @@
 
 import { OmnikvError } from '../../errors.js';
 import { MAX_DECODE_DEPTH } from '../../limits.js';
+import { copyBytes } from '../copy-value.js';
 
 /** How the entries of a log become bytes and come back, equal. */
 export interface EntryCodec<T> {
@@ -24,6 +25,14 @@ export const bytesCodec: EntryCodec<Uint8Array> = {
   },
   decode: (bytes) => bytes,
 };
+
+/** Shares no bytes with `codec`, which may reuse its output buffer, or return entries that are views of its input. */
+export function copyingCodec<T>(codec: EntryCodec<T>): EntryCodec<T> {
+  return {
+    encode: (entry) => copyBytes(codec.encode(entry)),
+    decode: (bytes) => codec.decode(copyBytes(bytes)),
+  };
+}
 
 function invalidEntry(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_ENTRY', message, {

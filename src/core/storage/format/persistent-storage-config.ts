@@ -76,6 +76,8 @@ export interface PersistentStorageSettings<T> {
 
 export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T> {
   readonly ports: StoragePorts;
+  /** Copy arguments and results, because the owner may change them. omnikv's own nodes never do. */
+  readonly isCopying?: boolean | undefined;
 }
 
 /** The settings of a log, step by step. A plain object of the same fields will do as well. */

@@ -14,7 +14,7 @@ import {
 } from '../format/batch-codec.js';
 import type { EntryCodec } from '../format/entry-codec.js';
 import type { EntryIndex, RecordPlace } from './entry-index.js';
-import { LogTail, pendingBlock, type PendingBlock } from './log-tail.js';
+import { LogTail, type PendingBlock } from './log-tail.js';
 import type { SegmentReader } from './segment-reader.js';
 
 export interface EntryLogOptions<T> {
@@ -27,9 +27,9 @@ export interface EntryLogOptions<T> {
 }
 
 /** An append that waits for its place in a segment. */
-export interface PendingAppend<T> {
+export interface PendingAppend {
   readonly extent: number;
-  readonly block: PendingBlock<T>;
+  readonly block: PendingBlock;
 }
 
 /**
@@ -56,7 +56,7 @@ interface Page<T> {
 export class EntryLog<T> {
   readonly #options: EntryLogOptions<T>;
   readonly #index: EntryIndex;
-  readonly #tail: LogTail<T>;
+  readonly #tail: LogTail;
   #cursor: Cursor | undefined;
 
   constructor(options: EntryLogOptions<T>) {
@@ -66,11 +66,11 @@ export class EntryLog<T> {
   }
 
   /** Cuts at the append's index and adds its entries. Undefined if it has none. */
-  append(entries: readonly T[], append: EncodedAppend): PendingAppend<T> | undefined {
-    const extent = this.#index.append(append.fromIdx, entries.length);
+  append(append: EncodedAppend): PendingAppend | undefined {
+    const extent = this.#index.append(append.fromIdx, append.encoded.length);
     this.#tail.cut(extent ?? this.#index.nextExtent);
     if (extent === undefined) return undefined;
-    const block = pendingBlock(entries, append);
+    const block: PendingBlock = { kind: 'pending', encoded: append.encoded };
     this.#tail.push(block);
     return { extent, block };
   }
@@ -80,7 +80,7 @@ export class EntryLog<T> {
    * then.
    */
   place(
-    append: PendingAppend<T>,
+    append: PendingAppend,
     place: RecordPlace,
     record: { bytes: Uint8Array; lsn: number },
   ): void {
@@ -124,15 +124,15 @@ export class EntryLog<T> {
   /** Adds up to `count` entries to the page, or fewer if it gets full. */
   #readExtent(extent: number, ordinal: number, count: number, page: Page<T>): number {
     const block = this.#tail.block(extent);
+    const { codec } = this.#options;
     if (block?.kind === 'pending') {
       for (let i = 0; i < count; i++) {
-        const sizeBytes = block.encoded[ordinal + i]!.length;
-        if (!hasRoom(page, sizeBytes)) return i;
-        page.entries.push(block.entries[ordinal + i] as T);
+        const encoded = block.encoded[ordinal + i]!;
+        if (!hasRoom(page, encoded.length)) return i;
+        page.entries.push(codec.decode(encoded));
       }
       return count;
     }
-    const { codec } = this.#options;
     const cursor = this.#cursorAt(extent, ordinal);
     const { bytes, buffer } = cursor;
     let { offset } = cursor;

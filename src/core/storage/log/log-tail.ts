@@ -7,12 +7,9 @@
  * the buffer that went to the disk, so nothing is copied for it.
  */
 
-import type { EncodedAppend } from '../format/batch-codec.js';
-
 /** Submitted, not yet laid out in a segment. */
-export interface PendingBlock<T> {
+export interface PendingBlock {
   readonly kind: 'pending';
-  readonly entries: readonly T[];
   readonly encoded: readonly Uint8Array[];
 }
 
@@ -24,15 +21,15 @@ export interface RecordBlock {
   readonly lsn: number;
 }
 
-export type Block<T> = PendingBlock<T> | RecordBlock;
+export type Block = PendingBlock | RecordBlock;
 
 /** What a block costs in addition to its bytes. */
 const BLOCK_OVERHEAD_BYTES = 200;
 
-export class LogTail<T> {
+export class LogTail {
   readonly #budgetBytes: number;
   /** Blocks [#head, length) are those of extents #firstExtent and following. */
-  #blocks: (Block<T> | undefined)[] = [];
+  #blocks: (Block | undefined)[] = [];
   #head = 0;
   #firstExtent: number;
   #recordBytes = 0;
@@ -44,13 +41,13 @@ export class LogTail<T> {
   }
 
   /** Undefined if the extent must be read from its segment. */
-  block(extent: number): Block<T> | undefined {
+  block(extent: number): Block | undefined {
     return extent < this.#firstExtent
       ? undefined
       : this.#blocks[this.#head + extent - this.#firstExtent];
   }
 
-  push(block: PendingBlock<T>): void {
+  push(block: PendingBlock): void {
     this.#blocks.push(block);
   }
 
@@ -101,11 +98,7 @@ export class LogTail<T> {
     }
   }
 
-  #forget(block: Block<T> | undefined): void {
+  #forget(block: Block | undefined): void {
     if (block?.kind === 'record') this.#recordBytes -= block.bytes.length + BLOCK_OVERHEAD_BYTES;
   }
-}
-
-export function pendingBlock<T>(entries: readonly T[], append: EncodedAppend): PendingBlock<T> {
-  return { kind: 'pending', entries, encoded: append.encoded };
 }

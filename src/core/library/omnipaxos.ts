@@ -1,0 +1,237 @@
+/**
+ * `OmniPaxos` and `OmniPaxosConfig` as programs get them.
+ *
+ * The protocol keeps references to its inputs and returns references to its state. That suits omnikv's own nodes,
+ * which never change a value. A program may reuse a buffer or edit a result, so these subclasses copy every value in
+ * both directions. They also add the field names of earlier releases.
+ */
+
+/* eslint-disable no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
+
+import { addBothNames, type LegacyMessage, type Message } from '../compat/messages.js';
+import { withOldStatusFields, type OmniPaxosStatus } from '../compat/protocol-status.js';
+import { readConfigFile } from '../config/config-file.js';
+import { OmniPaxosConfig as ProtocolConfig, type BuildOptions } from '../config/omnipaxos-config.js';
+import type { Configuration } from '../membership.js';
+import type { Ballot, LogIndex, Pid } from '../omnipaxos/model/ballot.js';
+import { areEntriesEqual } from '../omnipaxos/model/entry-equality.js';
+import type { SnapshotInfo, SnapshotOffer } from '../omnipaxos/model/messages.js';
+import type { Storage } from '../omnipaxos/model/storage-port.js';
+import {
+  OmniPaxos as Protocol,
+  type LogRead,
+  type OmniPaxosOptions,
+  type ProtocolEvent,
+} from '../omnipaxos/omnipaxos.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import type { FileSystem } from '../platform/ports/index.js';
+import { copyValue, isPlainData } from '../storage/copy-value.js';
+
+/** Loading a configuration calls only these two methods. */
+type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> & Partial<FileSystem>;
+
+type Copy<T> = (entry: T) => T;
+
+/** The deepest object in a message is `message.body.progress.ballot`. */
+const MESSAGE_DEPTH = 4;
+
+/**
+ * One server of a replicated log. You bring the network and the clock:
+ *
+ * ```ts
+ * omniPaxos.tick(); // every 10 ms
+ * omniPaxos.durable(await storage.flush());
+ * for (const message of omniPaxos.takeOutgoingMessages()) send(message);
+ * // and whenever a message arrives: omniPaxos.handleIncoming(message)
+ * ```
+ *
+ * An instance runs nothing by itself, and the same inputs give the same outputs. It copies arguments and results, so
+ * you may change them after the call. An instance whose storage has failed takes no further input.
+ */
+export class OmniPaxos<T> extends Protocol<T> {
+  readonly #copyArgument: Copy<T>;
+  readonly #copyResult: Copy<T>;
+
+  /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
+  constructor(options: OmniPaxosOptions<T>, storage: Storage<T>) {
+    const copyEntry = entryCopier(storage);
+    super(copyOptions(options, copyEntry), storage);
+    this.#copyArgument = copyEntry;
+    // A storage that can copy entries returns copies already.
+    this.#copyResult = storage.copyEntry === undefined ? copyEntry : (entry) => entry;
+  }
+
+  override appendAll(entries: readonly T[]): void {
+    super.appendAll(copyEntries(entries, this.#copyArgument));
+  }
+
+  override appendNow(entries: readonly T[]): boolean {
+    return super.appendNow(copyEntries(entries, this.#copyArgument));
+  }
+
+  override handleIncoming(message: Message<T> | LegacyMessage<T>): void {
+    super.handleIncoming(copyMessage(message, this.#copyArgument));
+  }
+
+  override compact(snapshot: SnapshotInfo, compactedIdx?: LogIndex): void {
+    super.compact(copyValue(snapshot), compactedIdx);
+  }
+
+  override installSnapshot(from: Pid, offer: SnapshotOffer, configuration?: Configuration): boolean {
+    return super.installSnapshot(from, copyValue(offer), copyValue(configuration));
+  }
+
+  override takeOutgoingMessages(): Message<T>[] {
+    // Messages to several peers may share their entries, so each message gets its own.
+    return super.takeOutgoingMessages().map((message) => copyMessage(message, this.#copyArgument));
+  }
+
+  override takeEvents(): ProtocolEvent[] {
+    return super.takeEvents().map(copyValue);
+  }
+
+  override read(idx: LogIndex): LogRead<T> | undefined {
+    return this.readEntries(idx, idx + 1)?.[0];
+  }
+
+  override readEntries(fromIdx: LogIndex, toIdx?: LogIndex): LogRead<T>[] | undefined {
+    const reads = super.readEntries(fromIdx, toIdx);
+    return reads?.map((read) => ({ ...read, entry: this.#copyResult(read.entry) }));
+  }
+
+  override readDecidedSuffix(fromIdx: LogIndex): LogRead<T>[] | undefined {
+    return this.readEntries(fromIdx, this.getDecidedIdx());
+  }
+
+  override readDecided(fromIdx: LogIndex, maxBytes?: number): readonly T[] {
+    return copyEntries(super.readDecided(fromIdx, maxBytes), this.#copyResult);
+  }
+
+  override getConfiguration(): Configuration | undefined {
+    return copyValue(super.getConfiguration());
+  }
+
+  override getCurrentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
+    const leader = super.getCurrentLeader();
+    return leader && { ...leader, ballot: { ...leader.ballot } };
+  }
+
+  override routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
+    return copyValue(super.routesToLeader());
+  }
+
+  override getPromise(): Ballot {
+    return { ...super.getPromise() };
+  }
+
+  override status(): OmniPaxosStatus {
+    return withOldStatusFields(copyValue(super.status()));
+  }
+}
+
+/**
+ * The configuration of one server: validated, and never changed afterwards.
+ *
+ * ```ts
+ * const config = new OmniPaxosConfig({ configurationId: 1, pid: 1, peers: [2, 3] });
+ * const omniPaxos = config.build(new MemoryStorage<string>());
+ * ```
+ */
+export class OmniPaxosConfig extends ProtocolConfig {
+  /** Reads a TOML file of either layout. A relative path is resolved against the working directory. */
+  static override withToml(path: string): OmniPaxosConfig;
+  /** @deprecated Omit `fileSystem`, or pass the options to the constructor. */
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- Only this signature is deprecated.
+  static override withToml(path: string, fileSystem: ConfigFiles | undefined): OmniPaxosConfig;
+  static override withToml(path: string, second?: ConfigFiles): OmniPaxosConfig {
+    // In `paths.map(OmniPaxosConfig.withToml)` the second argument is an index.
+    const fileSystem = typeof second === 'object' ? (second as FileSystem) : nodeFileSystem;
+    return new OmniPaxosConfig(readConfigFile({ fileSystem, path }).options);
+  }
+
+  override build<T>(storage: Storage<T>, options: BuildOptions<T> = {}): OmniPaxos<T> {
+    return new OmniPaxos<T>(Object.assign({}, this, options), storage);
+  }
+}
+
+function entryCopier<T>(storage: Storage<T>): Copy<T> {
+  if (storage.copyEntry === undefined) return copyValue;
+  return (entry) => {
+    try {
+      return storage.copyEntry?.(entry) as T;
+    } catch (error) {
+      // The protocol rejects an entry that cannot be stored, with an error that names its place.
+      if (!canStore(storage, entry)) return entry;
+      throw error;
+    }
+  };
+}
+
+function canStore<T>(storage: Storage<T>, entry: T): boolean {
+  try {
+    storage.sizeOf(entry);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Reads field by field, because the options may be getters of a class. */
+function copyOptions<T>(options: OmniPaxosOptions<T>, copyEntry: Copy<T>) {
+  const { isEqualEntry } = options;
+  return {
+    configurationId: options.configurationId,
+    pid: options.pid,
+    peers: [...options.peers],
+    isJoining: options.isJoining,
+    flexibleQuorum: copyValue(options.flexibleQuorum),
+    leaderPriority: options.leaderPriority,
+    electionTickTimeout: options.electionTickTimeout,
+    resendMessageTickTimeout: options.resendMessageTickTimeout,
+    flushBatchTickTimeout: options.flushBatchTickTimeout,
+    batchSize: options.batchSize,
+    isEqualEntry: isEqualEntry && acceptingCopies(isEqualEntry, copyEntry),
+    stopSigns: options.stopSigns,
+    areMessagesChecked: options.areMessagesChecked,
+  } satisfies Record<keyof OmniPaxosOptions<T>, unknown>;
+}
+
+/** An equality that compares identities cannot recognise a copy. Such entries are compared by content instead. */
+function acceptingCopies<T>(isEqual: (a: T, b: T) => boolean, copyEntry: Copy<T>) {
+  return (a: T, b: T): boolean =>
+    isEqual(a, b) || (!isEqual(a, copyEntry(a)) && areEntriesEqual(a, b));
+}
+
+/** Returns anything but an array unchanged, for the protocol to reject. */
+function copyEntries<T>(entries: readonly T[], copyEntry: Copy<T>): readonly T[] {
+  const isArray: boolean = Array.isArray(entries);
+  return isArray ? entries.map((entry) => copyEntry(entry)) : entries;
+}
+
+function copyMessage<T>(message: Message<T> | LegacyMessage<T>, copyEntry: Copy<T>): Message<T> {
+  const copy = copyPart(message, copyEntry, MESSAGE_DEPTH);
+  addBothNames(copy);
+  return copy as Message<T>;
+}
+
+/** The message has not been validated yet, so it may have any shape. */
+function copyPart<T>(part: unknown, copyEntry: Copy<T>, depth: number): unknown {
+  if (depth === 0 || typeof part !== 'object' || part === null || Array.isArray(part)) return part;
+  const copy: Record<string, unknown> = isPlainData(part) ? { ...part } : fieldsOfInstance(part);
+  for (const name of Object.keys(copy)) {
+    const field = copy[name];
+    if (name === 'entries') copy[name] = copyEntries(field as T[], copyEntry);
+    else if (typeof field === 'object') copy[name] = copyPart(field, copyEntry, depth - 1);
+  }
+  return copy;
+}
+
+/** A decoder may return instances of its own classes, with getters or default values on their prototypes. */
+function fieldsOfInstance(instance: object): Record<string, unknown> {
+  const names: string[] = [];
+  let holder: object | null = instance;
+  for (; holder !== null && holder !== Object.prototype; holder = Reflect.getPrototypeOf(holder)) {
+    names.push(...Object.getOwnPropertyNames(holder));
+  }
+  return Object.fromEntries(names.map((name) => [name, Reflect.get(instance, name)]));
+}
