@@ -8,7 +8,12 @@ import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { lostMajority } from '../cli/views/render-status.js';
-import { commandsOf, renderWhy, whyLeaderCommandToJson, whyToJson } from '../cli/views/render-why.js';
+import {
+  commandsOf,
+  renderWhy,
+  whyLeaderCommandToJson,
+  whyToJson,
+} from '../cli/views/render-why.js';
 import {
   explainCluster,
   pastEventToJson,

@@ -157,7 +157,12 @@ it('a snapshot and its description are those of the call', async () => {
   const described = { ...info };
   server.compact(info);
   scramble(info);
-  server.handleIncoming({ configurationId: 1, from: 2, to: 1, body: { kind: 'decidedRequest', fromIdx: 0 } });
+  server.handleIncoming({
+    configurationId: 1,
+    from: 2,
+    to: 1,
+    body: { kind: 'decidedRequest', fromIdx: 0 },
+  });
   server.durable(await storage.flush());
   expect(server.takeOutgoingMessages()).toMatchObject([{ body: { snapshot: described } }]);
   expect((await storage.loadSnapshot())?.bytes.every((byte) => byte === 7)).toBe(true);
@@ -166,9 +171,21 @@ it('a snapshot and its description are those of the call', async () => {
 it('an installed snapshot keeps the ballot and the members of the call', () => {
   const server = new OmniPaxos({ configurationId: 1, pid: 2, peers: [1, 3] }, new MemoryStorage());
   const snapshot = { snapshotIdx: 5, layout: 1, digest: 1, chunkCount: 1, sizeBytes: 1 };
-  const offer = { kind: 'snapshotOffer', snapshot, isAnswer: true, decidedIdx: 5, decidedRound: { ...BALLOT } } as const;
+  const offer = {
+    kind: 'snapshotOffer',
+    snapshot,
+    isAnswer: true,
+    decidedIdx: 5,
+    decidedRound: { ...BALLOT },
+  } as const;
   const quorums = { readQuorumSize: 2, writeQuorumSize: 2 };
-  const configuration = { ...quorums, configurationId: 2, members: [1, 2], sinceIdx: 3, lastPid: 3 };
+  const configuration = {
+    ...quorums,
+    configurationId: 2,
+    members: [1, 2],
+    sinceIdx: 3,
+    lastPid: 3,
+  };
   expect(server.installSnapshot(1, offer, configuration)).toBe(true);
   scramble([offer, configuration]);
   expect(server.getPromise()).toEqual(BALLOT);

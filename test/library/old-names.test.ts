@@ -18,16 +18,30 @@ function without(isDropped: (holder: object, name: string) => boolean) {
 
 /** Like a generated decoder, exposes the fields as getters of a prototype. */
 function withGetters(message: Message<unknown>): Message<unknown> {
-  const getters = Object.entries(message.body).map(([name, value]) => [name, { get: () => value as unknown }]);
-  const prototype = Object.defineProperties({}, Object.fromEntries(getters) as PropertyDescriptorMap);
+  const getters = Object.entries(message.body).map(([name, value]) => [
+    name,
+    { get: () => value as unknown },
+  ]);
+  const prototype = Object.defineProperties(
+    {},
+    Object.fromEntries(getters) as PropertyDescriptorMap,
+  );
   return { ...message, body: Object.create(prototype) as Message<unknown>['body'] };
 }
 
 const NEW_NAMES = ['heartbeatRound', 'readRound', 'followed'];
 
 describe.each([
-  ['only old names', without((holder, name) => NEW_NAMES.includes(name) || (name === 'ballot' && 'n' in holder))],
-  ['only new names', without((holder, name) => ['round', 'leader'].includes(name) || (name === 'n' && 'ballot' in holder))],
+  [
+    'only old names',
+    without((holder, name) => NEW_NAMES.includes(name) || (name === 'ballot' && 'n' in holder)),
+  ],
+  [
+    'only new names',
+    without(
+      (holder, name) => ['round', 'leader'].includes(name) || (name === 'n' && 'ballot' in holder),
+    ),
+  ],
   ['getters', withGetters],
 ])('messages with %s', (_, transmit) => {
   it('elect a leader, decide, confirm reads and hand over', async () => {

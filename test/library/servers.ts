@@ -1,4 +1,10 @@
-import { OmniPaxosConfig, type BuildOptions, type Message, type OmniPaxos, type Storage } from '../../src/core/index.js';
+import {
+  OmniPaxosConfig,
+  type BuildOptions,
+  type Message,
+  type OmniPaxos,
+  type Storage,
+} from '../../src/core/index.js';
 
 /** Three library servers on a network that delivers at once. */
 export class Servers<T> {
@@ -7,13 +13,19 @@ export class Servers<T> {
   deliver = (message: Message<T>, to: OmniPaxos<T>): void => to.handleIncoming(message);
   readonly #storages: readonly Storage<T>[];
 
-  constructor(storages: readonly Storage<T>[], options: BuildOptions<T> & { batchSize?: number } = {}) {
+  constructor(
+    storages: readonly Storage<T>[],
+    options: BuildOptions<T> & { batchSize?: number } = {},
+  ) {
     const { batchSize = 1, ...buildOptions } = options;
     this.#storages = storages;
     this.all = storages.map((storage, at) => {
       const pid = at + 1;
       const peers = [1, 2, 3].filter((peer) => peer !== pid);
-      return new OmniPaxosConfig({ configurationId: 1, pid, peers, batchSize }).build(storage, buildOptions);
+      return new OmniPaxosConfig({ configurationId: 1, pid, peers, batchSize }).build(
+        storage,
+        buildOptions,
+      );
     });
   }
 

@@ -6,7 +6,10 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freeBytesOf, nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
+import {
+  freeBytesOf,
+  nodeFileSystem as fileSystem,
+} from '../../src/core/platform/node/node-file-system.js';
 import { writeFully, writeFullySync } from '../../src/core/platform/node/write-fully.js';
 
 let directory: string;

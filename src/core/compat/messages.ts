@@ -73,9 +73,11 @@ type OldPart<Part> = Part extends { readonly ballot: Ballot }
 
 type OldBody<Body> = Body extends { readonly kind: infer Kind extends keyof Renamed }
   ? {
-      readonly [Field in keyof Body as Field extends keyof Renamed[Kind]
-        ? Renamed[Kind][Field] & string
-        : Field]: OldPart<Body[Field]>;
+      readonly [
+        Field in keyof Body as Field extends keyof Renamed[Kind]
+          ? Renamed[Kind][Field] & string
+          : Field
+      ]: OldPart<Body[Field]>;
     }
   : Body;
 

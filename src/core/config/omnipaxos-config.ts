@@ -85,7 +85,10 @@ export class OmniPaxosConfig {
     const quorum = options.flexibleQuorum;
     this.flexibleQuorum =
       quorum &&
-      Object.freeze({ readQuorumSize: quorum.readQuorumSize, writeQuorumSize: quorum.writeQuorumSize });
+      Object.freeze({
+        readQuorumSize: quorum.readQuorumSize,
+        writeQuorumSize: quorum.writeQuorumSize,
+      });
     this.leaderPriority = options.leaderPriority ?? 0;
     this.electionTickTimeout = options.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
     this.resendMessageTickTimeout =

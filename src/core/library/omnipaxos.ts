@@ -11,7 +11,10 @@
 import { addBothNames, type LegacyMessage, type Message } from '../compat/messages.js';
 import { withOldStatusFields, type OmniPaxosStatus } from '../compat/protocol-status.js';
 import { readConfigFile } from '../config/config-file.js';
-import { OmniPaxosConfig as ProtocolConfig, type BuildOptions } from '../config/omnipaxos-config.js';
+import {
+  OmniPaxosConfig as ProtocolConfig,
+  type BuildOptions,
+} from '../config/omnipaxos-config.js';
 import type { Configuration } from '../membership.js';
 import type { Ballot, LogIndex, Pid } from '../omnipaxos/model/ballot.js';
 import { areEntriesEqual } from '../omnipaxos/model/entry-equality.js';
@@ -77,7 +80,11 @@ export class OmniPaxos<T> extends Protocol<T> {
     super.compact(copyValue(snapshot), compactedIdx);
   }
 
-  override installSnapshot(from: Pid, offer: SnapshotOffer, configuration?: Configuration): boolean {
+  override installSnapshot(
+    from: Pid,
+    offer: SnapshotOffer,
+    configuration?: Configuration,
+  ): boolean {
     return super.installSnapshot(from, copyValue(offer), copyValue(configuration));
   }
 

@@ -22,7 +22,7 @@ import { Members } from './model/members.js';
 import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
 import type { OmniPaxosOptions } from './model/options.js';
 import type { Outbox } from './roles/outbox.js';
-import { Outsider, type Part } from './roles/learner.js';
+import { Learner, type Part } from './roles/learner.js';
 import { Participant } from './roles/participant.js';
 import type { ProtocolContext, ProtocolEvent } from './roles/protocol-context.js';
 import type { ReadOutcome } from './roles/reads.js';
@@ -40,7 +40,7 @@ interface ConfigurationsOptions<T> {
 }
 
 /** How far a server that is no member was when it last asked for decided entries. */
-interface Learner {
+interface LearnerProgress {
   readonly decidedIdx: LogIndex;
   /** What was decided then, and is on its way to it. */
   readonly sentIdx: LogIndex;
@@ -57,7 +57,7 @@ export class Configurations<T> {
   /** Of parts that have ended. */
   #readOutcomes: ReadOutcome[] = [];
   #ticks = 0;
-  readonly #learners = new Map<Pid, Learner>();
+  readonly #learners = new Map<Pid, LearnerProgress>();
   /** When each server of another configuration was last told, or asked, what is decided. */
   readonly #answeredAtTick = new Map<Pid, number>();
   /** The decided length now and then, an election timeout apart: the oldest first. */
@@ -256,7 +256,12 @@ export class Configurations<T> {
       log,
       outbox,
       election: new LeaderElection({
-        ...{ pid, members, priority, electionTickTimeout, promise, isHurried },
+        pid,
+        members,
+        priority,
+        electionTickTimeout,
+        promise,
+        isHurried,
       }),
       asked: new Map(),
       transferPace: new TransferPace(electionTickTimeout),
@@ -276,6 +281,6 @@ export class Configurations<T> {
           flushBatchTickTimeout: protocol.flushBatchTickTimeout ?? DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
         })
       : undefined;
-    return this.#participant ?? new Outsider(this.#context, protocol.peers);
+    return this.#participant ?? new Learner(this.#context, protocol.peers);
   }
 }

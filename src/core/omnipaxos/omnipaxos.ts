@@ -15,7 +15,6 @@ import { membershipOf, type Configuration } from '../membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './model/ballot.js';
 import { Configurations } from './configurations.js';
 import { areEntriesEqual } from './model/entry-equality.js';
-import { readRange, type LogRead } from './log/log-reads.js';
 import { malformedField } from './model/message-check.js';
 import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
 import type { OmniPaxosOptions } from './model/options.js';
@@ -31,7 +30,6 @@ import type { Storage } from './model/storage-port.js';
 
 export type {
   ElectionStatus,
-  LogRead,
   OmniPaxosOptions,
   ParticipantStatus,
   ProtocolEvent,
@@ -409,6 +407,33 @@ export interface OmniPaxosStatus extends ParticipantStatus {
   readonly decidedIdx: LogIndex;
   readonly acceptedIdx: LogIndex;
   readonly compactedIdx: LogIndex;
+}
+
+/** `undecided`: accepted by this server, and may vanish. */
+export type LogRead<T> =
+  | { readonly kind: 'decided'; readonly idx: LogIndex; readonly entry: T }
+  | { readonly kind: 'undecided'; readonly idx: LogIndex; readonly entry: T };
+
+/**
+ * Undefined if [fromIdx, toIdx) is not within the log; an empty range within it gives an empty
+ * list.
+ */
+function readRange<T>(
+  log: ReplicatedLog<T>,
+  fromIdx: LogIndex,
+  toIdx: LogIndex,
+): LogRead<T>[] | undefined {
+  const isWithin =
+    Number.isSafeInteger(fromIdx) &&
+    Number.isSafeInteger(toIdx) &&
+    fromIdx >= log.compactedIdx &&
+    fromIdx <= toIdx &&
+    toIdx <= log.acceptedIdx;
+  if (!isWithin) return undefined;
+  return log.entries(fromIdx, toIdx).map((entry, at) => {
+    const idx = fromIdx + at;
+    return { kind: idx < log.decidedIdx ? 'decided' : 'undecided', idx, entry };
+  });
 }
 
 /** Thrown before anything has changed, so the instance goes on (Z9). */

@@ -131,7 +131,9 @@ export class PersistentStorage<T> implements Storage<T> {
       identity,
       syncPace: sync === 'always' ? syncPace : undefined,
       preparer: this.#preparer,
-      ...{ segment: log.segment, offset: log.offset, head: log.head },
+      segment: log.segment,
+      offset: log.offset,
+      head: log.head,
     });
     this.#reader = new SegmentReader({
       fileSystem,
@@ -162,7 +164,10 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#reserve = new DiskReserve({ fileSystem, scheduler, logger, path, segmentBytes });
     this.#membership = new MembershipFile(fileSystem, path);
     this.#snapshots = new SnapshotKeeper({
-      ...{ ...data, ports: options.ports, failed, reserve: this.#reserve },
+      ...data,
+      ports: options.ports,
+      failed,
+      reserve: this.#reserve,
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),

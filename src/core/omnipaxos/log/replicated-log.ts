@@ -12,7 +12,6 @@
 import { assert } from '../../assert.js';
 import { MAX_INFLIGHT_BYTES } from '../../limits.js';
 import type { Configuration } from '../../membership.js';
-import { AcceptedLog } from './accepted-log.js';
 import {
   ZERO_BALLOT,
   ballotsEqual,
@@ -27,7 +26,12 @@ import {
 } from '../model/ballot.js';
 import type { LogSlice, SnapshotInfo } from '../model/messages.js';
 import type { StopSign, StopSigns } from '../model/stop-sign.js';
-import { storedStateOf, type Storage, type StorageBatch, type StorageOperation } from '../model/storage-port.js';
+import {
+  storedStateOf,
+  type Storage,
+  type StorageBatch,
+  type StorageOperation,
+} from '../model/storage-port.js';
 import { UndecidedSizes } from './undecided-sizes.js';
 
 /** Entries and the encoded size of each. Measured once: some storages encode an entry to know it. */
@@ -420,5 +424,41 @@ export class ReplicatedLog<T> {
       acceptedRound: this.#acceptedRound,
       acceptedIdx: this.#acceptedIdx,
     });
+  }
+}
+
+interface AcceptedAt {
+  readonly position: StoragePosition;
+  readonly acceptedRound: Ballot;
+  readonly acceptedIdx: LogIndex;
+}
+
+/**
+ * The round and the length of the log as the disk has them, which is all that this server may claim to have accepted
+ * (P3). The log runs ahead of the disk, so its state at each write is kept until that write is durable.
+ */
+class AcceptedLog {
+  #durable: AcceptedAt;
+  readonly #pending: AcceptedAt[] = [];
+
+  constructor(durable: AcceptedAt) {
+    this.#durable = durable;
+  }
+
+  get durable(): AcceptedAt {
+    return this.#durable;
+  }
+
+  written(accepted: AcceptedAt): void {
+    this.#pending.push(accepted);
+  }
+
+  markDurable(position: StoragePosition): void {
+    for (;;) {
+      const next = this.#pending[0];
+      if (next === undefined || next.position > position) return;
+      this.#durable = next;
+      this.#pending.shift();
+    }
   }
 }

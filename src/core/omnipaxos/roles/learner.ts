@@ -47,7 +47,7 @@ function nothing(): void {
   // There is no role that it would concern.
 }
 
-export class Outsider<T> implements Part<T> {
+export class Learner<T> implements Part<T> {
   readonly catchUp: CatchUp<T>;
   readonly proposals: Part<T>['proposals'] = {
     appendNow: () => false,

@@ -91,7 +91,8 @@ export const linuxDirectoryGuard: DirectoryGuard = Object.freeze({
     };
     try {
       await bindBothNames(directoryIdentity, held);
-      const named = directory === undefined ? undefined : await addNamed(directoryIdentity, directory);
+      const named =
+        directory === undefined ? undefined : await addNamed(directoryIdentity, directory);
       if (named !== undefined) held.push(named);
       return { release };
     } catch (error) {

@@ -6,7 +6,13 @@
  */
 
 import type { Membership } from '../../membership.js';
-import { storedStateOf, type FlushOutcome, type Storage, type StorageBatch, type StoredState } from '../../omnipaxos/model/storage-port.js';
+import {
+  storedStateOf,
+  type FlushOutcome,
+  type Storage,
+  type StorageBatch,
+  type StoredState,
+} from '../../omnipaxos/model/storage-port.js';
 import { commandStopSigns } from '../../wire/index.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { NodeShadow } from './node-shadow.js';
