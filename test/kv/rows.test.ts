@@ -92,8 +92,8 @@ it('rows beyond the first page are rows like any', () => {
     rows.add(`k${n}`, { kind: 'u64', value: BigInt(n) }, n),
   );
   for (const [n, row] of all.entries()) {
-    expect(rows.keyOf(row)).toBe(`k${n}`);
-    expect(rows.get(row)).toEqual({ value: { kind: 'u64', value: BigInt(n) }, version: n });
+    assert.equal(rows.keyOf(row), `k${n}`);
+    assert.deepEqual(rows.get(row), { value: { kind: 'u64', value: BigInt(n) }, version: n });
   }
 });
 

@@ -198,8 +198,8 @@ export const DISK_MUTANTS: readonly Mutant[] = [
       },
       {
         file: RECOVERY,
-        find: `import { logPathOf } from './data-directory.js';`,
-        replace: `import { logPathOf, startAnew } from './data-directory.js';`,
+        find: `import { logPathOf } from '../directory/data-directory.js';`,
+        replace: `import { logPathOf, startAnew } from '../directory/data-directory.js';`,
       },
       {
         file: DATA_DIRECTORY,
