@@ -24,6 +24,7 @@ export default class Recover extends ClusterCommand {
     const cluster = this.findCluster(flags);
     const selectors = args.nodes ?? [];
     const pids = await resolveSelectors(cluster, { selectors, fallback: 'down' });
+    await this.noteFailures(cluster, pids);
     const report = await this.step(describeWork('recovering', pids), async (onStep) => {
       return await recoverNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });

@@ -47,6 +47,7 @@ export default class Start extends ClusterCommand {
     const cluster = this.findCluster(flags);
     this.#nameOuterCluster(cluster, flags);
     const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'down' });
+    await this.noteFailures(cluster, pids);
     if (flags.foreground) {
       await this.#foreground(cluster, pids, flags.timeout);
       return;

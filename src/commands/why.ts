@@ -18,6 +18,7 @@ import {
   explainCluster,
   pastEventToJson,
   refusedWrites,
+  withFailureRemedies,
   type ClusterExplanation,
 } from '../core/admin/index.js';
 import { OmnikvError } from '../core/errors.js';
@@ -58,7 +59,10 @@ export default class Why extends ClusterCommand {
   }
 }
 
-function errorOf({ stuck }: ClusterExplanation, dataDirectory: string): OmnikvError | undefined {
+function errorOf(
+  { stuck, deadNodes }: ClusterExplanation,
+  dataDirectory: string,
+): OmnikvError | undefined {
   switch (stuck.kind) {
     case 'moves':
       return stuck.disks === undefined ? undefined : refusedWrites([stuck.disks]);
@@ -72,7 +76,8 @@ function errorOf({ stuck }: ClusterExplanation, dataDirectory: string): OmnikvEr
       if (smallest === undefined && nodeCount - withoutData.length < needed) {
         return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory);
       }
-      const suggestions = smallest === undefined ? ['omnikv logs'] : commandsOf(smallest.remedies);
+      const commands = smallest === undefined ? ['omnikv logs'] : commandsOf(smallest.remedies);
+      const suggestions = withFailureRemedies(deadNodes, commands);
       const message = `no node reaches a quorum of ${needed}`;
       return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions });
     }

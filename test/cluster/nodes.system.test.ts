@@ -148,7 +148,8 @@ describe('start', () => {
     const start = startNodes(fake.cluster, { pids: [1] });
     await expect(start).rejects.toMatchObject({
       code: 'OMNIKV_NODE_EXITED',
-      message: 'node 1 ended while it was starting (exit status 7): these are my last words',
+      message:
+        'node 1 died while it was starting: it crashed (exit status 7): these are my last words',
       suggestions: ['omnikv logs 1'],
     });
   });

@@ -11,7 +11,7 @@ import {
   resumeNodes,
   startNodes,
   stopNodes,
-  type Cluster,
+  type LocalCluster,
 } from '../../src/core/cluster/index.js';
 import { collectStatus, resolveSelectors, waitFor } from '../../src/core/admin/index.js';
 import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
@@ -32,7 +32,7 @@ async function running(...pids: readonly number[]): Promise<Cluster> {
   return fake.cluster;
 }
 
-async function kindsOf(cluster: Cluster, pids = cluster.pids): Promise<readonly string[]> {
+async function kindsOf(cluster: LocalCluster, pids = cluster.pids): Promise<readonly string[]> {
   return await Promise.all(pids.map(async (pid) => (await inspectNode(cluster, pid)).kind));
 }
 

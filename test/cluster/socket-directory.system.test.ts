@@ -19,7 +19,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { destroyCluster, findCluster, type Cluster } from '../../src/core/cluster/index.js';
+import { destroyCluster, openCluster, type LocalCluster } from '../../src/core/cluster/index.js';
 import { prepareSocketDirectory } from '../../src/core/cluster/directory/socket-directory.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
 
@@ -48,12 +48,12 @@ async function prepare(cluster = fake.cluster, isAnyNodeRunning = false): Promis
   return socketDirectory;
 }
 
-function findAt(directory: string): Cluster {
-  return findCluster({ workingDirectory: directory, environment: fake.environment });
+function findAt(directory: string): LocalCluster {
+  return openCluster({ workingDirectory: directory, environment: fake.environment });
 }
 
 /** As `cp -r` does. */
-function copied(name = 'copy'): Cluster {
+function copied(name = 'copy'): LocalCluster {
   const copy = `${fake.directory} ${name}`;
   execFileSync('cp', ['-r', fake.directory, copy]);
   return findAt(copy);
@@ -67,7 +67,7 @@ describe('the short directory for sockets', () => {
     expect(path.startsWith('/tmp/omnikv-')).toBe(true);
     expect(lstatSync(layout.socketDirectory).mode & 0o777).toBe(0o700);
     const elsewhere = { temporaryDirectory: '/nowhere' };
-    const found = findCluster({ workingDirectory: fake.directory, environment: elsewhere });
+    const found = openCluster({ workingDirectory: fake.directory, environment: elsewhere });
     expect(found.layout.socketPath(1)).toBe(path);
   });
 

@@ -1,15 +1,12 @@
 /** Who takes part: what the nodes say, and what the files say where none answers. */
 
 import { afterEach, expect, it } from 'vitest';
-import {
-  membersByFiles,
-  newestConfiguration,
-  standingOf,
-} from '../../src/core/cluster/directory/stored-membership.js';
 import { makeNode, retireNode } from '../../src/core/cluster/local-members.js';
 import type { Configuration } from '../../src/core/membership.js';
 import type { NodeStatus } from '../../src/core/wire/node-status.js';
 import { FakeCluster } from '../support/fake-cluster.js';
+import { newestConfiguration, standingOf } from '../../src/core/admin/nodes/current-members.js';
+import { membersByFiles } from '../../src/core/cluster/directory/stored-membership.js';
 
 let fake: FakeCluster | undefined;
 afterEach(async () => {

@@ -6,7 +6,7 @@
 
 import { string } from '@oclif/core/args';
 import { openCluster, type LocalCluster } from '../../core/cluster/index.js';
-import { whoRuns } from '../../core/admin/index.js';
+import { describeFailures, findDeadNodes, whoRuns } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
@@ -31,6 +31,12 @@ export abstract class ClusterCommand extends BaseCommand {
     return openCluster({ directory: flags.dir });
   }
 
+  /** Starting a node erases the record of its death, so the user reads the cause first. */
+  protected async noteFailures(cluster: LocalCluster, pids: readonly number[]): Promise<void> {
+    const dead = (await findDeadNodes(cluster)).filter(({ pid }) => pids.includes(pid));
+    for (const line of describeFailures(dead)) this.output.note(`earlier, ${line}`);
+  }
+
   /** Whoever has just taken a node away should not find out by a put that hangs. */
   protected async noteLostQuorum(cluster: LocalCluster): Promise<void> {
     const nodes = await whoRuns(cluster);
@@ -43,7 +49,7 @@ export abstract class ClusterCommand extends BaseCommand {
 export function checkDirectoryFlag(flags: DirectoryFlags): void {
   if (flags.dir !== '') return;
   throw new OmnikvError('OMNIKV_USAGE', '--dir is empty: it names the cluster directory', {
-    suggestions: ['leave --dir away to use the cluster around the working directory'],
+    suggestions: ['omit --dir to use the cluster that contains the working directory'],
   });
 }
 

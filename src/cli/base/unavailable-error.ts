@@ -3,7 +3,12 @@
  */
 
 import { manage, type Cluster } from '../../core/cluster/index.js';
-import { whoRuns } from '../../core/admin/index.js';
+import {
+  describeFailures,
+  findDeadNodes,
+  whoRuns,
+  withFailureRemedies,
+} from '../../core/admin/index.js';
 import { OmnikvError, type ErrorId } from '../../core/errors.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
@@ -17,12 +22,15 @@ const UNAVAILABLE: readonly ErrorId[] = [
 /** Names the nodes that are down or paused, and what brings them back; any other error as it is. */
 export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
-  const nodes = await whoRuns(manage(cluster));
+  const managed = manage(cluster);
+  const nodes = await whoRuns(managed);
   const { down, paused } = nodes;
   if (down.length + paused.length === 0) return thrown;
   if (down.length === nodes.of) {
-    return new OmnikvError(thrown.code, 'the cluster is stopped: none of its nodes runs', {
-      suggestions: ['omnikv start'],
+    const dead = await findDeadNodes(managed);
+    const facts = ['the cluster is stopped: none of its nodes runs', ...describeFailures(dead)];
+    return new OmnikvError(thrown.code, facts.join('; '), {
+      suggestions: withFailureRemedies(dead, ['omnikv start']),
       cause: thrown,
     });
   }

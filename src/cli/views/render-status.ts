@@ -8,12 +8,14 @@ import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overvi
 import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
 import { lacksRoom } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
-import { cutLinks } from '../../core/admin/diagnosis/diagnosis.js';
+import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
 import { formatDiskSpace } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import { formatDuration, shellQuote } from '../../core/text.js';
 import { renderTable } from '../terminal/output.js';
+import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
+import { isFault } from '../../core/admin/status/link-overview.js';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
 
@@ -51,7 +53,7 @@ function pidsThatAre(status: ClusterStatus, state: NodeState): number[] {
 
 /** What is odd about single nodes, each with what to do. */
 export function statusNotes(status: ClusterStatus): string[] {
-  const notes: string[] = [];
+  const notes = describeFailures(status.nodes);
   const open = status.nodes.filter((node) => node.isDataOpenToAll).map(({ pid }) => pid);
   if (open.length > 0) {
     notes.push(
@@ -60,6 +62,7 @@ export function statusNotes(status: ClusterStatus): string[] {
     );
   }
   for (const node of status.nodes) {
+    if (node.standing !== 'member') notes.push(nonMemberNote(node));
     if (!node.hasData) notes.push(`node ${node.pid}: data/node${node.pid} is gone`);
     if (node.problem !== undefined) notes.push(`node ${node.pid}: ${node.problem}`);
     if (node.isConfigChanged && node.problem === undefined) {
@@ -69,7 +72,26 @@ export function statusNotes(status: ClusterStatus): string[] {
       );
     }
   }
-  return notes;
+  return [...notes, ...unappliedFaultNotes(status)];
+}
+
+/** An interrupted `cut` or `link` has stored its faults without telling the nodes. */
+function unappliedFaultNotes({ faults, nodes }: ClusterStatus): string[] {
+  const unapplied = faults.filter(({ from, to, fault }) => {
+    const link = nodes.find(({ pid }) => pid === from)?.status?.links[String(to)];
+    return isFault(fault) && link !== undefined && !isFault(link.fault);
+  });
+  if (unapplied.length === 0) return [];
+  const links = linkNames(unapplied).join(', ');
+  return [`link ${links}: a stored fault takes effect at the next restart; omnikv heal removes it`];
+}
+
+/** Such a node is left by a `member` command that is still running or was interrupted. */
+function nonMemberNote({ pid, standing }: ClusterStatus['nodes'][number]): string {
+  const remove = `omnikv member remove ${pid}`;
+  return standing === 'removed'
+    ? `node ${pid} is no longer a member; ${remove} stops it and moves its data aside`
+    : `node ${pid} is not a member yet; if omnikv member was interrupted, repeat it or run ${remove}`;
 }
 
 /** For a cluster that no command brings back: too few nodes have their data. */
@@ -100,6 +122,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   const missing = members.filter((node) => node.state !== 'running').map((node) => node.pid);
   const down = pidsThatAre(status, 'down');
   const lost = members.filter(({ hasData }) => !hasData).map(({ pid }) => pid);
+  const withData = members.filter(({ hasData }) => hasData);
   const recoverable = down.filter((pid) => !lost.includes(pid));
   const paused = pidsThatAre(status, 'paused');
   const running = `${status.runningCount} of ${members.length} nodes running`;
@@ -129,7 +152,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
     const comesByItself = candidatesOf(overview).length > 0 || suggestions.length === 0;
     const next = comesByItself ? ['omnikv wait --for leader'] : suggestions;
     return new OmnikvError('OMNIKV_NO_QUORUM', `${running}; no leader serves`, {
-      suggestions: isStopped ? ['omnikv start'] : next,
+      suggestions: withFailureRemedies(withData, isStopped ? ['omnikv start'] : next),
     });
   }
   if (suggestions.length === 0) suggestions.push('omnikv logs');
@@ -139,7 +162,9 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
     ...(cut.length > 0 ? [`cut: ${cut.join(', ')}`] : []),
   ];
   const cause = causes.length > 0 ? causes.join('; ') : 'see the notes';
-  return new OmnikvError('OMNIKV_DEGRADED', `${running}; ${cause}`, { suggestions });
+  return new OmnikvError('OMNIKV_DEGRADED', `${running}; ${cause}`, {
+    suggestions: withFailureRemedies(withData, suggestions),
+  });
 }
 
 function hasRoom({ status }: ClusterStatus['nodes'][number]): boolean {

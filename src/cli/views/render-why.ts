@@ -19,17 +19,25 @@ import {
   nodeList,
 } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { JsonObject } from '../terminal/output.js';
+import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
 
 /** Why it is stuck, if it is; else why the leader leads, and what is wrong all the same. */
-export function renderWhy({ leader, stuck }: ClusterExplanation): string[] {
-  if (stuck.kind === 'stuck') return renderWhyStuck(stuck);
+export function renderWhy({ leader, stuck, deadNodes }: ClusterExplanation): string[] {
+  const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${remedy}`);
+  const deaths = [...describeFailures(deadNodes), ...remedies];
+  if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...deaths];
   const [, ...remarks] = renderWhyStuck(stuck);
-  return [...renderWhyLeader(leader), ...remarks];
+  return [...renderWhyLeader(leader), ...remarks, ...deaths];
 }
 
 export function whyToJson(why: ClusterExplanation): JsonObject {
-  const { leader, stuck } = why;
-  return { ...whyLeaderToJson(leader), ...whyStuckToJson(stuck), because: renderWhy(why) };
+  const { leader, stuck, deadNodes } = why;
+  return {
+    ...whyLeaderToJson(leader),
+    ...whyStuckToJson(stuck),
+    deadNodes,
+    because: renderWhy(why),
+  };
 }
 
 /** Without a leader, the deprecated `why leader` lists every node with its state, not only the running ones. */

@@ -10,6 +10,7 @@ export {
   explainCluster,
   type ClusterExplanation,
 } from './diagnosis/explain-cluster.js';
+export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.js';
 export { faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
 export { pastEventToJson } from './events/describe-events.js';

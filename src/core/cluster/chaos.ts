@@ -24,6 +24,7 @@ import { recoverNodes } from './processes/recover-nodes.js';
 import { resumeNodes } from './processes/resume-nodes.js';
 import { crashNodes } from './processes/stop-nodes.js';
 import type { LocalCluster } from './processes/local-cluster.js';
+import { findFailure } from './processes/node-failure.js';
 
 export interface ChaosOptions {
   readonly durationMs: number;
@@ -155,7 +156,7 @@ class Chaos {
   async #noticeEnded(): Promise<void> {
     for (const { pid, process } of await inspectNodes(this.#cluster)) {
       if (this.#taken.has(pid) || process.kind !== 'down') continue;
-      this.#tellProblem(pid, endedByItself(pid, 'while nobody touched it'));
+      this.#tellProblem(pid, await this.#died(pid, 'while nobody touched it'));
     }
   }
 
@@ -172,7 +173,7 @@ class Chaos {
       if (kind === 'crash') await this.#recover(pid);
       else {
         const { nodes } = await resumeNodes(this.#cluster, { pids });
-        if (nodes[0]?.outcome === 'down') throw endedByItself(pid, 'while it was paused');
+        if (nodes[0]?.outcome === 'down') throw await this.#died(pid, 'while it was paused');
         this.#options.onAction({ atMs: this.#elapsedMs, pid, kind: 'resume' });
       }
       return true;
@@ -184,7 +185,7 @@ class Chaos {
 
   async #break(kind: ChaosKind, pid: number): Promise<void> {
     if ((await inspectNode(this.#cluster, pid)).kind === 'down') {
-      throw endedByItself(pid, 'while nobody touched it');
+      throw await this.#died(pid, 'while nobody touched it');
     }
     if (kind === 'crash') await crashNodes(this.#cluster, { pids: [pid] });
     else await pauseNodes(this.#cluster, { pids: [pid] });
@@ -234,15 +235,17 @@ class Chaos {
     return servingLeader(await askUntil(this.#cluster, ASK_MS, (answers) => answers))?.pid;
   }
 
+  async #died(pid: number, when: string): Promise<OmnikvError> {
+    const failure = await findFailure(this.#cluster, pid);
+    const cause = failure === undefined ? '' : `: ${failure.message}`;
+    return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} ended by itself ${when}${cause}`, {
+      suggestions: [`omnikv logs ${pid}`],
+    });
+  }
+
   #tellProblem(pid: number, error: unknown): void {
     if (!(error instanceof OmnikvError)) throw error;
     this.#problem ??= error;
     this.#options.onAction({ atMs: this.#elapsedMs, pid, kind: 'problem', message: error.message });
   }
-}
-
-function endedByItself(pid: number, when: string): OmnikvError {
-  return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} ended by itself ${when}`, {
-    suggestions: [`omnikv logs ${pid}`],
-  });
 }

@@ -18,6 +18,15 @@ export interface SpawnFile {
   readonly bootId: string;
 }
 
+/** What the spawning command also records, so that a later command can tell why the node died. */
+export interface SpawnRecord extends SpawnFile {
+  /** The file that receives the node's standard error, its inode, and its size before the spawn. */
+  readonly outputFile: string;
+  readonly outputInode: string;
+  readonly outputOffset: number;
+  readonly oomKillCount: number | undefined;
+}
+
 export interface RunFile extends SpawnFile {
   /** 32 hex digits, from IDENTITY in the data directory. */
   readonly dirId: string;
@@ -30,7 +39,7 @@ export interface RunFile extends SpawnFile {
   readonly configDigest: string;
 }
 
-/** What a node leaves behind that could not start. */
+/** Why a node exited. The node writes it, or else the command that saw it die. */
 export interface FailureFile {
   readonly code: ErrorId;
   readonly message: string;
@@ -60,6 +69,21 @@ export function parseRunFile(bytes: Uint8Array): RunFile | undefined {
 export function parseSpawnFile(bytes: Uint8Array): SpawnFile | undefined {
   const fields = parseObject(bytes);
   return fields === undefined ? undefined : readProcess(fields);
+}
+
+/** Files of earlier versions have only the fields of `SpawnFile`. */
+export function parseSpawnRecord(bytes: Uint8Array): SpawnRecord | undefined {
+  const fields = parseObject(bytes);
+  const spawned = fields === undefined ? undefined : readProcess(fields);
+  if (fields === undefined || spawned === undefined) return undefined;
+  const { outputOffset, oomKillCount } = fields;
+  return {
+    ...spawned,
+    outputFile: text(fields.outputFile),
+    outputInode: text(fields.outputInode),
+    outputOffset: isNumber(outputOffset, 0) ? outputOffset : 0,
+    oomKillCount: isNumber(oomKillCount, 0) ? oomKillCount : undefined,
+  };
 }
 
 export function parseFailureFile(bytes: Uint8Array): FailureFile | undefined {

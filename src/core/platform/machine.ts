@@ -17,6 +17,7 @@ import { closeInheritedFiles } from './linux/inherited-files.js';
 import { NodeLargeFiles } from './linux/large-files.js';
 import { readMountPoints } from './linux/mount-points.js';
 import { networkDiskOf } from './linux/network-disk.js';
+import { readOomKillCount } from './linux/oom-kills.js';
 import { readOpenFileLimit } from './linux/open-file-limit.js';
 import { linuxProcesses } from './linux/processes.js';
 import { setModest } from './linux/session-priority.js';
@@ -42,6 +43,8 @@ export interface Machine {
   readonly maxSocketPathBytes: number;
   /** Sockets included. Node raises `ulimit -Sn` to `ulimit -Hn` when it starts. */
   openFileLimit(): number;
+  /** How many processes the kernel has killed for lack of memory; undefined if it does not say. */
+  oomKillCount(): number | undefined;
   /** Call this before the program opens any file itself (S10). */
   closeInheritedFiles(): void;
   /**
@@ -74,6 +77,7 @@ const linux: Machine = {
   largeFiles: new NodeLargeFiles(),
   maxSocketPathBytes: MAX_SOCKET_PATH_BYTES,
   openFileLimit: readOpenFileLimit,
+  oomKillCount: readOomKillCount,
   closeInheritedFiles,
   setModest: (isModest) => setModest(process.pid, isModest),
   lowerOtherThreads: () => lowerOtherThreads(process.pid),
@@ -98,6 +102,7 @@ function createPortable(): Machine {
     largeFiles: undefined,
     maxSocketPathBytes: MAX_PORTABLE_SOCKET_PATH_BYTES,
     openFileLimit: reportOpenFileLimit,
+    oomKillCount: () => undefined,
     // Nothing tells which of them are Node's own. On macOS, Node passes none on to its children.
     closeInheritedFiles: () => undefined,
     setModest: () => true,

@@ -10,6 +10,7 @@ import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
 import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.js';
 import { explainStuck, type StuckExplanation } from './why-stuck.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
+import type { DeadNode } from './failures.js';
 
 export interface StatusOptions {
   readonly timeoutMs?: number | undefined;
@@ -45,12 +46,14 @@ function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
 export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;
+  readonly deadNodes: readonly DeadNode[];
 }
 
 export async function explainCluster(
   cluster: ManagedCluster,
   options: StatusOptions,
 ): Promise<ClusterExplanation> {
-  const { overview } = await collectOverview(cluster, options);
-  return { leader: explainLeader(overview), stuck: explainStuck(overview) };
+  const { status, overview } = await collectOverview(cluster, options);
+  const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
+  return { leader: explainLeader(overview), stuck: explainStuck(overview), deadNodes };
 }

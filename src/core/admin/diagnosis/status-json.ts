@@ -80,6 +80,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     disk: status?.disk ?? null,
     loopDelay: status?.loopDelay ?? null,
     problem: node.problem ?? null,
+    failure: node.failure ?? null,
   };
 }
 

@@ -5,6 +5,7 @@
 
 import type { Client, NodeStatus } from '../../client/index.js';
 import type { LinksFile } from '../../config/links-file.js';
+import type { ErrorId } from '../../errors.js';
 import type { Membership } from '../../membership.js';
 
 /** Receives the progress of a long command: one line, without a full stop. */
@@ -26,6 +27,13 @@ export interface NodeAnswer {
   readonly problem: string | undefined;
 }
 
+/** Why a node exited without a command to stop it, and the remedy. */
+export interface NodeFailure {
+  readonly code: ErrorId;
+  readonly message: string;
+  readonly suggestions: readonly string[];
+}
+
 /** What the host of a node knows about it. */
 export interface NodeDetails {
   readonly osPid: number | undefined;
@@ -34,6 +42,8 @@ export interface NodeDetails {
   readonly version: string | undefined;
   /** One sentence: why there is no status, or why the configuration file is invalid. */
   readonly problem: string | undefined;
+  /** Set if the node is down because it died. */
+  readonly failure?: NodeFailure | undefined;
   /** The configuration file has changed since the node started. */
   readonly isConfigChanged: boolean;
   /** False if the node's disk is lost or not mounted. */

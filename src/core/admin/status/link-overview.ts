@@ -97,7 +97,7 @@ function linkStatus(from: NodeView, to: NodeView): LinkStatus | undefined {
   return from.status?.links[String(to.pid)];
 }
 
-function isFault(fault: LinkFault | undefined): fault is LinkFault {
+export function isFault(fault: LinkFault | undefined): fault is LinkFault {
   if (fault === undefined) return false;
   const { delayMs, jitterMs, dropProbability, duplicateProbability, reorderProbability } = fault;
   const numbers = [delayMs, jitterMs, dropProbability, duplicateProbability, reorderProbability];

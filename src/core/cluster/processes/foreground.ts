@@ -11,7 +11,6 @@ import { once } from 'node:events';
 import { OmnikvError } from '../../errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
-import { forgetProcess } from './node-process.js';
 import { awaitReadiness } from './readiness.js';
 import {
   refuseRunning,
@@ -20,6 +19,7 @@ import {
   type StartReport,
 } from './start-nodes.js';
 import { stopNodes } from './stop-nodes.js';
+import { recordExit } from './node-failure.js';
 
 export interface ForegroundOptions extends StartOptions {
   /** Aborted on Ctrl-C: the nodes are stopped then. */
@@ -42,7 +42,7 @@ export async function runInForeground(cluster: Cluster, options: ForegroundOptio
     ]);
     if (isOver) return;
     const failed = await Promise.race([ended, aborted(signal).then(() => undefined)]);
-    if (failed !== undefined) throw failedError(failed);
+    if (failed !== undefined) throw failed;
   } finally {
     await stopNodes(cluster, { pids: spawned, onStep });
   }
@@ -62,27 +62,27 @@ async function awaitUp(
   }
 }
 
-/** Whoever keeps the command running must learn of it. */
-function failedError(pid: number): OmnikvError {
-  return new OmnikvError('OMNIKV_NODE_EXITED', `no node is left: node ${pid} failed`, {
-    suggestions: [`omnikv logs ${pid}`],
-  });
-}
-
-/** Gives the last one, if it did not end well: others may have failed long before, and been recovered. */
+/** Gives the error of the last node to exit. Others may have failed long before and been recovered. */
 async function allEnded(
   cluster: Cluster,
   launched: readonly LaunchedNode[],
   options: ForegroundOptions,
-): Promise<number | undefined> {
-  let failed: number | undefined;
+): Promise<OmnikvError | undefined> {
+  let failed: OmnikvError | undefined;
   await Promise.all(
     launched.map(async (node) => {
       if (node.kind !== 'spawned' || node.spawned === undefined) return;
       const how = await node.spawned.ended;
-      forgetProcess(cluster, node.pid, node.identity.osPid);
-      options.onStep?.(`node ${node.pid} ended (${how})`);
-      failed = how === 'exit status 0' ? undefined : node.pid;
+      const { pid, identity } = node;
+      const failure = await recordExit(cluster, { pid, osPid: identity.osPid }, how);
+      const cause = failure === undefined ? '' : `: ${failure.message}`;
+      options.onStep?.(`node ${pid} ended (${how})${cause}`);
+      const message = `no node is left: node ${pid} failed${cause}`;
+      const suggestions = failure?.suggestions ?? [`omnikv logs ${pid}`];
+      failed =
+        how === 'exit status 0'
+          ? undefined
+          : new OmnikvError('OMNIKV_NODE_EXITED', message, { suggestions });
     }),
   );
   return failed;

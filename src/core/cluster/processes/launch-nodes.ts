@@ -6,18 +6,14 @@
  * that is gone stops only its own node (P10).
  */
 
-import { readFileSync } from 'node:fs';
-
-import { parseFailureFile } from '../../config/run-file.js';
-import { isErrorId, OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../errors.js';
 import type { ProcessIdentity } from '../../platform/ports/processes.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import { ensureDirectory, readIfThere } from '../directory/cluster-files.js';
+import { ensureDirectory } from '../directory/cluster-files.js';
 import { checkCopy } from './copied-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import {
-  forgetProcess,
   inspectNodes,
   isLive,
   STALE_ADVICE,
@@ -27,6 +23,7 @@ import {
 import { prepareSocketDirectory } from '../directory/socket-directory.js';
 import { spawnNode, type SpawnedNode } from './spawn-node.js';
 import { requireValid } from '../directory/validate-cluster.js';
+import { recordExit } from './node-failure.js';
 
 export interface LaunchOptions {
   readonly pids: readonly number[];
@@ -117,6 +114,7 @@ function dataError(cluster: Cluster, pid: number): OmnikvError | undefined {
     suggestions: [
       'Put the directory back, if it was only moved or is not mounted; never an older copy.',
       `omnikv member replace ${pid} puts a new node in its place, while the others are a majority`,
+      'If a majority has lost its data, omnikv restore creates a cluster from a backup.',
     ],
   });
 }
@@ -127,9 +125,6 @@ function staleError(pid: number, problem: string): OmnikvError {
   });
 }
 
-/** How a node names its error where it can write no file: on a full disk, say. */
-const LAST_WORDS = /^(OMNIKV_[A-Z_]+): (.+)$/;
-
 /** Why the node has exited, or undefined while it runs. */
 export async function failureOf(
   cluster: Cluster,
@@ -137,38 +132,14 @@ export async function failureOf(
 ): Promise<OmnikvError | undefined> {
   const { pid, identity, spawned } = node;
   if (!(await waitUntilGone(identity, 0))) return undefined;
-  forgetProcess(cluster, pid, identity.osPid);
-  const { fileSystem, layout } = cluster;
-  const failure = readIfThere(fileSystem, layout.failureFile(pid), parseFailureFile);
-  if (failure !== undefined) {
-    const { suggestions } = failure;
-    return new OmnikvError(
-      failure.code,
-      `node ${pid} cannot run: ${failure.message}`,
-      suggestions.length === 0 ? {} : { suggestions },
-    );
+  const how = await spawned?.ended;
+  const failure = await recordExit(cluster, { pid, osPid: identity.osPid }, how);
+  if (failure === undefined) {
+    return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} was stopped while it was starting`, {
+      suggestions: [`omnikv start ${pid}`],
+    });
   }
-  const how = spawned === undefined ? 'it is gone' : await spawned.ended;
-  const lines = spawned === undefined ? [] : readLastLines(spawned.loggerFile);
-  const named = lines.findLast((line) => LAST_WORDS.test(line));
-  const [, code = '', message = ''] = LAST_WORDS.exec(named ?? '') ?? [];
-  if (isErrorId(code)) {
-    const error = new OmnikvError(code, `node ${pid} cannot run: ${message}`);
-    // Else they are the last words of an earlier process.
-    if (how === `exit status ${error.exit}`) return error;
-  }
-  const lastLine = (lines.at(-1) ?? '').slice(0, 300);
-  return new OmnikvError(
-    'OMNIKV_NODE_EXITED',
-    `node ${pid} ended while it was starting (${how})${lastLine === '' ? '' : `: ${lastLine}`}`,
-    { suggestions: [`omnikv logs ${pid}`] },
-  );
-}
-
-function readLastLines(path: string): readonly string[] {
-  try {
-    return readFileSync(path, 'utf8').trimEnd().split('\n').slice(-3);
-  } catch {
-    return [];
-  }
+  const { code, message, suggestions } = failure;
+  const what = code === 'OMNIKV_NODE_EXITED' ? 'died while it was starting' : 'cannot run';
+  return new OmnikvError(code, `node ${pid} ${what}: ${message}`, { suggestions });
 }

@@ -13,6 +13,7 @@ import { findCluster, type Cluster, type FindClusterOptions } from '../directory
 import { membersByFiles } from '../directory/stored-membership.js';
 import { validateCluster } from '../directory/validate-cluster.js';
 import { inspectNode, type NodeProcess } from './node-process.js';
+import { findFailure } from './node-failure.js';
 
 export type LocalCluster = Cluster & ManagedCluster;
 
@@ -66,6 +67,7 @@ async function detailsOf(
     startedAt: runFile?.startedAt,
     version: status?.version ?? runFile?.version,
     problem: (process.kind === 'stale' ? process.problem : problem) ?? config.problem,
+    failure: process.kind === 'down' ? await findFailure(cluster, pid) : undefined,
     isConfigChanged: config.isChanged,
     hasData: fileSystem.status(`${data}/IDENTITY`) !== undefined,
     isDataOpenToAll: process.kind === 'running' && isWritableByOthers,

@@ -86,21 +86,14 @@ class ReadinessWaiter {
   }
 
   async #throwIfEnded(): Promise<void> {
-    for (const node of this.#awaited) {
-      const failure = await failureOf(this.#cluster, node);
-      if (failure !== undefined) throw this.#withOthers(node.pid, failure);
-    }
+    const failures = await Promise.all(this.#awaited.map((node) => failureOf(this.#cluster, node)));
+    const alive = this.#awaited.filter((_, at) => failures[at] === undefined).map(({ pid }) => pid);
+    const failure = failures.find((error) => error !== undefined);
+    if (failure !== undefined) throw withOthers(failure, alive);
     const refused = this.#launched.find((node) => node.kind === 'refused');
     const isRestUp = this.#awaited.every((node) => this.#first.has(node.pid));
     // The others get the time to come up, so that what the message says of them is true.
-    if (refused?.kind === 'refused' && isRestUp) throw this.#withOthers(refused.pid, refused.error);
-  }
-
-  #withOthers(pid: number, error: OmnikvError): OmnikvError {
-    const others = this.#awaited.filter((node) => node.pid !== pid).map((node) => node.pid);
-    if (others.length === 0) return error;
-    const message = `${error.message} (node ${others.join(', ')} runs on)`;
-    return new OmnikvError(error.code, message, { suggestions: error.suggestions, cause: error });
+    if (refused?.kind === 'refused' && isRestUp) throw withOthers(refused.error, alive);
   }
 
   #note(answers: readonly NodeAnswer[]): void {
@@ -127,7 +120,7 @@ class ReadinessWaiter {
     const isUp = this.#awaited.every(({ pid }) => {
       return answers.find((answer) => answer.pid === pid)?.status !== undefined;
     });
-    if (!isUp) return false;
+    if (!isUp || this.#replaying().length > 0) return false;
     if (this.#leader === undefined) {
       const hasQuorum = this.#liveCount(answers) >= this.#quorumSize;
       if (hasQuorum && !this.#isWaitShown) {
@@ -137,6 +130,20 @@ class ReadinessWaiter {
       return !hasQuorum;
     }
     return this.#options.goal === 'leader' || this.#laggard() === undefined;
+  }
+
+  /**
+   * A node responds before it has loaded its snapshot and applied its log, and can still die of that,
+   * for example at its heap limit. Entries that it fetches from other nodes do not count here.
+   */
+  #replaying(): readonly number[] {
+    const spawned = this.#awaited.filter(({ kind }) => kind === 'spawned').map(({ pid }) => pid);
+    return spawned.filter((pid) => {
+      const status = this.#last.get(pid);
+      if (status === undefined) return false;
+      const storedIdx = Math.min(status.decidedIdx, status.recovered?.acceptedIdx ?? 0);
+      return status.isLoading === true || status.appliedIdx < storedIdx;
+    });
   }
 
   #laggard(): { readonly pid: number; readonly decidedIdx: number } | undefined {
@@ -181,15 +188,23 @@ class ReadinessWaiter {
       const problem = answers.find((answer) => answer.pid === pid)?.problem;
       facts.push(`node ${pid} does not answer${problem === undefined ? '' : `: ${problem}`}`);
     }
+    for (const pid of this.#replaying()) facts.push(`node ${pid} is still loading its data`);
     const laggard = this.#laggard();
     if (this.#leader === undefined) facts.push('no leader serves');
     else if (laggard !== undefined) {
       facts.push(`node ${laggard.pid} is at ${laggard.decidedIdx} of ${this.#targetIdx ?? 0}`);
     }
     const message = `after ${seconds} s ${facts.join('; ')}`;
-    const suggestions = ['omnikv status', `omnikv logs ${this.#awaited[0]?.pid ?? ''}`.trim()];
+    const slowest = silent[0] ?? this.#awaited[0];
+    const suggestions = ['omnikv status', `omnikv logs ${slowest?.pid ?? ''}`.trim()];
     return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions });
   }
+}
+
+function withOthers(error: OmnikvError, alive: readonly number[]): OmnikvError {
+  if (alive.length === 0) return error;
+  const message = `${error.message} (node ${alive.join(', ')} runs on)`;
+  return new OmnikvError(error.code, message, { suggestions: error.suggestions, cause: error });
 }
 
 /** "waiting for a quorum (1 of 3 runs); next: omnikv recover 2"; undefined if there is one. */

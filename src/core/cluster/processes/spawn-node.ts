@@ -7,10 +7,10 @@
  */
 
 import { spawn } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { closeSync, fstatSync, openSync } from 'node:fs';
+import { dirname, relative } from 'node:path';
 
-import { encodeRunDirectoryFile } from '../../config/run-file.js';
+import { encodeRunDirectoryFile, type SpawnRecord } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
 import { packagePath } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
@@ -58,7 +58,6 @@ export interface SpawnNodeOptions {
 export interface SpawnedNode {
   readonly pid: number;
   readonly identity: ProcessIdentity;
-  readonly loggerFile: string;
   /** Resolves when the process has ended; never rejects. "exit status 65", "SIGKILL". */
   readonly ended: Promise<string>;
 }
@@ -72,6 +71,8 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   const output = writing(loggerFile, () => openSync(loggerFile, 'a', 0o600));
   try {
     const isForeground = options.channel === 'ipc';
+    const { ino, size } = fstatSync(output, { bigint: true });
+    const oomKillCount = machine.oomKillCount();
     // execa would fail in a jsdom test environment, whose AbortSignal is not Node's.
     const child = spawn(process.execPath, argumentsOf(cluster, options), {
       cwd: layout.directory,
@@ -84,13 +85,32 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
       child.on('exit', (status, signal) => resolve(signal ?? `exit status ${String(status)}`));
     });
     if (child.pid === undefined) {
-      throw new OmnikvError('OMNIKV_IO', `node ${pid} cannot be started: ${await ended}`);
+      throw new OmnikvError('OMNIKV_IO', `node ${pid} cannot be started: ${await ended}`, {
+        suggestions: [
+          'Check the free memory and the limit on processes (ulimit -u), then try again.',
+        ],
+      });
     }
     if (!isForeground) child.unref();
     const identity = machine.processes.spawned(child.pid);
-    const bytes = encodeRunDirectoryFile({ pid, ...identity });
-    writeFileAtomically(fileSystem, layout.spawnFile(pid), bytes);
-    return { pid, identity, loggerFile, ended };
+    const record: SpawnRecord = {
+      pid,
+      ...identity,
+      outputFile: relative(layout.directory, loggerFile),
+      outputInode: String(ino),
+      outputOffset: Number(size),
+      oomKillCount,
+    };
+    writeFileAtomically(fileSystem, layout.spawnFile(pid), encodeRunDirectoryFile(record));
+    return {
+      pid,
+      identity,
+      get ended() {
+        // Without a reference, the command could exit while it waits for this promise.
+        child.ref();
+        return ended;
+      },
+    };
   } finally {
     closeSync(output);
   }

@@ -1,0 +1,46 @@
+/**
+ * The nodes that have died: one line for each cause, and the remedies.
+ */
+
+import type { ManagedCluster, NodeFailure } from '../nodes/managed-cluster.js';
+import { nodesThatAre } from '../nodes/node-contact.js';
+import { nodeList } from './describe-diagnosis.js';
+
+export interface DeadNode {
+  readonly pid: number;
+  readonly failure?: NodeFailure | undefined;
+}
+
+/** Asks no node. */
+export async function findDeadNodes(cluster: ManagedCluster): Promise<readonly DeadNode[]> {
+  return await Promise.all(
+    (await nodesThatAre(cluster, 'down')).map(async (pid) => {
+      const answer = {
+        pid,
+        process: { kind: 'down' },
+        status: undefined,
+        problem: undefined,
+      } as const;
+      return { pid, failure: (await cluster.detailsOf(answer)).failure };
+    }),
+  );
+}
+
+export function describeFailures(nodes: readonly DeadNode[]): string[] {
+  const messages = new Set(nodes.flatMap(({ failure }) => failure?.message ?? []));
+  return [...messages].map((message) => {
+    const pids = nodes.filter(({ failure }) => failure?.message === message).map(({ pid }) => pid);
+    return `${nodeList(pids)} died: ${message}`;
+  });
+}
+
+/** Puts what removes the causes before `suggestions`, which already say how to restart the nodes. */
+export function withFailureRemedies(
+  nodes: readonly DeadNode[],
+  suggestions: readonly string[],
+): string[] {
+  const remedies = nodes.flatMap(({ failure }) => failure?.suggestions ?? []);
+  return [
+    ...new Set([...remedies.filter((text) => !text.startsWith('omnikv recover')), ...suggestions]),
+  ];
+}

@@ -1,0 +1,97 @@
+/**
+ * Names the cause of a node's death from the traces that it left, with the remedy. Pure.
+ *
+ * A node reports its own errors in a failure file. This file handles the deaths that it cannot report.
+ */
+
+import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
+import { describeError, isErrorId } from '../../errors.js';
+import { printable } from '../../text.js';
+
+export interface ExitTraces {
+  readonly pid: number;
+  /** "exit status 65" or "SIGKILL". Only the command that spawned the node knows it. */
+  readonly how: string | undefined;
+  /** The last lines of the node's log that this process wrote. Standard error goes there, too. */
+  readonly lines: readonly string[];
+  readonly hasRebooted: boolean;
+  /** Whether the OOM killer has killed any process since the node started; undefined if unknown. */
+  readonly hasOomKills: boolean | undefined;
+}
+
+/** What a node prints when it cannot write a failure file, for example on a full disk. */
+const OWN_ERROR = /^(OMNIKV_[A-Z_]+): (.+)$/;
+const HEAP_LIMIT = /JavaScript heap out of memory|Fatal JavaScript out of memory/;
+const NO_MEMORY = /Fatal process (?:out of memory|OOM)|process out of memory|std::bad_alloc/;
+const BAD_OPTIONS = /NODE_OPTIONS|bad option|illegal value for flag|internal\/preload/;
+const ERROR_LINE = /^(?:\w*Error\b|FATAL ERROR|# Fatal|Assertion failed)/;
+const MAX_QUOTED = 300;
+
+/** Undefined if the node stopped in an orderly way. */
+export function exitCauseOf(traces: ExitTraces): NodeFailure | undefined {
+  const { pid, how, lines } = traces;
+  if (how === 'exit status 0' || lines.some((line) => line.includes('"event":"stopped"'))) {
+    return undefined;
+  }
+  const printed = lines.filter((line) => !line.startsWith('{"') && line.trim() !== '');
+  const find = (pattern: RegExp) => printed.findLast((line) => pattern.test(line));
+  const [, code = '', message = ''] = OWN_ERROR.exec(find(OWN_ERROR) ?? '') ?? [];
+  if (isErrorId(code)) return { code, message, suggestions: [describeError(code).next] };
+  if (find(HEAP_LIMIT) !== undefined) {
+    return exited('it reached its JavaScript heap limit', [
+      'Give the nodes a larger heap (in MB), for example: OMNIKV_NODE_OPTIONS=--max-old-space-size=8192 omnikv start',
+    ]);
+  }
+  if (find(NO_MEMORY) !== undefined) {
+    return exited('the system had no memory left for it', memoryAdvice(pid));
+  }
+  const badOption = find(BAD_OPTIONS);
+  if (badOption !== undefined) {
+    return exited(`Node.js rejected OMNIKV_NODE_OPTIONS: ${quote(find(ERROR_LINE) ?? badOption)}`, [
+      'Correct or unset OMNIKV_NODE_OPTIONS, then run omnikv start.',
+    ]);
+  }
+  // Warnings are printed, too, so only a known exit status makes an arbitrary last line the cause.
+  const hasExitStatus = how?.startsWith('exit status') === true;
+  const lastWords = find(ERROR_LINE) ?? (hasExitStatus ? printed.at(-1) : undefined);
+  if (lastWords === undefined && !hasExitStatus) return silentDeath(traces);
+  const crashed = how === undefined ? 'it crashed' : `it crashed (${how})`;
+  return exited(lastWords === undefined ? crashed : `${crashed}: ${quote(lastWords)}`, [
+    `omnikv logs ${pid}`,
+  ]);
+}
+
+function silentDeath({ pid, how, hasRebooted, hasOomKills }: ExitTraces): NodeFailure {
+  const recover = `omnikv recover ${pid}`;
+  if (hasRebooted) return exited('the machine was restarted', [recover]);
+  if (how !== undefined && how !== 'SIGKILL') {
+    return exited(`it was killed by ${how}`, [recover, `omnikv logs ${pid}`]);
+  }
+  const killed = `it was killed by ${how ?? 'a signal'}`;
+  if (hasOomKills === true) {
+    return exited(
+      `${killed}, probably by the kernel's OOM killer, which has been active since the node started`,
+      memoryAdvice(pid),
+    );
+  }
+  const sender =
+    hasOomKills === false
+      ? ", not by the kernel's OOM killer"
+      : ', for example by kill -9 or for lack of memory';
+  return exited(`${killed}${sender}`, [recover]);
+}
+
+function memoryAdvice(pid: number): readonly string[] {
+  return [
+    `Free memory or raise the memory limit (container, ulimit -v), then run omnikv recover ${pid}.`,
+    'dmesg names the processes that the kernel has killed.',
+  ];
+}
+
+function exited(message: string, suggestions: readonly string[]): NodeFailure {
+  return { code: 'OMNIKV_NODE_EXITED', message, suggestions };
+}
+
+function quote(line: string): string {
+  return printable(line.trim().slice(0, MAX_QUOTED));
+}

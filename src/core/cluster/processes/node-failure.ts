@@ -1,0 +1,113 @@
+/**
+ * Finds out why a node is down, from its files in `run/` and the end of its log.
+ *
+ * `stop` and `crash` remove the run file and the spawn file. If either names a process that no longer
+ * exists, the node has died without a command.
+ */
+
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+
+import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
+import {
+  encodeRunDirectoryFile,
+  parseFailureFile,
+  parseSpawnRecord,
+  type SpawnRecord,
+} from '../../config/run-file.js';
+import { describeError } from '../../errors.js';
+import { machine } from '../../platform/machine.js';
+import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { exitCauseOf } from './exit-cause.js';
+import { forgetProcess, readRunFile } from './node-process.js';
+
+/** V8 prints a few kilobytes when it aborts. */
+const TAIL_BYTES = 32 * 1024;
+
+/** For a node that is down. Undefined if it never ran or was stopped on purpose. Changes nothing. */
+export async function findFailure(
+  cluster: Cluster,
+  pid: number,
+  how?: string,
+): Promise<NodeFailure | undefined> {
+  const { fileSystem, layout } = cluster;
+  const reported = readIfThere(fileSystem, layout.failureFile(pid), parseFailureFile);
+  if (reported !== undefined) {
+    const { code, message, suggestions } = reported;
+    const advice = suggestions.length === 0 ? [describeError(code).next] : suggestions;
+    return {
+      code,
+      message,
+      suggestions: advice.map((text) => text.replaceAll(/\bNODE\b/g, String(pid))),
+    };
+  }
+  const spawned = readIfThere(fileSystem, layout.spawnFile(pid), parseSpawnRecord);
+  const runFile = readRunFile(cluster, pid);
+  const process = runFile ?? spawned;
+  // In a copy of a cluster directory, the files name the processes of the original.
+  if (process === undefined || (await machine.processes.look(process)) !== undefined)
+    return undefined;
+  const record = spawned?.osPid === process.osPid ? spawned : undefined;
+  const lines = record === undefined ? [] : readOutput(cluster, record);
+  // An orderly stop removes the run file, and its last log line may be in another file by now.
+  if (how === undefined && runFile === undefined && lines.length === 0) return undefined;
+  const [before, now] = [record?.oomKillCount, machine.oomKillCount()];
+  return exitCauseOf({
+    pid,
+    how,
+    lines,
+    hasRebooted: process.bootId !== machine.processes.current().bootId,
+    hasOomKills: before === undefined || now === undefined ? undefined : now > before,
+  });
+}
+
+/** For a process that has just exited: stores the cause for later commands, and removes its other files. */
+export async function recordExit(
+  cluster: Cluster,
+  { pid, osPid }: { readonly pid: number; readonly osPid: number },
+  how: string | undefined,
+): Promise<NodeFailure | undefined> {
+  const failure = await findFailure(cluster, pid, how);
+  if (failure !== undefined) {
+    const bytes = encodeRunDirectoryFile({ ...failure, exit: describeError(failure.code).exit });
+    try {
+      writeFileAtomically(cluster.fileSystem, cluster.layout.failureFile(pid), bytes);
+    } catch {
+      // The disk may be full. The files that stay lead later commands to the same cause.
+      return failure;
+    }
+  }
+  forgetProcess(cluster, pid, osPid);
+  return failure;
+}
+
+/** Standard error stays with the file that was opened at the spawn, also when the log is rotated. */
+function readOutput({ layout }: Cluster, record: SpawnRecord): readonly string[] {
+  const log = resolve(layout.directory, record.outputFile);
+  try {
+    const files = [`${log}.1`, log].flatMap((path) => {
+      const status = statSync(path, { bigint: true, throwIfNoEntry: false });
+      return status === undefined
+        ? []
+        : [{ path, inode: String(status.ino), size: Number(status.size) }];
+    });
+    const first = files.findIndex(({ inode }) => inode === record.outputInode);
+    return files.slice(first === -1 ? files.length : first).flatMap(({ path, size }, at) => {
+      return readLines(path, Math.max(at === 0 ? record.outputOffset : 0, size - TAIL_BYTES));
+    });
+  } catch {
+    return [];
+  }
+}
+
+function readLines(path: string, offset: number): readonly string[] {
+  const file = openSync(path, 'r');
+  try {
+    const bytes = Buffer.alloc(TAIL_BYTES);
+    const text = bytes.toString('utf8', 0, readSync(file, bytes, 0, TAIL_BYTES, offset));
+    return text.split('\n').filter((line) => line !== '');
+  } finally {
+    closeSync(file);
+  }
+}
