@@ -18,8 +18,9 @@ export interface ErrorEntry {
 const registry = {
   OMNIKV_INTERNAL: {
     exit: EXIT.failed,
-    meaning: 'A rule that omnikv relies on did not hold. The node stopped rather than go on.',
-    next: 'Keep the data directory and the log file, and report both with the message.',
+    meaning:
+      'An internal check failed, which is a bug in omnikv. The command or node stopped at once.',
+    next: 'Report the message and the command. If a node stopped, keep its data directory and its log file.',
   },
   OMNIKV_USAGE: {
     exit: EXIT.usage,
@@ -39,24 +40,24 @@ const registry = {
   },
   OMNIKV_VALUE_TOO_LARGE: {
     exit: EXIT.usage,
-    meaning: 'A value is at most 1 MiB. It was refused before it was sent.',
-    next: 'Split the value over several keys.',
+    meaning: 'A value is at most 1 MiB, and a request has a size limit too. Nothing was sent.',
+    next: 'Split the value over several keys, or put less into one request.',
   },
   OMNIKV_INVALID_ENTRY: {
     exit: EXIT.usage,
     meaning: 'The entry cannot be encoded, or is larger than one record (16 MiB) may be.',
-    next: 'Check the codec of the storage against the entries you append.',
+    next: 'Check that the codec can encode the entry, or append fewer or smaller entries at once.',
   },
   OMNIKV_INVALID_INPUT: {
     exit: EXIT.usage,
     meaning:
-      'A program gave an OmniPaxos instance what it cannot take. The instance is as it was, and goes on.',
-    next: 'The message names the field. A message must arrive as takeOutgoingMessages gave it.',
+      'A program passed an invalid argument to an OmniPaxos instance or its storage. Nothing was changed.',
+    next: 'Correct the call that the message describes. Deliver messages exactly as takeOutgoingMessages returned them.',
   },
   OMNIKV_NOT_A_CLUSTER: {
     exit: EXIT.usage,
     meaning: 'Neither this directory nor one above it holds a cluster (config/cluster.toml).',
-    next: 'omnikv init makes one here; --dir DIR names another, and omnikv clusters lists those that run.',
+    next: 'omnikv init creates a cluster here; --dir DIR names another directory, and omnikv clusters lists the running clusters.',
   },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
@@ -66,7 +67,7 @@ const registry = {
   OMNIKV_CLUSTER_BUSY: {
     exit: EXIT.alreadyExists,
     meaning: 'Another omnikv command is changing this cluster and did not finish in time.',
-    next: 'Wait for it, then try again. After a kill -9 its lock goes stale in 10 seconds.',
+    next: 'Wait until the other command has finished, then try again.',
   },
   OMNIKV_CLUSTER_RUNNING: {
     exit: EXIT.alreadyExists,
@@ -86,7 +87,7 @@ const registry = {
   OMNIKV_CONFIG_CHANGED: {
     exit: EXIT.invalidConfig,
     meaning: 'pid, peers or configuration_id differ from those the data was written under.',
-    next: 'Put the old values back: membership cannot be changed by editing a file.',
+    next: 'Restore the old values. To change the members, use omnikv member add, remove or replace.',
   },
   OMNIKV_IDENTITY_MISMATCH: {
     exit: EXIT.corrupt,
@@ -101,39 +102,40 @@ const registry = {
   },
   OMNIKV_CORRUPT_DATA: {
     exit: EXIT.corrupt,
-    meaning: 'Data that was on the disk has changed. The node refuses to start with it.',
-    next: 'omnikv member replace NODE puts a new node in its place, as long as the others are a majority; omnikv verify --files NODE shows where the damage is.',
+    meaning: 'Data on the disk is damaged. The node does not run with it.',
+    next: 'omnikv member replace NODE replaces the node if a majority of the others runs; otherwise use omnikv restore. omnikv verify --files NODE locates the damage.',
   },
   OMNIKV_DATA_MISSING: {
     exit: EXIT.corrupt,
     meaning:
       'The data directory of a node is gone or has lost its identity. Started empty under its old id, the node could break promises it made.',
-    next: 'If the directory was moved or is not mounted, put it back, but never an older copy. If it is lost, omnikv member replace puts a new node in its place, as long as the others are a majority.',
+    next: 'If the directory was moved or is not mounted, put it back, but never an older copy. If it is lost, omnikv member replace replaces the node if a majority of the others runs; otherwise use omnikv restore.',
   },
   OMNIKV_UNSUPPORTED_FORMAT: {
     exit: EXIT.corrupt,
-    meaning: 'The data was written in a format version that this omnikv does not know.',
-    next: 'Use the omnikv that wrote it, or a newer one.',
+    meaning:
+      'Data or a request uses a format that this version of omnikv, or that of a running node, does not know.',
+    next: 'Install the version that wrote the data, or a newer one; omnikv restart --rolling upgrades running nodes.',
   },
   OMNIKV_STORAGE_EXISTS: {
     exit: EXIT.alreadyExists,
-    meaning: 'PersistentStorage.create found a storage at this path.',
-    next: 'Use PersistentStorage.open, or another path.',
+    meaning: 'PersistentStorage.create found a storage or other files at this path.',
+    next: 'Use PersistentStorage.open for an existing storage, or create the new one in an empty directory.',
   },
   OMNIKV_DATA_IN_USE: {
     exit: EXIT.alreadyExists,
-    meaning: 'Another process has this data directory open.',
-    next: 'omnikv status shows the running nodes; omnikv stop ends them.',
+    meaning: 'This data directory is already open, in another process or in this one.',
+    next: 'If a node has it open, omnikv stop stops the node. In a program, await close() before opening the storage again.',
   },
   OMNIKV_DASHBOARD_RUNS: {
     exit: EXIT.alreadyExists,
     meaning: 'A cluster has one dashboard, and any number of pages can show it.',
-    next: 'Open the address in the message; Ctrl-C where the dashboard runs ends it.',
+    next: 'Open the address in the message, or stop that dashboard with Ctrl-C.',
   },
   OMNIKV_PORT_IN_USE: {
     exit: EXIT.alreadyExists,
-    meaning: 'Another program listens on this port of 127.0.0.1, or only root may.',
-    next: 'Leave --port away: omnikv dashboard then takes a port that is free.',
+    meaning: 'Another program listens on this port of 127.0.0.1, or the port is reserved for root.',
+    next: 'Omit --port to use any free port.',
   },
   OMNIKV_FORBIDDEN: {
     exit: EXIT.usage,
@@ -146,10 +148,16 @@ const registry = {
     meaning: 'The data directory may be written by others than its owner.',
     next: 'chmod 700 the directory.',
   },
+  OMNIKV_WRONG_USER: {
+    exit: EXIT.usage,
+    meaning:
+      'The cluster belongs to another user, who could not use the files that this command creates. Nothing was changed.',
+    next: 'Run the command as the user who owns the cluster directory, without sudo.',
+  },
   OMNIKV_IO: {
     exit: EXIT.ioError,
-    meaning: 'A file could not be read or written. A node that meets this stops at once.',
-    next: 'Look at the disk, its permissions and its free space; then omnikv recover.',
+    meaning: 'A file could not be read or written. A node stops at once on such an error.',
+    next: 'Check the path in the message and its disk (dmesg shows hardware errors). If a node has stopped, omnikv recover restarts it.',
   },
   OMNIKV_PROCESS_LIMIT: {
     exit: EXIT.ioError,
@@ -187,8 +195,8 @@ const registry = {
   OMNIKV_NETWORK_DISK: {
     exit: EXIT.invalidConfig,
     meaning:
-      'The data lies on a network disk. Another machine could open it, too, and nobody would notice.',
-    next: 'Move the cluster to a local disk. If no other machine opens it, config/nodeN.toml can allow it.',
+      'The data is stored on a network disk, where omnikv cannot detect that another machine has opened it.',
+    next: 'Move the cluster to a local disk. If no other machine opens it, set allow_network_disk = true under [storage] in config/nodeN.toml.',
   },
   OMNIKV_UNSUPPORTED_PLATFORM: {
     exit: EXIT.unavailable,
@@ -214,7 +222,7 @@ const registry = {
   OMNIKV_RECONFIGURING: {
     exit: EXIT.unavailable,
     meaning: 'Another change of the members is under way. Nothing was proposed.',
-    next: 'Look at the members that it leaves, then decide whether yours is still needed.',
+    next: 'Wait until omnikv member list shows the result, then repeat your change if it is still needed.',
   },
   OMNIKV_MEMBER_ID_USED: {
     exit: EXIT.usage,
@@ -244,13 +252,15 @@ const registry = {
   },
   OMNIKV_NODE_EXITED: {
     exit: EXIT.failed,
-    meaning: 'A node ended by itself, while it was starting or later.',
-    next: 'omnikv logs NODE shows why.',
+    meaning:
+      'A node died while it was starting or running, for example at its heap limit or by a signal.',
+    next: 'omnikv status names the cause and the remedy; omnikv logs NODE shows the last lines of the node.',
   },
   OMNIKV_START_TIMEOUT: {
     exit: EXIT.unavailable,
-    meaning: 'The nodes run, but no leader served before the deadline.',
-    next: 'omnikv status shows the nodes; omnikv logs NODE what they say.',
+    meaning:
+      'The nodes run, but had not loaded their data and elected a leader before the deadline.',
+    next: 'omnikv status shows their progress. A large store needs a longer --timeout.',
   },
   OMNIKV_OVERLOADED: {
     exit: EXIT.unavailable,
@@ -261,12 +271,12 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'The node has as many client connections as it takes: 1,024, or what `ulimit -n` leaves beside its own files.',
-    next: 'Close connections that nobody uses, or start the nodes where ulimit -n is higher.',
+    next: 'Close unused connections, or start the nodes with a higher ulimit -n.',
   },
   OMNIKV_SHUTTING_DOWN: {
     exit: EXIT.unavailable,
-    meaning: 'The node is stopping and no longer takes requests.',
-    next: 'Ask another node.',
+    meaning: 'The node is stopping, or the program has already closed this client or storage.',
+    next: 'Try again on another node. After close(), connect or open again.',
   },
   OMNIKV_WRONG_CLUSTER: {
     exit: EXIT.unavailable,
@@ -343,7 +353,7 @@ const registry = {
   OMNIKV_WAIT_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'What wait was waiting for did not happen before the deadline.',
-    next: 'omnikv status shows the cluster.',
+    next: 'omnikv why explains what the cluster is waiting for; --timeout allows more time.',
   },
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
@@ -385,7 +395,7 @@ const registry = {
   OMNIKV_INTERRUPTED: {
     exit: EXIT.interrupted,
     meaning: 'The command was interrupted.',
-    next: 'omnikv status shows what it left.',
+    next: 'Run the command again. If it was changing a cluster, omnikv status shows the current state.',
   },
 } as const satisfies Record<string, ErrorEntry>;
 

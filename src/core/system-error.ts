@@ -1,27 +1,26 @@
 /**
- * What to do about an error of a system call. Most are not about the disk, and to look there would
- * cost a person the time in which a full file table or a wrong path could have been put right.
+ * Advice for a failed system call, by its errno. Most failures have nothing to do with the disk.
  */
 
 import { isError, OmnikvError, reasonOf } from './errors.js';
 
+const ACCESS =
+  'Check the owner and the permissions of that path (ls -ld), and which user runs omnikv.';
 const ADVICE: Readonly<Record<string, string>> = {
-  ENOSPC:
-    'Free space on the disk of that file; omnikv recover brings back a node that has stopped.',
-  EDQUOT: 'Free space, or raise the quota; omnikv recover brings back a node that has stopped.',
-  EIO: 'The disk or its connection fails (dmesg says more). omnikv recover once it works again.',
-  EROFS: 'That file system can only be read: mount it writable, or use another directory.',
-  EACCES: 'Look at the owner and the permissions of that path (ls -ld), and at who runs omnikv.',
-  EPERM: 'Look at the owner and the permissions of that path (ls -ld), and at who runs omnikv.',
-  ENFILE: 'The machine may not open more files: close programs, or raise fs.file-max.',
-  ENOMEM: 'The machine has no memory left: end other programs, then try again.',
-  EAGAIN:
-    'The machine starts no more processes or threads for this user: ulimit -u shows how many.',
-  ENOENT: 'Look at the path: a file or a directory of it is not there.',
-  ENOTDIR: 'Look at the path: a part of it is not a directory.',
-  EISDIR: 'Look at the path: it is a directory, and a file is needed.',
+  ENOSPC: 'Free space on the disk of that file. If a node has stopped, omnikv recover restarts it.',
+  EDQUOT: 'Free space, or raise the quota. If a node has stopped, omnikv recover restarts it.',
+  EIO: 'The disk or its connection has failed; dmesg has details. If a node has stopped, run omnikv recover once the disk works.',
+  EROFS: 'That file system is read-only: mount it writable, or use another directory.',
+  EACCES: ACCESS,
+  EPERM: ACCESS,
+  ENFILE: 'The system has too many open files: close programs, or raise fs.file-max.',
+  ENOMEM: 'The system is out of memory: stop other programs, then try again.',
+  EAGAIN: 'This user may have reached the limit on processes and threads; ulimit -u shows it.',
+  ENOENT: 'Check the path: the file or one of its directories does not exist, or was moved.',
+  ENOTDIR: 'Check the path: one of its parts is not a directory.',
+  EISDIR: 'Name a file: that path is a directory.',
   ENAMETOOLONG: 'Use a shorter path.',
-  ELOOP: 'Look at the path: its symbolic links lead in a circle.',
+  ELOOP: 'Check the path: its symbolic links form a loop.',
 };
 
 /** Whether a call failed for want of room, on the disk or within a quota. */

@@ -131,11 +131,15 @@ function readBytes(options: ReadTomlOptions, name: string): Uint8Array {
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', `${name} does not exist`, suggestions);
   }
   if (status.kind !== 'file') {
-    throw new OmnikvError('OMNIKV_INVALID_CONFIG', `${name} is not a file`);
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', `${name} is not a file`, {
+      suggestions: [`Replace ${name} with a TOML file.`],
+    });
   }
   if (status.sizeBytes > MAX_FILE_BYTES) {
     const size = `${status.sizeBytes} bytes long; at most ${MAX_FILE_BYTES} are allowed`;
-    throw new OmnikvError('OMNIKV_INVALID_CONFIG', `${name} is ${size}`);
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', `${name} is ${size}`, {
+      suggestions: [`Check that ${name} is the configuration file, and shorten it.`],
+    });
   }
   return bytes;
 }

@@ -35,7 +35,9 @@ export function ensureDirectory(fileSystem: FileSystem, path: string): void {
     const status = fileSystem.status(path);
     if (status?.kind === 'directory') return;
     if (status !== undefined) {
-      throw new OmnikvError('OMNIKV_IO', `${path} is in the way: it is not a directory`);
+      throw new OmnikvError('OMNIKV_IO', `${path} is in the way: it is not a directory`, {
+        suggestions: ['Move that file away, then try again.'],
+      });
     }
     if (dirname(path) !== path) ensureDirectory(fileSystem, dirname(path));
     try {

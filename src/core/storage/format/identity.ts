@@ -32,12 +32,15 @@ export function normalizeClusterId(text: string): string {
   throw new OmnikvError(
     'OMNIKV_INVALID_CONFIG',
     `the cluster id "${text}" is not 32 hexadecimal digits`,
+    { suggestions: ["Pass 16 random bytes in hex: randomBytes(16).toString('hex')."] },
   );
 }
 
 export function checkPid(pid: number): void {
   if (Number.isInteger(pid) && pid >= 1 && pid <= MAX_PID) return;
-  throw new OmnikvError('OMNIKV_INVALID_CONFIG', `pid ${pid} is not from 1 to ${MAX_PID}`);
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', `pid ${pid} is not from 1 to ${MAX_PID}`, {
+    suggestions: ['Pass the pid of the OmniPaxosConfig that uses this storage.'],
+  });
 }
 
 /** 64 bits of the dirId, which is random already: one half XOR the other. */
