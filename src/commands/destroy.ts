@@ -2,10 +2,13 @@
  * omnikv destroy: stops a cluster and removes what omnikv made. It never asks: --yes is the answer.
  */
 
+import { resolve } from 'node:path';
+
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { destroyCluster } from '../core/cluster/index.js';
+import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { destroyCluster, finishDestroy, type DestroyReport } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
+import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Destroy extends ClusterCommand {
   static override summary = 'Stop the cluster and remove it with all its data.';
@@ -17,6 +20,13 @@ export default class Destroy extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Destroy);
+    checkDirectoryFlag(flags);
+    const named = resolve(flags.dir ?? workingDirectory());
+    const finished = flags.yes ? await finishDestroy(named) : undefined;
+    if (finished !== undefined) {
+      this.#render(named, finished);
+      return;
+    }
     const cluster = this.findCluster(flags);
     const directory = cluster.layout.directory;
     if (!flags.yes) {
@@ -29,6 +39,10 @@ export default class Destroy extends ClusterCommand {
     const report = await this.step('destroying the cluster', async (onStep) => {
       return await destroyCluster(cluster, { onStep });
     });
+    this.#render(directory, report);
+  }
+
+  #render(directory: string, report: DestroyReport): void {
     for (const path of report.keptPaths) this.output.note(`kept, not made by omnikv: ${path}`);
     for (const path of report.setAsidePaths) {
       this.output.note(`kept, moved aside earlier: ${path}; remove it if nobody needs it`);

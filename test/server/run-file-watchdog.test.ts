@@ -1,4 +1,4 @@
-/** S12: what vanishes around a node that runs, look by look. */
+/** S12: what vanishes around a node that runs, check by check. */
 
 import {
   existsSync,
@@ -24,10 +24,10 @@ import { memoryLogger, type LogLine } from '../transport/fixtures.js';
 const workingDirectory = process.cwd();
 let root: string;
 let layout: ClusterLayout;
-let keeper: RunFileWatchdog;
+let watchdog: RunFileWatchdog;
 let lines: LogLine[];
 let ends: string[];
-/** Where the node listens: as the keeper has told it. */
+/** Where the node listens: as the watchdog has told it. */
 let listensAt: string;
 
 beforeEach(() => {
@@ -43,7 +43,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  keeper.stop();
+  watchdog.stop();
   process.chdir(workingDirectory);
   rmSync(root, { recursive: true, force: true });
 });
@@ -56,8 +56,12 @@ function make(): void {
   const identity = { pid: 1, osPid: 4_242, startTime: 17, bootId: 'boot', dirId: 'x' };
   const rest = { dataIdentity: '', startedAt: '', version: '', configDigest: '' };
   runDirectory.writeRunFile({ ...identity, ...rest });
-  keeper = new RunFileWatchdog({
-    ...{ layout, pid: 1, fileSystem, scheduler, runDirectory },
+  watchdog = new RunFileWatchdog({
+    layout,
+    pid: 1,
+    fileSystem,
+    scheduler,
+    runDirectory,
     logger: memoryLogger(lines),
     socketServer: {
       isAt: (path) => path === listensAt,
@@ -81,22 +85,27 @@ describe('data under a node', () => {
       writeFileSync(`${data()}/IDENTITY`, 'x');
     },
   };
-  it.each(Object.entries(losses))('that was %s ends it, at the second look', async (_how, lose) => {
-    await keeper.look();
-    lose();
-    await keeper.look();
-    expect(ends).toEqual([]);
-    await keeper.look();
-    expect(ends).toEqual(['OMNIKV_DATA_MISSING']);
-  });
+  it.each(Object.entries(losses))(
+    'that was %s ends it, at the second check',
+    async (_how, lose) => {
+      await watchdog.check();
+      lose();
+      await watchdog.check();
+      expect(ends).toEqual([]);
+      await watchdog.check();
+      expect(ends).toEqual(['OMNIKV_DATA_MISSING']);
+    },
+  );
 
   it('that is behind a link a moment later, or moves with its cluster, is still there', async () => {
+    layout = new ClusterLayout({ directory: layout.directory, fileSystem, isRelative: true });
+    make();
     renameSync(data(), join(root, 'elsewhere'));
-    await keeper.look();
+    await watchdog.check();
     renameSync(join(root, 'elsewhere'), data());
-    await keeper.look();
+    await watchdog.check();
     renameSync(layout.directory, join(root, 'moved'));
-    for (let look = 0; look < 3; look++) await keeper.look();
+    for (let count = 0; count < 3; count++) await watchdog.check();
     expect(ends).toEqual([]);
     expect(existsSync(layout.directory)).toBe(false);
   });
@@ -110,7 +119,7 @@ describe('files in run/', () => {
       () => rmSync(layout.runDirectory, { recursive: true }),
     ]) {
       damage();
-      await keeper.look();
+      await watchdog.check();
       expect(readFileSync(layout.runFile(1), 'utf8')).toBe(before);
     }
     expect(lines.map(({ event }) => event)).toEqual(['run-file-restored', 'run-file-restored']);
@@ -122,27 +131,27 @@ describe('files in run/', () => {
     };
     for (const name of ['a', 'b']) {
       point(join(root, name));
-      await keeper.look();
-      await keeper.look();
-      expect([listensAt, keeper.endpointOf(2).path]).toEqual([
+      await watchdog.check();
+      await watchdog.check();
+      expect([listensAt, watchdog.endpointOf(2).path]).toEqual([
         join(root, name, 'node1.sock'),
         join(root, name, 'node2.sock'),
       ]);
     }
     const text = readFileSync(layout.socketPointerFile, 'utf8');
     rmSync(layout.socketPointerFile);
-    await keeper.look();
+    await watchdog.check();
     expect(readFileSync(layout.socketPointerFile, 'utf8')).toBe(text);
     point(join(root, 'missing', 'c'));
-    for (let look = 0; look < 4; look++) await keeper.look();
+    for (let count = 0; count < 4; count++) await watchdog.check();
     expect(lines.filter(({ event }) => event === 'place-not-restored')).toHaveLength(1);
     expect(listensAt).toBe(join(root, 'b', 'node1.sock'));
   });
 
   it('are left alone once it stops', async () => {
-    keeper.stop();
+    watchdog.stop();
     rmSync(layout.runDirectory, { recursive: true });
-    await keeper.look();
+    await watchdog.check();
     expect(existsSync(layout.runDirectory)).toBe(false);
   });
 });

@@ -352,6 +352,15 @@ describe('D19: the disk reserve', () => {
     await log.close();
   });
 
+  it('a failed query for free space is not taken for a full disk', async () => {
+    const bench = new StorageBench();
+    const log = await bench.create();
+    bench.fileSystem.fault = ({ kind }) => (kind === 'freeBytes' ? 'ENOENT' : undefined);
+    bench.scheduler.fire(1_000);
+    expect(log.diskRoom()).toBe('enough');
+    await log.close();
+  });
+
   it('a full disk while the spare is made stops nothing; it is made when there is room', async () => {
     const bench = new StorageBench();
     bench.fileSystem.fault = ({ kind, path }) =>

@@ -12,6 +12,7 @@ import { nearest } from '../terminal/edit-distance.js';
 import { OTHER_FLAGS } from './other-words.js';
 import { printable } from '../../core/text.js';
 import { quoteForMessage } from '../terminal/output.js';
+import { withOwnerAdvice } from '../../core/platform/node/ownership.js';
 
 /** What is known of the command whose arguments were wrong. */
 export interface CommandFacts {
@@ -25,7 +26,9 @@ export interface CommandFacts {
 const NO_COMMAND: CommandFacts = { command: '', flags: [] };
 
 export function toOmnikvError(thrown: unknown, facts: CommandFacts = NO_COMMAND): OmnikvError {
-  if (thrown instanceof OmnikvError) return withNode(withoutParserNoise(thrown, facts));
+  if (thrown instanceof OmnikvError) {
+    return withOwnerAdvice(withNode(withoutParserNoise(thrown, facts)));
+  }
   if (!(thrown instanceof Error)) {
     return new OmnikvError('OMNIKV_INTERNAL', `something was thrown: ${String(thrown)}`);
   }
@@ -40,7 +43,7 @@ export function toOmnikvError(thrown: unknown, facts: CommandFacts = NO_COMMAND)
         cause: thrown,
       });
     }
-    return systemError(thrown);
+    return withOwnerAdvice(systemError(thrown));
   }
   return new OmnikvError('OMNIKV_INTERNAL', `${thrown.name}: ${thrown.message}`, { cause: thrown });
 }

@@ -2,9 +2,13 @@
  * Removes a cluster: what init and the nodes made, and nothing else.
  *
  * All of it, or none: what cannot be removed is found before the first node is stopped. What
- * somebody else put there stays; `init --force` moves the remains of an interrupted destroy aside.
+ * somebody else put there stays. `finishDestroy` completes a destroy that was interrupted.
  */
 
+import { existsSync } from 'node:fs';
+
+import { ClusterLayout } from '../config/cluster-layout.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { withCliLock } from './directory/cli-lock.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
 import { reading, removeIfEmpty } from './directory/cluster-files.js';
@@ -32,7 +36,7 @@ export async function destroyCluster(
   checkRemoval(await planRemoval(cluster));
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(cluster));
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
-  const keptPaths = await withCliLock(cluster, options, async () => {
+  const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     // Another destroy was faster.
     if (cluster.fileSystem.status(layout.clusterFile) === undefined) return [];
     await refuseStarted(cluster);
@@ -46,6 +50,21 @@ export async function destroyCluster(
   removeIfEmpty(layout.runDirectory);
   const stoppedCount = stopped.nodes.filter((node) => node.outcome !== 'alreadyDown').length;
   return { stoppedCount, keptPaths, setAsidePaths };
+}
+
+/** Undefined if no destroy was interrupted in this directory. Its nodes were stopped before it began to remove files. */
+export async function finishDestroy(directory: string): Promise<DestroyReport | undefined> {
+  const fileSystem = nodeFileSystem;
+  const layout = new ClusterLayout({ directory, fileSystem });
+  const remains = { layout, fileSystem, pids: [] };
+  const isInterrupted = () => existsSync(layout.destroyedFile) && !existsSync(layout.clusterFile);
+  if (!isInterrupted()) return undefined;
+  const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(remains));
+  const keptPaths = await withCliLock(remains, { anyUser: true }, async () => {
+    return isInterrupted() ? removeAll(remains, await planRemoval(remains)) : [];
+  });
+  removeIfEmpty(layout.runDirectory);
+  return { stoppedCount: 0, keptPaths, setAsidePaths };
 }
 
 /** The lock was free while nodes stopped: somebody may have started some, or made another cluster here. */

@@ -9,15 +9,11 @@
 import { rmSync } from 'node:fs';
 
 import { ClusterLayout } from '../config/cluster-layout.js';
-import { OmnikvError } from '../errors.js';
 import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
 import { systemError } from '../system-error.js';
-import { signalProcess, waitUntilGone } from './processes/node-process.js';
 import { processesStartedIn } from './processes/process-search.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
-
-/** After SIGKILL only a disk that hangs keeps a process. */
-const KILL_PATIENCE_MS = 5_000;
+import { killProcesses } from './processes/stop-nodes.js';
 
 /** `keep` leaves the files. */
 export async function discardCluster(
@@ -25,13 +21,7 @@ export async function discardCluster(
   files: 'remove' | 'keep' = 'remove',
 ): Promise<void> {
   const cluster = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
-  const processes = await processesStartedIn(cluster);
-  await Promise.all(processes.map((identity) => signalProcess(identity, 'SIGKILL')));
-  for (const identity of processes) {
-    if (await waitUntilGone(identity, KILL_PATIENCE_MS)) continue;
-    const message = `process ${identity.osPid} was killed and has not ended: it waits for a disk`;
-    throw new OmnikvError('OMNIKV_IO', message);
-  }
+  await killProcesses(await processesStartedIn(cluster));
   removeSocketDirectory(cluster);
   if (files === 'keep') return;
   try {

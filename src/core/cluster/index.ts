@@ -6,7 +6,7 @@
 
 export { CHAOS_KINDS, parseChaosKinds } from './chaos-draws.js';
 export { runChaos, type ChaosAction, type ChaosReport } from './chaos.js';
-export { destroyCluster } from './destroy-cluster.js';
+export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-cluster.js';
 export { connectToCluster } from './directory/connect-to-cluster.js';
 export { findCluster, type Cluster, type ClusterEnvironment } from './directory/find-cluster.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';

@@ -28,9 +28,13 @@ import {
   writeFileAtomically,
   writing,
 } from './directory/cluster-files.js';
-import type { Cluster, ClusterEnvironment } from './directory/find-cluster.js';
+import {
+  interruptedDestroy,
+  type Cluster,
+  type ClusterEnvironment,
+} from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
-import { inspectNode, isLive } from './processes/node-process.js';
+import { forgetNode, inspectNode, isLive } from './processes/node-process.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
 
 export const DEFAULT_INIT_NODES = 3;
@@ -78,7 +82,7 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
   const cluster: Cluster = { layout, clusterId, pids, environment, fileSystem };
   // Seen before anything is made: a refused init leaves no trace.
   if (options.mode === 'new') refuseExisting(cluster, typed);
-  return await withCliLock(cluster, {}, async () => {
+  return await withCliLock(cluster, { anyUser: options.mode === 'new' }, async () => {
     if (options.mode === 'new') refuseExisting(cluster, typed);
     const movedTo = options.mode === 'replace' ? await replaceExisting(cluster) : undefined;
     await build(cluster, options).catch((error: unknown) => {
@@ -118,6 +122,8 @@ async function build(
   await prepareSocketDirectory(cluster, { isAnyNodeRunning: false });
   // The faults of an earlier cluster are not those of this one.
   removeIfThere(fileSystem, layout.linksFile);
+  removeIfThere(fileSystem, layout.destroyedFile);
+  for (const pid of pids) forgetNode(cluster, pid);
   for (const pid of pids) {
     const path = layout.nodeDataDirectory(pid);
     const identity = { clusterId, pid };
@@ -160,6 +166,8 @@ function refuseExisting(
     });
   }
   if (found.length === 0) return;
+  if (fileSystem.status(layout.destroyedFile))
+    throw interruptedDestroy(layout, 'OMNIKV_CLUSTER_EXISTS');
   throw new OmnikvError(
     'OMNIKV_CLUSTER_EXISTS',
     `${layout.directory} holds ${found.join(', ')}, of an earlier cluster or of an init that did not finish`,

@@ -10,15 +10,10 @@ import { renderNodeFile } from '../config/templates.js';
 import { membershipOf, type Configuration } from '../membership.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { createJoiningDirectory, readMembershipFile } from '../storage/index.js';
-import {
-  listIfThere,
-  removeIfThere,
-  writeFileAtomically,
-  writing,
-} from './directory/cluster-files.js';
+import { listIfThere, writeFileAtomically, writing } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
-import { forgetRunFile } from './processes/node-process.js';
+import { forgetNode } from './processes/node-process.js';
 import { standingOf } from '../admin/nodes/current-members.js';
 import type { NodeProvisioner } from '../admin/members/change-members.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
@@ -27,6 +22,7 @@ import { machine } from '../platform/machine.js';
 import { withCliLock } from './directory/cli-lock.js';
 import { failureOf, launchNodes } from './processes/launch-nodes.js';
 import { stopNodes } from './processes/stop-nodes.js';
+import { requireOwner } from '../platform/node/ownership.js';
 
 export function localProvisioner(cluster: Cluster, onStep?: OnStep): NodeProvisioner {
   return {
@@ -52,7 +48,8 @@ export function localProvisioner(cluster: Cluster, onStep?: OnStep): NodeProvisi
 }
 
 /** The kernel releases this lock when the process exits. */
-async function lockMembers({ layout }: Cluster) {
+async function lockMembers({ layout, pids }: Cluster) {
+  requireOwner(layout, pids);
   try {
     return await machine.guard.acquire(`members-${layout.identity}`);
   } catch (error) {
@@ -97,9 +94,7 @@ export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
 /** Gives where its data is now. The node must not run. */
 export function retireNode(cluster: Cluster, pid: number): string {
   const { fileSystem, layout } = cluster;
-  forgetRunFile(cluster, pid);
-  removeIfThere(fileSystem, layout.spawnFile(pid));
-  removeIfThere(fileSystem, layout.failureFile(pid));
+  forgetNode(cluster, pid);
   const isOwn = (name: string): boolean => name === `node${pid}` || name.startsWith(`node${pid}.`);
   const configNames = listIfThere(fileSystem, layout.configDirectory).filter(isOwn);
   return moveAside(cluster, configNames, isOwn);

@@ -31,7 +31,7 @@ export type RunningCluster =
 export async function runningClusters(options: StatusOptions): Promise<readonly RunningCluster[]> {
   const found = [...(await findNodesByDirectory())].sort(([a], [b]) => (a < b ? -1 : 1));
   return await Promise.all(
-    found.map(async ([directory, osPids]): Promise<RunningCluster> => {
+    found.map(async ([directory, processes]): Promise<RunningCluster> => {
       try {
         const cluster = openCluster({ directory });
         const { runningCount, nodes, leader } = await collectStatus(cluster, options);
@@ -40,7 +40,12 @@ export async function runningClusters(options: StatusOptions): Promise<readonly 
         return { kind: 'cluster', directory, clusterId, runningCount, nodeCount, leader };
       } catch (error) {
         if (!(error instanceof OmnikvError)) throw error;
-        return { kind: 'lost', directory, osPids, problem: error.message };
+        const osPids = processes.map(({ identity }) => identity.osPid);
+        // The working directory of a node follows a move, and its `--dir` does not.
+        const isMoved =
+          error.code === 'OMNIKV_NOT_A_CLUSTER' && processes.some(({ place }) => place.isCluster);
+        const moved = `${directory} was renamed or moved, and commands work in its new place`;
+        return { kind: 'lost', directory, osPids, problem: isMoved ? moved : error.message };
       }
     }),
   );

@@ -3,7 +3,7 @@
  *
  * Paths only: nothing here makes, changes or removes a file. Server, command line and tests all
  * take their paths from here. Sockets that cannot lie in `run/` (N2) lie in a short directory that
- * `run/sockets` names; `cluster/socket-directory.ts` makes it.
+ * `run/sockets` names; `cluster/directory/socket-directory.ts` makes it.
  */
 
 import { unixEndpoint, type Endpoints } from '../endpoint.js';
@@ -21,12 +21,19 @@ export interface ClusterLayoutOptions {
   /** The cluster directory, made absolute here. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
+  /**
+   * Only for a process whose working directory is the cluster directory. All paths are then relative,
+   * so they stay valid when the directory is renamed or moved.
+   */
+  readonly isRelative?: boolean;
 }
 
 export class ClusterLayout {
   readonly directory: string;
   /** The marker that the walk-up looks for. */
   readonly clusterFile: string;
+  /** `destroy` first renames the marker to this, so that the next one can finish its work. */
+  readonly destroyedFile: string;
   readonly configDirectory: string;
   readonly dataDirectory: string;
   readonly logDirectory: string;
@@ -38,20 +45,29 @@ export class ClusterLayout {
   readonly dashboardFile: string;
   /** The short directory, if sockets cannot lie in `run/`; see `socket-pointer.ts`. */
   readonly socketPointerFile: string;
+  readonly #root: string;
   readonly #fileSystem: FileSystem;
 
   constructor(options: ClusterLayoutOptions) {
     this.directory = resolve(options.directory);
-    this.configDirectory = join(this.directory, 'config');
+    this.#root = options.isRelative === true ? '.' : this.directory;
+    this.configDirectory = join(this.#root, 'config');
     this.clusterFile = join(this.configDirectory, 'cluster.toml');
-    this.dataDirectory = join(this.directory, 'data');
-    this.logDirectory = join(this.directory, 'logs');
-    this.runDirectory = join(this.directory, 'run');
+    this.destroyedFile = `${this.clusterFile}.destroyed`;
+    this.dataDirectory = join(this.#root, 'data');
+    this.logDirectory = join(this.#root, 'logs');
+    this.runDirectory = join(this.#root, 'run');
     this.cliLockFile = join(this.runDirectory, 'cli.lock');
     this.linksFile = join(this.runDirectory, 'links.json');
     this.dashboardFile = join(this.runDirectory, 'dashboard.json');
     this.socketPointerFile = join(this.runDirectory, 'sockets');
     this.#fileSystem = options.fileSystem;
+  }
+
+  /** An absolute path in the form of this layout: relative, if it is inside a relative layout. */
+  localPath(path: string): string {
+    const prefix = `${this.directory}/`;
+    return path.startsWith(prefix) ? join(this.#root, path.slice(prefix.length)) : path;
   }
 
   nodeConfigFile(pid: number): string {
@@ -102,13 +118,13 @@ export class ClusterLayout {
 
   /** True if the paths of sockets under `run/` are short enough, for any pid. */
   get hasShortRunDirectory(): boolean {
-    const longest = join(this.runDirectory, socketName(MAX_PID));
+    const longest = join(this.directory, 'run', socketName(MAX_PID));
     return Buffer.byteLength(longest) <= MAX_SOCKET_PATH_BYTES;
   }
 
   /** `dev:inode` of the cluster directory, which a copy does not share; undefined: it is gone. */
   get identity(): string | undefined {
-    return this.#fileSystem.status(this.directory)?.identity;
+    return this.#fileSystem.status(this.#root)?.identity;
   }
 
   /** Read anew at each call: a start may have moved it. `OMNIKV_UNREACHABLE` before the first. */

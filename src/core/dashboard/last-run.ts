@@ -14,6 +14,7 @@ import {
 import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { machine } from '../platform/machine.js';
 import type { ProcessIdentity } from '../platform/ports/processes.js';
+import { otherOwnerOf } from '../platform/node/ownership.js';
 
 export interface LastRun {
   readonly port: number;
@@ -40,6 +41,8 @@ export async function readLastRun(
 export function writeLastRun(cluster: Cluster, run: LastRun): void {
   const { fileSystem, layout } = cluster;
   if (fileSystem.status(layout.clusterFile) === undefined) return;
+  // The owner's next dashboard could not read a file that root wrote.
+  if (otherOwnerOf(layout, cluster.pids) !== undefined) return;
   const stored: Stored = {
     ...run,
     ...machine.processes.current(),

@@ -5,10 +5,13 @@
  * and in the log, as far as that is possible; then the process exits with the status of the error.
  */
 
+import { realpathSync } from 'node:fs';
+
 import { AssertionError } from '../assert.js';
 import { EXIT, OmnikvError, reasonOf } from '../errors.js';
 import { systemError } from '../system-error.js';
 import type { FailureFile } from '../config/run-file.js';
+import { withOwnerAdvice } from '../platform/node/ownership.js';
 
 /** Errors of system calls carry these names; see errno(3). */
 const ERRNO = /^E[A-Z0-9]+$/;
@@ -21,8 +24,24 @@ export interface FatalSinks {
 
 /** What an error means to the command that started the node. */
 export function toFailure(error: unknown): FailureFile {
-  const { code, message, exit, suggestions } = toOmnikvError(error);
-  return { code, message, exit, suggestions };
+  const { code, message, exit, suggestions } = withOwnerAdvice(toOmnikvError(error));
+  return {
+    code,
+    message: withFullPaths(message),
+    exit,
+    suggestions: suggestions.map(withFullPaths),
+  };
+}
+
+/** A node uses paths relative to its cluster directory, and the user may be anywhere. */
+function withFullPaths(text: string): string {
+  return text.replaceAll(/(?<![\w/.-])(?:data|logs|run)(?=\/node\d)/g, (folder) => {
+    try {
+      return `${realpathSync.native('.')}/${folder}`;
+    } catch {
+      return folder;
+    }
+  });
 }
 
 function toOmnikvError(error: unknown): OmnikvError {

@@ -20,6 +20,7 @@ import { FatalHandler } from './fatal.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
 import { readVersion } from './version.js';
+import { requireOwner } from '../platform/node/ownership.js';
 
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
@@ -38,7 +39,9 @@ async function run(): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid } = args;
   const fileSystem = nodeFileSystem;
-  const layout = new ClusterLayout({ directory, fileSystem });
+  const isRelative = fileSystem.status('.')?.identity === fileSystem.status(directory)?.identity;
+  const layout = new ClusterLayout({ directory, fileSystem, isRelative });
+  requireOwner(layout, [pid]);
   // A node in the foreground does not outlive the command that shows it (S4).
   if (args.hasParentChannel) {
     process.on('disconnect', () => {
@@ -50,7 +53,7 @@ async function run(): Promise<void> {
   checkOpenFileLimit();
   const { clusterId } = readClusterConfig({ fileSystem, path: layout.clusterFile });
   const config = loadNodeConfig({ fileSystem, layout, pid });
-  logger = new FileLogger({ path: config.loggerFile, base: { node: pid } });
+  logger = new FileLogger({ path: layout.localPath(config.loggerFile), base: { node: pid } });
   const version = readVersion();
   logger.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
   const node = await ServerNode.open({

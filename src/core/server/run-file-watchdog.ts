@@ -1,17 +1,17 @@
 /**
- * Keeps the node where others look for it (S12).
+ * Keeps the node where commands look for it (S12).
  *
- * Files in `run/` can vanish while a node runs: removed by hand, by a job that tidies /tmp, or at
- * the end of a login. Twice a second the keeper looks, and makes again what has gone: the run file,
- * the socket, the file that names the sockets' directory. If a command has moved the sockets, it
- * follows that file.
+ * Files in `run/` can vanish while a node runs: a user removes them, a job cleans /tmp, or a login
+ * ends. Twice a second the watchdog recreates what is missing: the run file, the socket, and the file
+ * that names the socket directory. If a command has moved the sockets, it follows that file.
  *
- * Data cannot be made again. If the data directory has gone or was exchanged, the node ends, or it
- * would acknowledge writes that nobody finds later.
+ * Data cannot be recreated. If the data directory is gone or was replaced, the node exits, because
+ * it would otherwise acknowledge writes that are lost. A node with a relative layout is not affected
+ * when the whole cluster directory moves.
  */
 
 import { stat } from 'node:fs/promises';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 
 import { type ClusterLayout, socketName } from '../config/cluster-layout.js';
 import { unixEndpoint, type Endpoint } from '../endpoint.js';
@@ -39,9 +39,9 @@ export class RunFileWatchdog {
   readonly #clusterIdentity: string | undefined;
   readonly #dataIdentity: string | undefined;
   #socketDirectory: string;
-  /** What was missing at the last look. It gets a second chance, as a rename takes a moment. */
+  /** What was missing at the last check. It gets a second chance, as a rename takes a moment. */
   #missed: { readonly data: boolean; readonly socket: boolean } = { data: false, socket: false };
-  /** Logged once, not at each look. */
+  /** Logged once, not at each check. */
   #lastProblem = '';
   #timer: Timer | undefined;
   #isStopped = false;
@@ -63,7 +63,7 @@ export class RunFileWatchdog {
   start(): void {
     if (this.#isStopped) return;
     this.#timer = this.#options.scheduler.after(PLACE_LOOK_MS, () => {
-      void this.look().then(() => this.start());
+      void this.check().then(() => this.start());
     });
   }
 
@@ -74,7 +74,7 @@ export class RunFileWatchdog {
   }
 
   /** Never rejects: what cannot be made now is tried again. */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { layout, logger } = this.#options;
     // If the disk hangs, these calls wait on a thread and not in the event loop (R8). The
     // synchronous ones below then find everything in memory.
@@ -82,11 +82,11 @@ export class RunFileWatchdog {
     await Promise.allSettled(paths.map((path) => stat(path)));
     if (this.#isStopped) return;
     try {
-      this.#lookAtData();
+      this.#checkData();
       // Moved or removed as a whole: nothing is made again under its old name.
       if (layout.identity !== this.#clusterIdentity) return;
       if (this.#options.runDirectory.restoreRunFile()) logger.warn('run-file-restored');
-      await this.#lookAtSocket();
+      await this.#checkSocket();
       this.#lastProblem = '';
     } catch (error) {
       const problem = String(error);
@@ -95,7 +95,7 @@ export class RunFileWatchdog {
     }
   }
 
-  #lookAtData(): void {
+  #checkData(): void {
     const problem = this.#dataProblem();
     const wasMissed = this.#missed.data;
     this.#missed = { ...this.#missed, data: problem !== undefined };
@@ -106,20 +106,16 @@ export class RunFileWatchdog {
   }
 
   #dataProblem(): string | undefined {
-    const { fileSystem, layout } = this.#options;
+    const { fileSystem } = this.#options;
     const path = this.#dataPath;
     const identity = fileSystem.status(path)?.identity;
-    if (identity === undefined) {
-      // The working directory of a node moves with its cluster.
-      const moved = fileSystem.status(relative(layout.directory, path))?.identity;
-      return moved === this.#dataIdentity ? undefined : `${path} was removed`;
-    }
+    if (identity === undefined) return `${path} was moved or removed`;
     if (identity !== this.#dataIdentity) return `${path} was exchanged`;
     const isKnown = fileSystem.status(`${path}/IDENTITY`) !== undefined;
     return isKnown ? undefined : `${path} was emptied`;
   }
 
-  async #lookAtSocket(): Promise<void> {
+  async #checkSocket(): Promise<void> {
     const { layout, pid, logger, socketServer } = this.#options;
     const directory = this.#findSocketDirectory();
     this.#socketDirectory = directory;

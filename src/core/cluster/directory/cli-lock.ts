@@ -7,6 +7,7 @@
  */
 
 import { statSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { encodeRunDirectoryFile, parseSpawnFile } from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
@@ -16,12 +17,14 @@ import { isOutOfSpace, systemError } from '../../system-error.js';
 import {
   ensureDirectory,
   hasCode,
+  listIfThere,
   readIfThere,
   removeIfThere,
   writeFileAtomically,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
+import { otherOwnerOf, requireOwner } from '../../platform/node/ownership.js';
 
 /** A holder that does not renew its lock loses it, whatever became of it. */
 export const LOCK_STALE_MS = 10_000;
@@ -29,26 +32,36 @@ const LOCK_UPDATE_MS = 2_000;
 const LOCK_WAIT_MS = 5_000;
 const LOCK_POLL_MS = 25;
 const SHOW_WAIT_AFTER_MS = 300;
+/** Temporary names contain the id of the process that created them. */
+const LEFTOVER = /^(?:.+\.(?:json|toml)|sockets)\.(\d+)\.tmp$|^probe(\d+)\.sock$/;
 
-type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
+type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem' | 'pids'>;
 
 export interface CliLockOptions {
   /** How long to wait for a holder that lives. */
   readonly lockWaitMs?: number | undefined;
   /** For work that starts nodes: on a full disk it is refused before a node was stopped for it. */
   readonly needsSpace?: boolean | undefined;
+  /** The work creates no file, so root may do it in the cluster of another user. */
+  readonly anyUser?: boolean | undefined;
   readonly onStep?: OnStep | undefined;
 }
 
-/** Throws `OMNIKV_CLUSTER_BUSY`. */
+/** Throws `OMNIKV_CLUSTER_BUSY` or `OMNIKV_WRONG_USER`. */
 export async function withCliLock<Result>(
   cluster: LockedCluster,
   options: CliLockOptions,
   work: () => Promise<Result> | Result,
 ): Promise<Result> {
-  ensureDirectory(cluster.fileSystem, cluster.layout.runDirectory);
+  const { fileSystem, layout, pids } = cluster;
+  if (options.anyUser !== true || options.needsSpace === true) requireOwner(layout, pids);
+  // A `run/` that another user created would be closed to the owner.
+  const hasRunDirectory = fileSystem.status(layout.runDirectory) !== undefined;
+  if (!hasRunDirectory && otherOwnerOf(layout, pids) !== undefined) return await work();
+  ensureDirectory(fileSystem, layout.runDirectory);
   const release = await acquire(cluster, options);
   try {
+    removeLeftovers(cluster);
     writeHolder(cluster, options);
     return await work();
   } finally {
@@ -122,9 +135,9 @@ function expireLockOfDead({ layout }: LockedCluster): void {
     const longAgo = new Date(nowEpochMs - 2 * LOCK_STALE_MS);
     utimesSync(layout.cliLockFile, longAgo, longAgo);
   } catch (error) {
-    // Given back or taken over meanwhile.
-    if (!hasCode(error, 'ENOENT'))
-      throw systemError(error, `${layout.cliLockFile} cannot be renewed`);
+    // The lock was released meanwhile, or it is another user's and has to go stale by itself.
+    if (hasCode(error, 'ENOENT') || hasCode(error, 'EPERM') || hasCode(error, 'EACCES')) return;
+    throw systemError(error, `${layout.cliLockFile} cannot be renewed`);
   }
 }
 
@@ -144,7 +157,36 @@ function canDoWithout(error: unknown, { needsSpace = false }: CliLockOptions): b
 }
 
 function readHolder(cluster: LockedCluster) {
-  return readIfThere(cluster.fileSystem, holderFile(cluster), parseSpawnFile);
+  try {
+    return readIfThere(cluster.fileSystem, holderFile(cluster), parseSpawnFile);
+  } catch (error) {
+    // The holder is a command of another user.
+    if (hasCode((error as Error).cause, 'EACCES')) return undefined;
+    throw error;
+  }
+}
+
+/** Removes the temporary files of processes that were killed while they wrote them. */
+function removeLeftovers({ fileSystem, layout }: LockedCluster): void {
+  for (const directory of [layout.runDirectory, layout.configDirectory]) {
+    try {
+      for (const name of listIfThere(fileSystem, directory)) {
+        const [, writer, prober] = LEFTOVER.exec(name) ?? [];
+        const osPid = writer ?? prober;
+        if (osPid !== undefined && !exists(Number(osPid))) fileSystem.remove(join(directory, name));
+      }
+    } catch {
+      // A leftover is harmless, and must not keep the command from its work.
+    }
+  }
+}
+
+function exists(osPid: number): boolean {
+  try {
+    return process.kill(osPid, 0);
+  } catch (error) {
+    return !hasCode(error, 'ESRCH');
+  }
 }
 
 function holderFile(cluster: LockedCluster): string {

@@ -4,11 +4,12 @@
  * Light on purpose: every put and get comes through here. It reads `config/` and changes nothing.
  */
 
+import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 import { readClusterConfig } from '../../config/cluster-config.js';
 import { ClusterLayout } from '../../config/cluster-layout.js';
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError, type ErrorId } from '../../errors.js';
 import { nodeFileSystem } from '../../platform/node/node-file-system.js';
 import type { FileSystem } from '../../platform/ports/index.js';
 import { socketSurroundings, workingDirectory } from '../../platform/surroundings.js';
@@ -87,19 +88,40 @@ function findDirectory(options: FindClusterOptions, fileSystem: FileSystem): str
   if (options.directory !== undefined) {
     const directory = resolve(from, options.directory);
     if (isCluster(directory, { from: directory, fileSystem })) return directory;
-    throw new OmnikvError(
-      'OMNIKV_NOT_A_CLUSTER',
-      `${directory} is not a cluster: it has no config/cluster.toml`,
-    );
+    const why = existsSync(directory) ? 'it has no config/cluster.toml' : 'it does not exist';
+    throw notACluster(directory, `${directory} is not a cluster: ${why}`);
   }
   for (let directory = from; ; directory = dirname(directory)) {
     if (isCluster(directory, { from, fileSystem })) return directory;
     if (directory === dirname(directory)) break;
   }
-  throw new OmnikvError(
-    'OMNIKV_NOT_A_CLUSTER',
+  throw notACluster(
+    from,
     `neither ${from} nor a directory above it is a cluster (config/cluster.toml)`,
   );
+}
+
+/** Also names what an interrupted command has left in the directory. */
+function notACluster(directory: string, message: string): OmnikvError {
+  const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
+  if (existsSync(layout.destroyedFile)) return interruptedDestroy(layout, 'OMNIKV_NOT_A_CLUSTER');
+  if (![layout.nodeConfigFile(1), layout.nodeDataDirectory(1)].some((path) => existsSync(path))) {
+    return new OmnikvError('OMNIKV_NOT_A_CLUSTER', message);
+  }
+  const remains =
+    'it holds files of nodes, so an init or restore was interrupted, or that file was lost';
+  return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; ${remains}`, {
+    suggestions: [
+      'If config/cluster.toml was lost, put it back.',
+      'omnikv init --force moves the files aside and creates a new cluster.',
+    ],
+  });
+}
+
+export function interruptedDestroy({ directory }: ClusterLayout, code: ErrorId): OmnikvError {
+  return new OmnikvError(code, `${directory} holds the remains of an interrupted omnikv destroy`, {
+    suggestions: ['omnikv destroy --yes'],
+  });
 }
 
 /** Throws `OMNIKV_IO` if `directory` is `from`, and may not be searched: it may be the cluster of another user. */

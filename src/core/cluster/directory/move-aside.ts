@@ -76,7 +76,10 @@ export function isSetAside(path: string): boolean {
 }
 
 /** Data that was moved aside, whenever that was: nothing removes it but a person. */
-export function listSetAside({ layout, fileSystem }: Cluster): readonly string[] {
+export function listSetAside({
+  layout,
+  fileSystem,
+}: Pick<Cluster, 'layout' | 'fileSystem'>): readonly string[] {
   const data = placeOf(layout.dataDirectory);
   const prefix = `${basename(data)}.`;
   const beside = listIfThere(fileSystem, dirname(data)).filter(

@@ -17,18 +17,21 @@ import {
   refuseLostLink,
   removeIfEmpty,
   removeIfThere,
+  writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
 import { isSetAside } from './move-aside.js';
 
+type Remains = Pick<Cluster, 'layout' | 'fileSystem'>;
+
 export interface RemovalPlan {
-  /** The marker of the cluster comes first: a destroy that is interrupted leaves no half cluster. */
+  /** The marker of the cluster comes first, if it is still there. */
   readonly files: readonly string[];
   /** Each after what lies in it. */
   readonly directories: readonly string[];
 }
 
-export async function planRemoval({ layout, fileSystem }: Cluster): Promise<RemovalPlan> {
+export async function planRemoval({ layout, fileSystem }: Remains): Promise<RemovalPlan> {
   const { listDataDirectory } = await import('../../storage/index.js');
   const { configDirectory, dataDirectory, logDirectory, runDirectory } = layout;
   const named = (directory: string, pattern: RegExp) => {
@@ -74,9 +77,16 @@ export function checkRemoval(plan: RemovalPlan): void {
 }
 
 /** Gives what stays because somebody else has put it there. */
-export function removeAll({ layout, fileSystem }: Cluster, plan: RemovalPlan): readonly string[] {
+export function removeAll({ layout, fileSystem }: Remains, plan: RemovalPlan): readonly string[] {
+  const { clusterFile, destroyedFile } = layout;
+  // From here on the directory is no cluster, so an interruption leaves nothing that could start.
+  if (plan.files.includes(clusterFile)) {
+    writing(clusterFile, () => fileSystem.rename(clusterFile, destroyedFile));
+  }
   for (const path of plan.files) removeIfThere(fileSystem, path);
   for (const directory of plan.directories) removeIfEmpty(directory);
+  removeIfThere(fileSystem, destroyedFile);
+  removeIfEmpty(layout.configDirectory);
   const left = plan.directories.flatMap((directory) => {
     const isThere = lstatOf(directory) !== undefined;
     return (isThere ? listIfThere(fileSystem, directory) : []).map((name) => join(directory, name));

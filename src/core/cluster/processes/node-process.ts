@@ -14,7 +14,7 @@ import type { LivingProcess, ProcessIdentity } from '../../platform/ports/proces
 import { hasCode, readIfThere, removeIfThere } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { untilChanged } from '../directory/file-cache.js';
-import { isStartedIn, judgeHolder, searchProcess } from './process-search.js';
+import { isStartedIn, checkHolder, searchProcess } from './process-search.js';
 
 export type NodeProcess =
   | { readonly kind: 'down' }
@@ -41,6 +41,9 @@ export const STALE_ADVICE: readonly string[] = [
   `Who has them open: ${machine.holderCommand} (as root for all users)`,
 ];
 
+export const HUNG_DISK_ADVICE =
+  'Check the disk or network mount of the cluster (dmesg), and try again when it responds.';
+
 const STATE_POLL_MS = 5;
 
 export async function inspectNode(cluster: Cluster, pid: number): Promise<NodeProcess> {
@@ -57,7 +60,7 @@ export async function inspectNode(cluster: Cluster, pid: number): Promise<NodePr
   const found =
     starting === undefined
       ? await searchProcess(cluster, pid)
-      : await judgeHolder(cluster, pid, starting.osPid);
+      : await checkHolder(cluster, pid, starting.osPid);
   if (found === undefined) return starting ?? { kind: 'down' };
   if (found.kind === 'other') return { kind: 'stale', osPid: found.osPid, problem: found.problem };
   const node = { pid, runFile: undefined, kind: 'running' } as const;
@@ -170,6 +173,12 @@ export function forgetProcess(cluster: Cluster, pid: number, osPid: number): voi
   if (readRunFile(cluster, pid)?.osPid === osPid) removeIfThere(fileSystem, layout.runFile(pid));
   const spawned = readIfThere(fileSystem, layout.spawnFile(pid), parseSpawnFile);
   if (spawned?.osPid === osPid) removeIfThere(fileSystem, layout.spawnFile(pid));
+}
+
+/** Removes all that `run/` says about a node that no longer exists. */
+export function forgetNode({ fileSystem, layout }: Cluster, pid: number): void {
+  const paths = [layout.runFile(pid), layout.spawnFile(pid), layout.failureFile(pid)];
+  for (const path of paths) removeIfThere(fileSystem, path);
 }
 
 /** Removes the run file, whichever process it names. */

@@ -10,6 +10,7 @@ import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import {
+  HUNG_DISK_ADVICE,
   inspectNode,
   isLive,
   signalProcess,
@@ -40,7 +41,7 @@ const STOP_PATIENCE_MS = 5_000;
 
 /** Resolves when the processes stand still. Throws `OMNIKV_NODE_DOWN`. */
 export async function pauseNodes(cluster: Cluster, options: PauseOptions): Promise<PauseReport> {
-  return await withCliLock(cluster, options, async () => {
+  return await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     const found: (readonly [number, LiveProcess])[] = [];
     for (const pid of options.pids) found.push([pid, await findLive(cluster, pid)]);
     const nodes: PausedNode[] = [];
@@ -78,6 +79,7 @@ async function stop(pid: number, { identity, osPid }: LiveProcess): Promise<void
   throw new OmnikvError(
     'OMNIKV_IO',
     `node ${pid} (process ${osPid}) was told to stop and still runs: it waits for a disk`,
+    { suggestions: [HUNG_DISK_ADVICE] },
   );
 }
 

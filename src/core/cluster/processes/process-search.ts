@@ -28,7 +28,7 @@ export async function searchProcess(
   const held = await readHeld(cluster);
   if (held.isEmpty) return undefined;
   for (const node of await machine.processes.nodes()) {
-    const result = node.pid === pid ? judge(cluster, node, held) : undefined;
+    const result = node.pid === pid ? classify(cluster, node, held) : undefined;
     if (result !== undefined) return result;
   }
   const data = identityOf(cluster, path);
@@ -40,16 +40,16 @@ export async function searchProcess(
 }
 
 /** What a node's process is to this node, by the data that it holds; undefined: nothing. */
-export async function judgeHolder(
+export async function checkHolder(
   cluster: Cluster,
   pid: number,
   osPid: number,
 ): Promise<SearchResult | undefined> {
   const node = await machine.processes.nodeOf(osPid);
-  return node?.pid === pid ? judge(cluster, node, await readHeld(cluster)) : undefined;
+  return node?.pid === pid ? classify(cluster, node, await readHeld(cluster)) : undefined;
 }
 
-function judge(
+function classify(
   cluster: Cluster,
   node: NodeCommand,
   directories: HeldDirectories,
@@ -93,15 +93,16 @@ export async function processesStartedIn(
 }
 
 /** All nodes on this machine that we may look into, by the directory that each was started for. */
-export async function findNodesByDirectory(): Promise<ReadonlyMap<string, readonly number[]>> {
-  const found = new Map<string, readonly number[]>();
-  for (const { identity, directory, place } of await machine.processes.nodes()) {
+export async function findNodesByDirectory(): Promise<ReadonlyMap<string, readonly NodeCommand[]>> {
+  const found = new Map<string, readonly NodeCommand[]>();
+  for (const node of await machine.processes.nodes()) {
+    const { identity, directory, place } = node;
     const { osPid } = identity;
     if (directory === undefined) continue;
     // Other programs have such flags, too, and neither work in a cluster nor hold its data.
     const isOurs = place.isCluster || (await holdsData(osPid, directory));
     if (!isOurs) continue;
-    found.set(directory, [...(found.get(directory) ?? []), osPid]);
+    found.set(directory, [...(found.get(directory) ?? []), node]);
   }
   return found;
 }

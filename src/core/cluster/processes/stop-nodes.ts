@@ -12,6 +12,7 @@ import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import {
   forgetProcess,
+  HUNG_DISK_ADVICE,
   inspectNode,
   isLive,
   signalProcess,
@@ -19,6 +20,7 @@ import {
   waitUntilGone,
   type LiveProcess,
 } from './node-process.js';
+import type { ProcessIdentity } from '../../platform/ports/processes.js';
 
 export interface StopOptions {
   /** Already resolved. */
@@ -54,7 +56,7 @@ const KILL_PATIENCE_MS = 5_000;
 /** SIGTERM, then SIGKILL after the grace (S1). */
 export async function stopNodes(cluster: Cluster, options: StopOptions): Promise<StopReport> {
   const onStep = options.onStep ?? (() => undefined);
-  const targets = await withCliLock(cluster, options, async () => {
+  const targets = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     const found = await findTargets(cluster, options);
     options.onStopping?.();
     for (const { pid, process } of found) {
@@ -75,9 +77,9 @@ export async function stopNodes(cluster: Cluster, options: StopOptions): Promise
     }),
   );
   const hanging = outcomes.filter((outcome) => !outcome.isGone).map((outcome) => outcome.target);
-  await withCliLock(cluster, options, async () => {
+  await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     for (const { pid } of hanging) onStep(`node ${pid} did not stop in time and was killed`);
-    await kill(hanging);
+    await killProcesses(hanging.map(({ process }) => process.identity));
     for (const { pid, process } of targets) forgetProcess(cluster, pid, process.osPid);
   });
   return report(options, (pid) => {
@@ -89,9 +91,9 @@ export async function stopNodes(cluster: Cluster, options: StopOptions): Promise
 /** SIGKILL; resolves when the processes are gone. */
 export async function crashNodes(cluster: Cluster, options: StopOptions): Promise<StopReport> {
   const onStep = options.onStep ?? (() => undefined);
-  return await withCliLock(cluster, options, async () => {
+  return await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     const targets = await findTargets(cluster, options);
-    await kill(targets);
+    await killProcesses(targets.map(({ process }) => process.identity));
     for (const { pid, process } of targets) {
       forgetProcess(cluster, pid, process.osPid);
       onStep(`node ${pid} killed (process ${process.osPid})`);
@@ -113,14 +115,13 @@ async function findTargets(cluster: Cluster, options: StopOptions): Promise<read
   return targets;
 }
 
-async function kill(targets: readonly Target[]): Promise<void> {
-  await Promise.all(targets.map(({ process }) => signalProcess(process.identity, 'SIGKILL')));
-  for (const { pid, process } of targets) {
-    if (await waitUntilGone(process.identity, KILL_PATIENCE_MS)) continue;
-    throw new OmnikvError(
-      'OMNIKV_IO',
-      `node ${pid} (process ${process.osPid}) was killed and has not ended: it waits for a disk`,
-    );
+/** SIGKILL; resolves when the processes are gone. */
+export async function killProcesses(identities: readonly ProcessIdentity[]): Promise<void> {
+  await Promise.all(identities.map((identity) => signalProcess(identity, 'SIGKILL')));
+  for (const identity of identities) {
+    if (await waitUntilGone(identity, KILL_PATIENCE_MS)) continue;
+    const message = `process ${identity.osPid} was killed and has not ended: it waits for a disk`;
+    throw new OmnikvError('OMNIKV_IO', message, { suggestions: [HUNG_DISK_ADVICE] });
   }
 }
 

@@ -1,9 +1,9 @@
 /**
  * Whether the disk still has its reserve of free space (D19). Asks the disk now and then.
  *
- * It only tells: the server decides, refuses new writes below the reserve, and goes on reading. Deletes
- * may use nearly all of it, as they are what may free the disk. If the disk gives no answer, this is logged
- * and counts as no room.
+ * The server rejects new writes below the reserve and keeps serving reads. Deletes may use nearly all
+ * of the reserve, because they can free space. If the query fails, the last result stays in force: the
+ * failure says nothing about free space, and a broken disk is reported by the next write.
  */
 
 import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../limits.js';
@@ -46,7 +46,7 @@ export class DiskReserve {
   room(refreshed: () => void): DiskRoom {
     if (this.#timer !== undefined || this.#isClosed) return this.#room;
     this.#room = this.#ask();
-    const isNear = (this.#freeBytes ?? 0) < this.#reserveBytes + NEAR_BYTES;
+    const isNear = (this.#freeBytes ?? Infinity) < this.#reserveBytes + NEAR_BYTES;
     this.#timer = this.#options.scheduler.after(isNear ? NEAR_REFRESH_MS : REFRESH_MS, () => {
       this.#timer = undefined;
     });
@@ -65,7 +65,7 @@ export class DiskReserve {
     // Nobody has looked yet.
     if (this.#freeBytes === undefined) this.room(() => undefined);
     const logBytes = LOG_RESERVE_SEGMENTS * this.#options.segmentBytes;
-    return (this.#freeBytes ?? 0) >= sizeBytes + logBytes;
+    return (this.#freeBytes ?? Infinity) >= sizeBytes + logBytes;
   }
 
   close(): void {
@@ -85,9 +85,8 @@ export class DiskReserve {
       if (this.#freeBytes >= this.#reserveBytes) return 'enough';
       return this.hasRoomFor(0) ? 'forDeletes' : 'none';
     } catch (error) {
-      this.#freeBytes = undefined;
       logger?.error('storage.freeBytesFailed', { path, error: String(error) });
-      return 'none';
+      return this.#room;
     }
   }
 }

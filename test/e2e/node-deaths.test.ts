@@ -1,0 +1,79 @@
+/** `start`, `status` and `why` name the cause of a node's death; a moved directory causes none. */
+
+import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+
+import { TempCluster } from '../support/temp-cluster.js';
+
+const cluster = new TempCluster('lab');
+afterAll(async () => await cluster.dispose());
+
+beforeAll(async () => {
+  await cluster.ok('init', '--nodes', '1');
+  const config = cluster.path('config', 'node1.toml');
+  const text = readFileSync(config, 'utf8');
+  writeFileSync(config, text.replace(/^#? ?segment_bytes = .*$/m, 'segment_bytes = 262144'));
+  await cluster.ok('start');
+});
+
+async function expectExplained(cause: string, remedy: string): Promise<void> {
+  for (const command of [['status'], ['why'], ['get', 'key']]) {
+    const { stdout, stderr } = await cluster.run(command);
+    const text = `${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
+    expect(text).toContain(cause);
+    expect(text).toContain(remedy);
+  }
+}
+
+it('goes on writing, into new segments too, after the directory was renamed', async () => {
+  const moved = `${cluster.directory}-moved`;
+  const segments = () => readdirSync(`${moved}/data/node1/log`).sort().join();
+  renameSync(cluster.directory, moved);
+  try {
+    const before = segments();
+    for (let count = 0; count < 6; count++) {
+      const put = ['put', 'key', 'x'.repeat(100_000), '--dir', moved];
+      expect(await cluster.run(put, { cwd: '/' })).toMatchObject({ status: 0 });
+    }
+    expect(segments()).not.toBe(before);
+    expect(existsSync(cluster.directory)).toBe(false);
+  } finally {
+    renameSync(moved, cluster.directory);
+  }
+});
+
+it('tells a kill from a stop', async () => {
+  for (const osPid of cluster.livingProcesses()) process.kill(osPid, 'SIGKILL');
+  await vi.waitFor(() => expect(cluster.livingProcesses()).toEqual([]), 60_000);
+  await expectExplained('node 1 died: it was killed by a signal', 'omnikv ');
+  expect((await cluster.run(['start'])).stderr).toContain('earlier, node 1 died');
+  await cluster.ok('stop');
+  expect((await cluster.run(['status'])).stderr).not.toContain('died');
+});
+
+it('names an invalid OMNIKV_NODE_OPTIONS', async () => {
+  const start = await cluster.run(['start'], {
+    environment: { OMNIKV_NODE_OPTIONS: '--no-such-option' },
+  });
+  expect(start.status).toBe(1);
+  expect(start.stderr).toContain('rejected OMNIKV_NODE_OPTIONS');
+  await expectExplained('--no-such-option', 'unset OMNIKV_NODE_OPTIONS');
+});
+
+it('fails to start a node whose data does not fit its heap, and starts it with a larger one', async () => {
+  await cluster.ok('start');
+  const input = Array.from(
+    { length: 100 },
+    (_, at) => `put big${at} ${'x'.repeat(900_000)}\n`,
+  ).join('');
+  expect(await cluster.run(['batch'], { input })).toMatchObject({ status: 0 });
+  await cluster.ok('stop');
+  const start = await cluster.run(['start'], {
+    environment: { OMNIKV_NODE_OPTIONS: '--max-old-space-size=48' },
+  });
+  expect(start.status).toBe(1);
+  expect(start.stderr).toContain('heap limit');
+  await expectExplained('heap limit', '--max-old-space-size');
+  await cluster.ok('start');
+  expect(await cluster.ok('get', 'big99')).toHaveLength(900_000);
+});
