@@ -9,7 +9,8 @@ export { connect } from './compat/client.js';
 export type { Client, Value } from './compat/client-types.js';
 export type { LegacyMessage, Message, MessageBody } from './compat/messages.js';
 export type { OmniPaxosStatus } from './compat/protocol-status.js';
-export type { BuildOptions, OmniPaxosConfigOptions } from './config/omnipaxos-config.js';
+export type { BuildOptions } from './config/omnipaxos-config.js';
+export type { OmniPaxosConfigOptions } from './config/config-options.js';
 export { OmniPaxos, OmniPaxosConfig } from './library/omnipaxos.js';
 export {
   describeError,

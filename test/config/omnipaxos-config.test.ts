@@ -5,10 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import {
-  OmniPaxosConfig,
-  type OmniPaxosConfigOptions,
-} from '../../src/core/config/omnipaxos-config.js';
+import { OmniPaxosConfig } from '../../src/core/config/omnipaxos-config.js';
+import type { OmniPaxosConfigOptions } from '../../src/core/config/config-options.js';
 import { OmnikvError } from '../../src/core/errors.js';
 
 const FLAT = `configuration_id = 1

@@ -20,6 +20,7 @@ import {
   type ConfigField,
   type Layout,
 } from './config-fields.js';
+import type { OmniPaxosConfigOptions } from './config-options.js';
 import {
   checkProtocolOptions,
   checkServerOptions,
@@ -27,7 +28,6 @@ import {
   type ServerOptions,
 } from './config-schema.js';
 import { nearest } from '../text.js';
-import type { OmniPaxosConfigOptions } from './omnipaxos-config.js';
 import {
   readTomlDocument,
   type ReadTomlOptions,
