@@ -345,6 +345,51 @@ const registry = {
     meaning: 'The sum is larger than 18446744073709551615. Nothing was changed.',
     next: 'omnikv put KEY 0 starts again.',
   },
+  OMNIKV_UNDERFLOW: {
+    exit: EXIT.conditionFailed,
+    meaning: 'The result would be below zero. A missing key counts as 0. Nothing was changed.',
+    next: 'omnikv get KEY shows how much is left.',
+  },
+  OMNIKV_QUOTA_EXCEEDED: {
+    exit: EXIT.ioError,
+    meaning:
+      'The write would take the data beyond the quota. Nothing was changed. Reads and deletes still work.',
+    next: 'Delete keys, or raise the quota with omnikv quota SIZE. omnikv quota shows the usage.',
+  },
+  OMNIKV_TRANSACTION_TOO_LARGE: {
+    exit: EXIT.usage,
+    meaning:
+      'A transaction, or a read of several keys, has too many keys or too many bytes. Nothing was changed.',
+    next: 'Split it into smaller ones. The message names the limit.',
+  },
+  OMNIKV_UPGRADE_PENDING: {
+    exit: EXIT.unavailable,
+    meaning:
+      'The operation is new in this version, and a node may still run an older one. Nothing was changed.',
+    next: 'Upgrade the node that the message names with omnikv restart --rolling. If it is gone for good, remove it with omnikv member remove.',
+  },
+  OMNIKV_HISTORY_GONE: {
+    exit: EXIT.notFound,
+    meaning:
+      'No node has the changes since that index any more, or the index belongs to another cluster.',
+    next: 'Start again from the current state, with omnikv watch PREFIX --state.',
+  },
+  OMNIKV_LOCK_TIMEOUT: {
+    exit: EXIT.waitTimedOut,
+    meaning: 'The lock was not free in time. The caller has left the queue.',
+    next: 'omnikv lock list shows the holder and the waiters.',
+  },
+  OMNIKV_LOCK_LOST: {
+    exit: EXIT.unavailable,
+    meaning: 'The lock could not be renewed in time, so another client may hold it now.',
+    next: 'Stop the work that the lock protects. A longer TTL tolerates longer pauses and outages.',
+  },
+  OMNIKV_LOCK_LIMIT: {
+    exit: EXIT.conditionFailed,
+    meaning:
+      'The lock is in use with another limit, or the cluster has too many holders and waiters.',
+    next: 'Use one limit for each name. omnikv lock list shows the limits, holders and waiters.',
+  },
   OMNIKV_PENDING_RECONFIGURATION: {
     exit: EXIT.unavailable,
     meaning: 'The configuration has ended; its log no longer takes entries.',

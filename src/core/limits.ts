@@ -136,14 +136,29 @@ export const MAX_SCAN_LIMIT = 10_000;
 /** One scan answer; the client asks on from the last key. */
 export const MAX_SCAN_BYTES = 1 * MiB;
 
+/** One consistent read of several keys. Its values together are at most `MAX_READ_BYTES`. */
+export const MAX_KEYS_PER_READ = 1_024;
+export const MAX_READ_BYTES = 1.5 * MiB;
+/** One list of lock holders and waiters. */
+export const MAX_LISTED_TICKETS = 1_000;
+/** A read of an overdue key waits at most this long for the entry that removes the key (V9). */
+export const OVERDUE_READ_WAIT_MS = 100;
+
+/** Watches and lock waiters on one node. They do not count as requests in flight (W4). */
+export const MAX_LONG_POLLS = 65_536;
+/** A watch or lock waiter gets a response after this long, even if nothing has changed. */
+export const MAX_LONG_POLL_MS = 10_000;
+/** A node that has heard of no leader for this many ticks rejects watches and lock waiters (W7). */
+export const MAX_LEADERLESS_TICKS = 2 * DEFAULT_ELECTION_TICK_TIMEOUT;
+/** The history for watches: keys with their small values, and values longer than 64 bytes (W5). */
+export const HISTORY_BYTES = 16 * MiB;
+export const HISTORY_VALUE_BYTES = 32 * MiB;
+/** A response to a watch ends with the entry that takes it beyond this size. */
+export const WATCH_RESPONSE_BYTES = 256 * KiB;
+
 /** Replicated state, written by the first entry of the log (C3). */
-export const DEFAULT_SESSION_LIMIT = 1_024;
+export const DEFAULT_SESSION_LIMIT = 16_384;
 export const DEFAULT_ONE_SHOT_LIMIT = 65_536;
-/**
- * How many bytes of values the stored replies of one-shots may hold. All nodes of a cluster must
- * agree on it, so it may change only with the format of the log.
- */
-export const MAX_ONE_SHOT_REPLY_BYTES = 16 * MiB;
 
 /** One client handle: sessions, each with one request in flight, and calls that wait for one. */
 export const MAX_CLIENT_SESSIONS = 256;

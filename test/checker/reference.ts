@@ -4,9 +4,10 @@
 
 import type { HistoryEntry, HistoryResult } from '../../src/core/checker/index.js';
 import type { OperationReply, Value } from '../../src/core/kv/index.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
+import type { KeyOperation as Operation } from '../../src/core/kv/operations/index.js';
 import { Store } from '../../src/core/kv/store.js';
 import { isEqualValue } from '../../src/core/kv/model/value.js';
+import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
 
 /** For one key. Every order that the times allow is tried, with and without what is unknown. */
 export function isOrderable(entries: readonly HistoryEntry[], state?: Value): boolean {
@@ -35,9 +36,9 @@ export function stepWithStore(
   }
   const store = new Store();
   if (state !== undefined) {
-    store.execute({ kind: 'put', key, value: state, condition: undefined }, 0);
+    executeStatement(store, { kind: 'put', key, value: state, condition: undefined }, 0);
   }
-  const reply = store.execute(asStored(operation), 1);
+  const reply = executeStatement(store, asStored(operation), 1);
   if (result !== undefined && !isAnswer(reply, result)) return undefined;
   return { state: store.get(key)?.value };
 }

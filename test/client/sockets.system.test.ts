@@ -143,6 +143,7 @@ it('R4: gets a hundred large values at once', async () => {
       },
       handOver: () => undefined,
     },
+    exceedsQuota: () => false,
     describeStatus: () => JSON.stringify(STATUS),
     reloadFaults: () => undefined,
     requestDigest: () => undefined,

@@ -7,7 +7,8 @@ import { describe, expect, it } from 'vitest';
 
 import type { OperationReply } from '../../src/core/kv/operations/command.js';
 import { type VersionedValue, MAX_U64, type Value } from '../../src/core/kv/model/value.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
+import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
+import type { KeyOperation as Operation } from '../../src/core/kv/operations/index.js';
 import { Store } from '../../src/core/kv/store.js';
 import type { ScanBounds } from '../../src/core/kv/model/scan.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../src/core/limits.js';
@@ -101,7 +102,7 @@ it('answers and scans as the model does, in any order of operations and scans', 
       const model = new Model();
       for (const [at, step] of steps.entries()) {
         if ('kind' in step) {
-          expect(store.execute(step, at + 1)).toEqual(model.execute(step, at + 1));
+          expect(executeStatement(store, step, at + 1)).toEqual(model.execute(step, at + 1));
         } else {
           const { items, hasMore } = store.scan(step);
           const all = model.scan({ ...step, limit: 1_000 });
@@ -122,7 +123,7 @@ it('answers and scans as the model does, in any order of operations and scans', 
 describe('a scan backwards from the end of a prefix', () => {
   const scanned = (keys: readonly string[], bounds: Partial<ScanBounds>): string[] => {
     const store = new Store();
-    for (const [at, key] of keys.entries()) store.execute(put(key, u64(1n)), at + 1);
+    for (const [at, key] of keys.entries()) executeStatement(store, put(key, u64(1n)), at + 1);
     return store.scan({ ...everything, isReverse: true, ...bounds }).items.map((item) => item.key);
   };
 
@@ -147,10 +148,10 @@ it('keeps thousands of keys in order while they come and go', () => {
       for (let step = 0; step < 8_000; step++) {
         const key = `k${stream.next().value as number}`;
         if (model.has(key) && step % 3 === 0) {
-          store.execute({ kind: 'delete', keys: [key] }, step);
+          executeStatement(store, { kind: 'delete', keys: [key] }, step);
           model.delete(key);
         } else {
-          store.execute(put(key, u64(1n)), step);
+          executeStatement(store, put(key, u64(1n)), step);
           model.add(key);
         }
         if (scansEvery > 0 && step % (scansEvery * 500) === 0)
@@ -166,8 +167,8 @@ it('keeps thousands of keys in order while they come and go', () => {
 it('does not grow with keys that come and go unseen', () => {
   const store = new Store();
   for (let round = 0; round < 20_000; round++) {
-    store.execute(put('k', u64(1n)), round);
-    store.execute({ kind: 'delete', keys: ['k'] }, round);
+    executeStatement(store, put('k', u64(1n)), round);
+    executeStatement(store, { kind: 'delete', keys: ['k'] }, round);
   }
   expect([...store.entries()]).toEqual([]);
   expect(store.sortKeys(0)).toBe(false);
@@ -177,7 +178,7 @@ describe('a scan', () => {
   it('ends at a limit of bytes, but never before its first item', () => {
     const store = new Store();
     const large: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
-    for (const key of ['a', 'b', 'c']) store.execute(put(key, large), 1);
+    for (const key of ['a', 'b', 'c']) executeStatement(store, put(key, large), 1);
     const first = store.scan(everything);
     expect(first.items.map((item) => item.key)).toEqual(['a']);
     expect(first.hasMore).toBe(true);
@@ -190,7 +191,7 @@ describe('a scan', () => {
   it('of keys only leaves out the values, and the bytes they would take', () => {
     const store = new Store();
     const large: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
-    for (const key of ['a', 'b', 'c']) store.execute(put(key, large), 7);
+    for (const key of ['a', 'b', 'c']) executeStatement(store, put(key, large), 7);
     const { items } = store.scan({ ...everything, isKeysOnly: true });
     expect(items.map((item) => [item.key, item.version])).toEqual([
       ['a', 7],
@@ -204,7 +205,7 @@ describe('a scan', () => {
 
   it('has its own largest number of items', () => {
     const store = new Store();
-    for (let at = 0; at <= MAX_SCAN_LIMIT; at++) store.execute(put(`k${at}`, u64(1n)), 1);
+    for (let at = 0; at <= MAX_SCAN_LIMIT; at++) executeStatement(store, put(`k${at}`, u64(1n)), 1);
     const { items, hasMore } = store.scan({ ...everything, limit: Number.MAX_SAFE_INTEGER });
     expect(items).toHaveLength(MAX_SCAN_LIMIT);
     expect(hasMore).toBe(true);
@@ -214,7 +215,9 @@ describe('a scan', () => {
 describe('increment', () => {
   it('counts a missing key from 0 and is exact beyond 2^53', () => {
     const store = new Store();
-    expect(store.execute({ kind: 'increment', key: 'n', by: 9007199254740993n }, 3)).toEqual({
+    expect(
+      executeStatement(store, { kind: 'increment', key: 'n', by: 9007199254740993n }, 3),
+    ).toEqual({
       kind: 'number',
       value: 9007199254740993n,
       version: 3,
@@ -223,10 +226,12 @@ describe('increment', () => {
 
   it('changes nothing on overflow or on a text', () => {
     const store = new Store();
-    store.execute(put('n', u64(MAX_U64)), 1);
-    store.execute(put('t', text('5')), 2);
-    expect(store.execute({ kind: 'increment', key: 'n', by: 1n }, 3)).toEqual({ kind: 'overflow' });
-    expect(store.execute({ kind: 'increment', key: 't', by: 1n }, 4)).toEqual({
+    executeStatement(store, put('n', u64(MAX_U64)), 1);
+    executeStatement(store, put('t', text('5')), 2);
+    expect(executeStatement(store, { kind: 'increment', key: 'n', by: 1n }, 3)).toEqual({
+      kind: 'overflow',
+    });
+    expect(executeStatement(store, { kind: 'increment', key: 't', by: 1n }, 4)).toEqual({
       kind: 'notANumber',
     });
     expect(store.get('n')).toEqual({ value: u64(MAX_U64), version: 1 });
@@ -236,8 +241,8 @@ describe('increment', () => {
 
 it('counts a key that is named twice in a delete once', () => {
   const store = new Store();
-  store.execute(put('a', u64(1n)), 1);
-  expect(store.execute({ kind: 'delete', keys: ['a', 'a', 'b'] }, 2)).toEqual({
+  executeStatement(store, put('a', u64(1n)), 1);
+  expect(executeStatement(store, { kind: 'delete', keys: ['a', 'a', 'b'] }, 2)).toEqual({
     kind: 'deleted',
     count: 1,
   });

@@ -88,7 +88,7 @@ describe('the applier', () => {
       listener: nobody,
       snapshots: undefined,
     });
-    expect(() => applier.applySlice()).toThrow(/decided entry 1 is no command/);
+    expect(() => applier.applySlice()).toThrow(/cannot decode decided entry 1/);
   });
 
   it('gives the event loop its turn while it catches up, however much it has read (R8)', () => {

@@ -65,6 +65,7 @@ function benchOf() {
   const reader = new Reader({
     consensus,
     stateMachine,
+    logClock: { isOverdue: () => false, timeLeftMs: () => undefined },
     isLoading: () => false,
     makeSnapshot: () => undefined,
   });

@@ -317,6 +317,7 @@ describe('a replica', () => {
       ...{ consensus, stateMachine, tableLimits: DEFAULT_TABLE_LIMITS },
       sizeOf: (entry) => entry.length,
       diskRoom: () => 'enough',
+      levels: { admit: () => 'admitted' },
     });
     const replies = new Map<number, ServerReplyBody>();
     const sink = { reply: (id: number, body: ServerReplyBody) => void replies.set(id, body) };

@@ -55,6 +55,7 @@ function setUp() {
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),
     },
+    exceedsQuota: () => false,
     describeStatus: () => '{"pid":1}',
     reloadFaults: () => reloads.push('reload'),
     requestDigest: () => undefined,

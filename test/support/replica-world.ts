@@ -28,10 +28,12 @@ import { DEFAULT_DISTANCES } from '../../src/core/replica/snapshot/snapshotter.j
 import { ManualDisk } from './manual-disk.js';
 import { ManualScheduler } from './manual-scheduler.js';
 import { MemorySnapshots } from './memory-snapshots.js';
+import type { ReplicaOptions } from '../../src/core/replica/replica-options.js';
 
 const TICK_MS = 10;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 let lifeCount = 0;
+let nonceCount = 0;
 
 export class ReplicaNode implements ReplySink {
   readonly replies = new Map<number, ServerReplyBody>();
@@ -64,6 +66,7 @@ export class ReplicaNode implements ReplySink {
       diskRoom: () => this.diskRoom,
       memoryBudget: () => this.memoryBudget,
       snapshots: { store: snapshots, clusterId: CLUSTER_ID, distances: world.distances },
+      ...world.replicaOptions,
       firstRelayId: ++lifeCount * 1_000_000,
       handlers: {
         onMessages: (messages) => {
@@ -109,6 +112,15 @@ export class ReplicaNode implements ReplySink {
     return this.ask({ kind: 'execute', command: { kind: 'register', nonce } });
   }
 
+  /** Submits a write under a new idempotency key. */
+  write(operation: Operation): number {
+    const nonce = new Uint8Array(new Float64Array([++nonceCount, 0]).buffer);
+    return this.ask({
+      kind: 'execute',
+      command: { kind: 'oneShot', nonce, floorIdx: 0, operation },
+    });
+  }
+
   oneShot(seed: number, operation: Operation, deadlineMs?: number): number {
     const nonce = new Uint8Array(16).fill(seed);
     const command = { kind: 'oneShot', nonce, floorIdx: 0, operation } as const;
@@ -136,6 +148,7 @@ export class ReplicaWorld {
   constructor(
     count: number,
     readonly distances = DEFAULT_DISTANCES,
+    readonly replicaOptions: Pick<ReplicaOptions, 'versionOf' | 'historySizes'> = {},
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(

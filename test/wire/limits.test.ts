@@ -133,7 +133,7 @@ describe('frames of clients', () => {
       expect(decodeClientRequest(bodyOf(scan(prefix)))).toMatchObject({ ok: true });
     }
     for (const prefix of [`${longest}abcde`, `${longest}😀a`, '\ud800']) {
-      expect(() => scan(prefix)).toThrow('bound of a scan');
+      expect(() => scan(prefix)).toThrow('a prefix or a bound');
     }
   });
 

@@ -7,8 +7,10 @@ import { CAS, DEL, INCR, PUT } from './writes.js';
 
 export type { KeyOperation } from './verb.js';
 
+type VerbKind = Extract<Operation['kind'], 'put' | 'delete' | 'increment' | 'compareAndSet'>;
+
 /** An operation that has no verb here does not compile. Help lists the verbs in this order. */
-const VERB_OF: { readonly [K in Operation['kind']]: Verb & { readonly kind: K } } & Record<
+const VERB_OF: { readonly [K in VerbKind]: Verb & { readonly kind: K } } & Record<
   Exclude<KeyOperation['kind'], 'change'>,
   Verb
 > = { put: PUT, get: GET, delete: DEL, increment: INCR, compareAndSet: CAS, scan: SCAN };
@@ -20,7 +22,7 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map(
 export const VERB_NAMES = [...VERBS.keys()];
 
 export function verbOf(request: KeyOperation): Verb {
-  return VERB_OF[request.kind === 'change' ? request.operation.kind : request.kind];
+  return VERB_OF[request.kind === 'change' ? (request.operation.kind as VerbKind) : request.kind];
 }
 
 /** The distinct keys of a request. A scan names none. */

@@ -39,6 +39,10 @@ function describeCommand(command: Command): string {
       return `configure ${command.sessionLimit} sessions, ${command.oneShotLimit} one-shots`;
     case 'stopSign':
       return `the members are ${command.next.members.join(', ')} from here on`;
+    case 'clock':
+      return `clock ${command.logMs} ms`;
+    case 'level':
+      return `feature level ${command.level}`;
     case 'register':
       return 'register a session';
     case 'request':

@@ -2,7 +2,7 @@
  * From the store's own words to those of a history: what a client sent, what it was answered.
  */
 
-import { unreachable } from '../assert.js';
+import { OmnikvError } from '../errors.js';
 import type { OperationReply } from '../kv/operations/command.js';
 import type { Condition, Operation } from '../kv/operations/index.js';
 import type { HistoryOperation, HistoryResult } from './data/history.js';
@@ -21,8 +21,11 @@ export function historyOperationsOf(operation: Operation): readonly HistoryOpera
       ];
     case 'delete':
       return [...new Set(operation.keys)].map((key) => ({ kind: 'delete', key }));
-    default:
+    case 'increment':
+    case 'compareAndSet':
       return [operation];
+    default:
+      throw notRecordable(operation.kind);
   }
 }
 
@@ -48,7 +51,7 @@ export function historyResultOf(
     case 'overflow':
       return { kind: 'overflow' };
     default:
-      return unreachable(reply);
+      throw notRecordable(reply.kind);
   }
 }
 
@@ -57,5 +60,11 @@ function conditionOf(condition: Condition | undefined): {
   readonly ifVersion?: number;
 } {
   if (condition === undefined) return {};
-  return condition.kind === 'absent' ? { ifAbsent: true } : { ifVersion: condition.version };
+  if (condition.kind === 'version') return { ifVersion: condition.version };
+  if (condition.kind === 'absent') return { ifAbsent: true };
+  throw notRecordable(condition.kind);
+}
+
+function notRecordable(kind: string): OmnikvError {
+  return new OmnikvError('OMNIKV_USAGE', `a history of version 1 cannot record ${kind}`);
 }

@@ -64,6 +64,10 @@ export function errorOfReply(reply: OperationReply, key: string): OmnikvError {
       return new OmnikvError('OMNIKV_NOT_A_NUMBER', `${name} does not hold a number`);
     case 'overflow':
       return new OmnikvError('OMNIKV_OVERFLOW', `the sum for ${name} is larger than 64 bits hold`);
+    case 'underflow':
+      return new OmnikvError('OMNIKV_UNDERFLOW', `${name} would go below zero`);
+    case 'quotaExceeded':
+      return new OmnikvError('OMNIKV_QUOTA_EXCEEDED', `writing ${name} would exceed the quota`);
     default:
       return new OmnikvError(
         'OMNIKV_PROTOCOL',

@@ -78,6 +78,23 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
   };
 }
 
+/** The number of elements, then the elements. */
+export function list<T>(field: Field<T>, maxLength: number): Field<readonly T[]> {
+  return {
+    write: (writer, items) => {
+      writer.uint(items.length);
+      for (const item of items) field.write(writer, item);
+    },
+    read: (reader) => {
+      const items: T[] = [];
+      for (let left = reader.uintUpTo(maxLength, 'list length'); left > 0; left--) {
+        items.push(field.read(reader));
+      }
+      return items;
+    },
+  };
+}
+
 export function record<T extends object>(fields: Fields<T>): Field<T> {
   const inOrder = Object.entries(fields) as [keyof T, Field<T[keyof T]>][];
   return {

@@ -20,6 +20,7 @@ import { realClock } from '../platform/node/real-time.js';
 import type { Clock } from '../platform/ports/index.js';
 import type { NodeStatus } from '../wire/node-status.js';
 import type * as Legacy from './client-types.js';
+import { keysOf } from '../kv/operations/index.js';
 
 export class LegacyHandle implements Legacy.Client {
   readonly sender: Sender;
@@ -94,14 +95,21 @@ export class LegacyHandle implements Legacy.Client {
   }
 
   change(operation: Legacy.Operation, options: CallOptions = {}): Promise<Legacy.OperationReply> {
-    return this.send(deepCopy(operation), options);
+    return this.#write(operation, options);
   }
 
   execute(
     operation: Legacy.Operation,
     options: Legacy.ExecuteOptions = {},
   ): Promise<Legacy.OperationReply> {
-    return this.send(deepCopy(operation), { ...options, isOneShot: true });
+    return this.#write(operation, { ...options, isOneShot: true });
+  }
+
+  /** The old union of replies has none for the quota, so that one becomes an error. */
+  async #write(operation: Legacy.Operation, options: SendOptions): Promise<Legacy.OperationReply> {
+    const reply = await this.send(deepCopy(operation), options);
+    if (reply.kind === 'quotaExceeded') fail(reply, keysOf(operation)[0]!);
+    return reply as Legacy.OperationReply;
   }
 
   status(pid: number, options: CallOptions = {}): Promise<NodeStatus> {

@@ -111,10 +111,15 @@ export type Consistency = Messages.Consistency;
 /** @deprecated Use `PutOptions`. */
 export type Condition = Extract<Operations.Condition, { kind: 'absent' | 'version' }>;
 /** @deprecated Use the methods of `Kv`. */
-export type Operation = Extract<
-  Operations.Operation,
-  { kind: 'put' | 'delete' | 'increment' | 'compareAndSet' }
->;
+export type Operation =
+  | {
+      readonly kind: 'put';
+      readonly key: string;
+      readonly value: Model.Value;
+      readonly condition: Condition | undefined;
+    }
+  | { readonly kind: 'delete'; readonly keys: readonly string[] }
+  | Extract<Operations.Operation, { kind: 'increment' | 'compareAndSet' }>;
 /** @deprecated Use the methods of `Kv`. */
 export type OperationReply = Extract<
   Commands.OperationReply,

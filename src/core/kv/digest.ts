@@ -6,7 +6,8 @@
  * adversary.
  */
 
-import { unreachable } from '../assert.js';
+import { ByteWriter } from '../codec/byte-writer.js';
+import { operationReply } from './operations/reply-codec.js';
 import type { CommandReply, OperationReply } from './operations/command.js';
 import type { VersionedValue, Value } from './model/value.js';
 
@@ -87,8 +88,12 @@ export class Digest {
       case 'notANumber':
       case 'overflow':
         return;
-      default:
-        unreachable(reply);
+      default: {
+        // The replies above keep the digests that older nodes compute.
+        const writer = new ByteWriter(new Uint8Array(64));
+        operationReply.write(writer, reply);
+        this.bytes(writer.finish());
+      }
     }
   }
 

@@ -7,9 +7,11 @@
 
 import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
 import type { Configuration } from '../membership.js';
-import type { CommandReply } from './operations/command.js';
+import type { Ticket } from './model/ticket.js';
+import { replySizeBytes } from './operations/replies.js';
 import { RECORD_BYTES, type FrozenRows, type RowsPart } from './table/frozen-rows.js';
-import { replySizeBytes, type OneShot } from './one-shots.js';
+import { ticketBytes } from './locks.js';
+import type { OneShot } from './one-shots.js';
 import type { Session } from './sessions.js';
 
 /** Everything that is not one of many. */
@@ -23,13 +25,25 @@ export interface StateHead {
   readonly firstFreeRow: number;
   /** That of the last stop sign that counted; undefined if the members never changed. */
   readonly configuration: Configuration | undefined;
+  /** It is absent at feature level 1, whose snapshots keep the bytes that older nodes read (O10). */
+  readonly coordination?: Coordination | undefined;
 }
 
-/** In this order: the head, then sessions, one-shots and rows, each in as many parts as it takes. */
+export interface Coordination {
+  readonly level: number;
+  /** The log time. */
+  readonly nowMs: number;
+  /** The Unix time of the last clock entry; 0 if there was none. */
+  readonly wallMs: number;
+  readonly quotaBytes: number | undefined;
+}
+
+/** In this order: the head, then sessions, one-shots, tickets and rows, each in as many parts as it takes. */
 export type StatePart =
   | StateHead
   | { readonly kind: 'sessions'; readonly sessions: readonly Session[] }
   | { readonly kind: 'oneShots'; readonly oneShots: readonly OneShot[] }
+  | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
   | RowsPart;
 
 export interface FrozenParts {
@@ -37,6 +51,7 @@ export interface FrozenParts {
   /** Copies: the table changes its sessions in place. */
   readonly sessions: readonly Session[];
   readonly oneShots: readonly OneShot[];
+  readonly tickets: readonly Ticket[];
   readonly rows: FrozenRows;
 }
 
@@ -84,12 +99,18 @@ export function* splitPart(part: StatePart, count: number): Generator<StatePart,
         yield { kind: 'oneShots', oneShots: part.oneShots.slice(at, at + count) };
       }
       return;
+    case 'tickets':
+      for (let at = 0; at < part.tickets.length; at += count) {
+        yield { kind: 'tickets', tickets: part.tickets.slice(at, at + count) };
+      }
+      return;
     case 'rows':
       yield* splitRows(part, count);
   }
 }
 
-function* splitRows({ firstRow, records, beside }: RowsPart, count: number): Generator<RowsPart> {
+function* splitRows(part: RowsPart, count: number): Generator<RowsPart> {
+  const { firstRow, records, beside, expiries } = part;
   let besideEnd = 0;
   for (let at = 0; at * RECORD_BYTES < records.length; at += count) {
     const besideFrom = besideEnd;
@@ -99,6 +120,7 @@ function* splitRows({ firstRow, records, beside }: RowsPart, count: number): Gen
       firstRow: firstRow + at,
       records: records.subarray(at * RECORD_BYTES, (at + count) * RECORD_BYTES),
       beside: beside.slice(besideFrom, besideEnd),
+      expiries: expiries?.subarray(at, at + count),
     };
   }
 }
@@ -107,28 +129,26 @@ function* partsOf({
   head,
   sessions,
   oneShots,
+  tickets,
   rows,
 }: FrozenParts): Generator<StatePart, undefined> {
   yield head;
-  for (const some of slicesOf(sessions, (session) => session.lastReply)) {
+  for (const some of slicesOf(sessions, (session) => replySizeBytes(session.lastReply))) {
     yield { kind: 'sessions', sessions: some };
   }
-  for (const some of slicesOf(oneShots, (oneShot) => oneShot.reply)) {
+  for (const some of slicesOf(oneShots, (oneShot) => replySizeBytes(oneShot.reply))) {
     yield { kind: 'oneShots', oneShots: some };
   }
+  for (const some of slicesOf(tickets, ticketBytes)) yield { kind: 'tickets', tickets: some };
   for (let part = rows.next(); part !== undefined; part = rows.next()) yield part;
   return undefined;
 }
 
-function* slicesOf<T>(
-  items: readonly T[],
-  replyOf: (item: T) => CommandReply | undefined,
-): Generator<readonly T[]> {
+function* slicesOf<T>(items: readonly T[], sizeOf: (item: T) => number): Generator<readonly T[]> {
   let from = 0;
   let sizeBytes = 0;
   for (const [at, item] of items.entries()) {
-    const reply = replyOf(item);
-    const itemBytes = reply === undefined ? 0 : replySizeBytes(reply);
+    const itemBytes = sizeOf(item);
     const isFull =
       at - from === MAX_SNAPSHOT_TABLE_ITEMS || sizeBytes + itemBytes > SNAPSHOT_CHUNK_BYTES;
     if (isFull && at > from) {

@@ -12,13 +12,20 @@ import type { Command, CommandReply } from './operations/command.js';
 import type { VersionedValue } from './model/value.js';
 import { Digest } from './digest.js';
 import { RECORD_BYTES } from './table/frozen-rows.js';
-import { FrozenState, type StatePart } from './frozen-state.js';
+import { FrozenState, type Coordination, type StatePart } from './frozen-state.js';
 import { estimateMemory, type MemoryUse } from './memory-use.js';
 import { nonceKey } from './model/nonce.js';
 import { OneShotTable } from './one-shots.js';
 import { SessionTable } from './sessions.js';
 import { Store } from './store.js';
 import type { ScanBounds, ScanResult } from './model/scan.js';
+import { Executor } from './executor.js';
+import { Locks } from './locks.js';
+import type { Expiry } from './model/expiry.js';
+import { BASE_LEVEL, MAX_SESSION_REPLY_BYTES } from './model/format-constants.js';
+import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
+import type { Ticket, TicketState } from './model/ticket.js';
+import { keysOf, type Operation } from './operations/index.js';
 
 interface Tables {
   readonly sessions: SessionTable;
@@ -28,13 +35,26 @@ interface Tables {
 const CONFIGURED: CommandReply = { kind: 'configured' };
 
 export class KvStateMachine {
-  #store = new Store();
+  #observer: StateObserver = NO_OBSERVER;
+  readonly #hashSeed: number | undefined;
+  #store!: Store;
+  #locks!: Locks;
+  #executor!: Executor;
+  #level = BASE_LEVEL;
+  #nowMs = 0;
+  #wallMs = 0;
   /** Undefined until entry 0 has set their limits. */
   #tables: Tables | undefined;
   #appliedIdx = 0;
   #isLoading = false;
   /** That of the last stop sign that counted; undefined if the members never changed. */
   #configuration: Configuration | undefined;
+
+  /** `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state. */
+  constructor(hashSeed?: number) {
+    this.#hashSeed = hashSeed;
+    this.#reset(undefined);
+  }
 
   /** How many entries of the log have been applied; the next one has this index. */
   get appliedIdx(): number {
@@ -56,7 +76,7 @@ export class KvStateMachine {
   }
 
   get memoryUse(): MemoryUse {
-    return estimateMemory(this.#store.rows, this.keyCount, this.#tables?.sessions.replyBytes ?? 0);
+    return estimateMemory(this.#store, this.#locks, this.#tables?.sessions.replyBytes ?? 0);
   }
 
   /** Grows with each key that is added. It is not replicated, and loading a snapshot resets it. */
@@ -66,6 +86,49 @@ export class KvStateMachine {
 
   get sessionCount(): number {
     return this.#tables?.sessions.size ?? 0;
+  }
+
+  /** The feature level that the log has reached. */
+  get level(): number {
+    return this.#level;
+  }
+
+  /** The log time: the latest time of all clock entries that were applied. */
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  get quotaBytes(): number | undefined {
+    return this.#executor.quotaBytes;
+  }
+
+  /** What the keys and tickets count under the quota. */
+  get usedBytes(): number {
+    return this.#executor.usedBytes;
+  }
+
+  get expiringKeyCount(): number {
+    return this.#store.expiries.size;
+  }
+
+  get ticketCount(): number {
+    return this.#locks.ticketCount;
+  }
+
+  /** Whether a TTL may be waiting for the clock entry that starts it. */
+  get hasUnstartedTtls(): boolean {
+    return this.#store.expiries.hasUnstarted || this.#locks.expiries.hasUnstarted;
+  }
+
+  /** The earliest deadline of a key or a ticket, in log time; Infinity if there is none. */
+  get nextDeadlineMs(): number {
+    const ofKeys = this.#store.expiries.nextDeadlineMs ?? Infinity;
+    return Math.min(ofKeys, this.#locks.expiries.nextDeadlineMs ?? Infinity);
+  }
+
+  /** Replaces the observer. */
+  observe(observer: StateObserver): void {
+    this.#observer = this.#store.observer = observer;
   }
 
   /** Applies the entry at `index`, which is the next one, and answers it. */
@@ -83,8 +146,8 @@ export class KvStateMachine {
     for (const command of commands) {
       if (command.kind !== 'request' && command.kind !== 'oneShot') continue;
       const { operation } = command;
-      if ('keys' in operation) keys.push(...operation.keys);
-      else keys.push(operation.key);
+      if ('key' in operation) keys.push(operation.key);
+      else keys.push(...keysOf(operation));
     }
     this.#store.readAhead(keys);
   }
@@ -92,6 +155,25 @@ export class KvStateMachine {
   /** What the key holds at `appliedIdx`. */
   get(key: string): VersionedValue | undefined {
     return this.#store.get(key);
+  }
+
+  expiryOf(key: string): Expiry {
+    return this.#store.expiryOf(key);
+  }
+
+  /** A ticket whose id is not below `appliedIdx` counts as gone, although it may be yet to come. */
+  stateOfTicket(id: number): TicketState {
+    return this.#locks.stateOf(id);
+  }
+
+  /** At most `limit` tickets of the locks under a prefix, by name and then in order of arrival. */
+  listTickets(prefix: string, limit: number): readonly Ticket[] {
+    return this.#locks.list(prefix, limit);
+  }
+
+  /** Whether an operation on one key would exceed the quota if it were the next entry. */
+  exceedsQuota(operation: Operation): boolean {
+    return !this.#isLoading && this.#executor.exceedsQuota(operation, this.#appliedIdx);
   }
 
   /** Items in the order of their keys' UTF-8 bytes, within the limits of one answer. */
@@ -117,13 +199,16 @@ export class KvStateMachine {
     return this.#isLoading || this.#store.sortKeys(atMost);
   }
 
-  /** Canonical fingerprint of data, sessions, one-shots and `appliedIdx`: 16 hex digits. */
+  /** Canonical fingerprint of the whole state and `appliedIdx`: 16 hex digits. */
   digest(): string {
     const digest = new Digest().number(this.#appliedIdx).number(this.#store.size);
     for (const { key, value, version } of this.#store.entries()) {
       digest.text(key).versionedValue({ value, version });
+      digestExpiry(digest, this.#store.expiryOf(key));
     }
     if (this.#tables !== undefined) digestTables(digest, this.#tables);
+    const coordination = this.#coordination;
+    if (coordination !== undefined) digestCoordination(digest, coordination, this.#locks);
     return digest.hex();
   }
 
@@ -133,6 +218,7 @@ export class KvStateMachine {
     assert(tables !== undefined && !this.#isLoading, 'there is a state that can be frozen');
     const { sessions, oneShots } = tables;
     const { rows } = this.#store;
+    const coordination = this.#coordination;
     return new FrozenState(this.#appliedIdx, {
       head: {
         kind: 'head',
@@ -142,9 +228,11 @@ export class KvStateMachine {
         rowCount: rows.rowCount,
         firstFreeRow: rows.firstFreeRow,
         configuration: this.#configuration,
+        ...(coordination && { coordination }),
       },
       sessions: Array.from(sessions.sessions(), (session) => ({ ...session })),
       oneShots: [...oneShots.oneShots()],
+      tickets: this.#locks.copyTickets(),
       rows: rows.freeze(),
     });
   }
@@ -163,7 +251,7 @@ export class KvStateMachine {
       const { sessionLimit, oneShotLimit, fallenIdx } = part;
       this.#isLoading = true;
       this.#configuration = part.configuration;
-      this.#store = new Store();
+      this.#reset(part.coordination);
       this.#store.expect(part);
       this.#tables = {
         sessions: new SessionTable(sessionLimit),
@@ -179,6 +267,9 @@ export class KvStateMachine {
       case 'oneShots':
         this.#tables.oneShots.load(part.oneShots);
         return;
+      case 'tickets':
+        for (const ticket of part.tickets) this.#locks.add(ticket);
+        return;
       case 'rows':
         this.#store.load(part);
         return;
@@ -190,6 +281,24 @@ export class KvStateMachine {
     assert(this.#isLoading, 'a state was loaded');
     this.#isLoading = false;
     this.#appliedIdx = appliedIdx;
+    this.#observer.onLoaded(appliedIdx);
+  }
+
+  get #coordination(): Coordination | undefined {
+    if (this.#level === BASE_LEVEL) return undefined;
+    const { level, nowMs, quotaBytes } = this;
+    return { level, nowMs, wallMs: this.#wallMs, quotaBytes };
+  }
+
+  /** Drops all keys and locks. */
+  #reset(coordination: Coordination | undefined): void {
+    this.#store = new Store(this.#hashSeed);
+    this.#store.observer = this.#observer;
+    this.#locks = new Locks((ticket) => this.#observer.onTicket(ticket));
+    this.#executor = new Executor(this.#store, this.#locks, coordination?.quotaBytes);
+    this.#level = coordination?.level ?? BASE_LEVEL;
+    this.#nowMs = coordination?.nowMs ?? 0;
+    this.#wallMs = coordination?.wallMs ?? 0;
   }
 
   #applyCommand(index: number, command: Command): CommandReply {
@@ -203,21 +312,31 @@ export class KvStateMachine {
         if (command.ends === inForce) this.#configuration = command.next;
         return CONFIGURED;
       }
+      case 'level':
+        this.#level = Math.max(this.#level, command.level);
+        return CONFIGURED;
+      case 'clock':
+        this.#nowMs = Math.max(this.#nowMs, command.logMs);
+        this.#wallMs = command.wallMs;
+        this.#store.advance(this.#nowMs, index);
+        this.#locks.advance(this.#nowMs, index);
+        return CONFIGURED;
       case 'register':
         return tables.sessions.register(nonceKey(command.nonce), index);
       case 'request': {
         const verdict = tables.sessions.judge(command.sessionId, command.sequence);
         if (verdict.kind === 'answered') return verdict.reply;
-        const reply = this.#store.execute(command.operation, index);
+        const reply = this.#executor.execute(command.operation, index);
         const answer: CommandReply = { kind: 'executed', reply };
         tables.sessions.executed(verdict.session, answer, index);
+        if (this.#level > BASE_LEVEL) tables.sessions.limitReplies(MAX_SESSION_REPLY_BYTES);
         return answer;
       }
       case 'oneShot': {
         const nonce = nonceKey(command.nonce);
         const verdict = tables.oneShots.judge(nonce, command.floorIdx, index);
         if (verdict.kind === 'answered') return verdict.reply;
-        const reply = this.#store.execute(command.operation, index);
+        const reply = this.#executor.execute(command.operation, index);
         return tables.oneShots.executed(nonce, reply, index);
       }
       default:
@@ -256,5 +375,19 @@ function digestTables(digest: Digest, tables: Tables): void {
     .number(oneShots.fallenIdx + 1);
   for (const oneShot of oneShots.oneShots()) {
     digest.number(oneShot.index).binary(oneShot.nonce).commandReply(oneShot.reply);
+  }
+}
+
+/** A key without an expiry adds nothing, so that logs of level 1 keep their digests (O5). */
+function digestExpiry(digest: Digest, expiry: Expiry): void {
+  if (expiry !== 0) digest.text(expiry < 0 ? 'ttl' : 'deadline').number(Math.abs(expiry));
+}
+
+function digestCoordination(digest: Digest, coordination: Coordination, locks: Locks): void {
+  const { level, nowMs, wallMs, quotaBytes = 0 } = coordination;
+  digest.number(level).number(nowMs).number(wallMs).number(quotaBytes).number(locks.ticketCount);
+  for (const { id, name, limit, ttlMs, label, expiry, fence = 0 } of locks.copyTickets()) {
+    digest.number(id).text(name).number(limit).number(ttlMs).text(label).number(fence);
+    digestExpiry(digest, expiry);
   }
 }

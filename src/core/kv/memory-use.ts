@@ -3,10 +3,13 @@
  * or on shared objects, so it also holds for a follower and for a node that loads a snapshot.
  */
 
-import type { Rows } from './table/rows.js';
+import type { Locks } from './locks.js';
+import type { Store } from './store.js';
 
 /** A row's record, its slot in the hash table, its place in the key order and the space to sort it. */
 export const ROW_MEMORY_BYTES = 80;
+/** A row's expiry, and its place in the heap of deadlines, which grows by doubling. */
+const EXPIRY_MEMORY_BYTES = 40;
 /** A slot can be an eighth larger than its value. */
 const SLOT_OVERHEAD = 1.125;
 
@@ -18,14 +21,20 @@ export interface MemoryUse {
   readonly replyBytes: number;
 }
 
-export function estimateMemory(rows: Rows, keyCount: number, replyBytes: number): MemoryUse {
-  const { values, keyHeapBytes, rowCount } = rows;
+export function estimateMemory(store: Store, locks: Locks, replyBytes: number): MemoryUse {
+  const { values, keyHeapBytes, rowCount } = store.rows;
+  const keyCount = store.size;
+  // A ticket is a few objects and two strings.
+  const lockBytes = 2 * locks.usedBytes;
+  const expiryBytes = store.expiries.size * EXPIRY_MEMORY_BYTES;
   // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free space.
   const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;
   const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
   return {
-    heapBytes: keyHeapBytes + values.heapBytes + replyBytes,
-    totalBytes: Math.ceil(rowBytes + keyHeapBytes + valueBytes + replyBytes),
+    heapBytes: keyHeapBytes + values.heapBytes + lockBytes + replyBytes,
+    totalBytes: Math.ceil(
+      rowBytes + keyHeapBytes + valueBytes + expiryBytes + lockBytes + replyBytes,
+    ),
     replyBytes,
   };
 }

@@ -9,9 +9,8 @@
  */
 
 import { assert } from '../assert.js';
-import { MAX_ONE_SHOT_REPLY_BYTES } from '../limits.js';
-import type { CommandReply, OperationReply } from './operations/command.js';
-import { valueSizeBytes } from './model/value.js';
+import { MAX_ONE_SHOT_REPLY_BYTES } from './model/format-constants.js';
+import { replySizeBytes, type CommandReply, type OperationReply } from './operations/replies.js';
 
 export interface OneShot {
   readonly index: number;
@@ -98,10 +97,4 @@ export class OneShotTable {
     this.#replyBytes -= replySizeBytes(oldest.reply);
     this.#fallenIdx = oldest.index;
   }
-}
-
-/** Of all replies, only a failed condition carries a user's value. */
-export function replySizeBytes(reply: CommandReply): number {
-  if (reply.kind !== 'executed' || reply.reply.kind !== 'conditionFailed') return 0;
-  return reply.reply.actual === undefined ? 0 : valueSizeBytes(reply.reply.actual.value);
 }

@@ -9,7 +9,7 @@
 
 import { assert } from '../assert.js';
 import { valueMemoryBytes } from './model/heap-size.js';
-import type { CommandReply } from './operations/command.js';
+import { replySizeBytes, type CommandReply } from './operations/replies.js';
 
 export interface Session {
   readonly id: number;
@@ -36,6 +36,10 @@ export class SessionTable {
   readonly #byId = new Map<number, Session>();
   readonly #byNonce = new Map<string, Session>();
   #replyBytes = 0;
+  /** The sum of `replySizeBytes`. Unlike the memory estimate, it is part of the format. */
+  #storedBytes = 0;
+  /** Candidates for eviction, the oldest last, each with its `lastCommittedIdx` when it was listed. */
+  #oldest: (readonly [Session, number])[] = [];
 
   constructor(limit: number) {
     assert(Number.isSafeInteger(limit) && limit >= 1, 'the session limit is at least 1');
@@ -98,6 +102,7 @@ export class SessionTable {
     assert(index > session.lastCommittedIdx, 'a session is committed in log order');
     session.lastSequence += 1;
     this.#replyBytes += replyMemoryBytes(reply) - replyMemoryBytes(session.lastReply);
+    this.#storedBytes += replySizeBytes(reply) - replySizeBytes(session.lastReply);
     session.lastReply = reply;
     session.lastCommittedIdx = index;
   }
@@ -120,27 +125,55 @@ export class SessionTable {
   load(sessions: readonly Session[]): void {
     for (const session of sessions) {
       this.#replyBytes += replyMemoryBytes(session.lastReply);
+      this.#storedBytes += replySizeBytes(session.lastReply);
       this.#byId.set(session.id, session);
       this.#byNonce.set(session.nonce, session);
     }
   }
 
-  /** An entry belongs to one session at most, so all nodes agree on the oldest (C3). */
+  /** Evicts the oldest sessions that have a large reply until all replies fit into `maxBytes`. */
+  limitReplies(maxBytes: number): void {
+    if (this.#storedBytes <= maxBytes) return;
+    const large = [...this.#byId.values()].filter(({ lastReply }) => replySizeBytes(lastReply) > 0);
+    large.sort(newestFirst);
+    while (this.#storedBytes > maxBytes) this.#remove(large.pop()!);
+  }
+
+  /**
+   * An entry belongs to one session at most, so all nodes agree on the oldest (C3). A session that was
+   * used or registered after the candidates were listed is newer than all of them, so one sort serves
+   * many evictions.
+   */
   #evict(): void {
-    let oldest: Session | undefined;
-    for (const session of this.#byId.values()) {
-      if (oldest === undefined || session.lastCommittedIdx < oldest.lastCommittedIdx) {
-        oldest = session;
+    for (;;) {
+      if (this.#oldest.length === 0) {
+        const sessions = [...this.#byId.values()].sort(newestFirst);
+        this.#oldest = sessions.map((session) => [session, session.lastCommittedIdx]);
       }
+      const [session, listedIdx] = this.#oldest.pop()!;
+      if (session.lastCommittedIdx !== listedIdx || !this.#byId.has(session.id)) continue;
+      this.#remove(session);
+      return;
     }
-    assert(oldest !== undefined, 'a full table has an oldest session');
-    this.#replyBytes -= replyMemoryBytes(oldest.lastReply);
-    this.#byId.delete(oldest.id);
-    this.#byNonce.delete(oldest.nonce);
+  }
+
+  #remove(session: Session): void {
+    this.#replyBytes -= replyMemoryBytes(session.lastReply);
+    this.#storedBytes -= replySizeBytes(session.lastReply);
+    this.#byId.delete(session.id);
+    this.#byNonce.delete(session.nonce);
+    // The list of candidates may still refer to the session.
+    session.lastReply = undefined;
   }
 }
 
+function newestFirst(a: Session, b: Session): number {
+  return b.lastCommittedIdx - a.lastCommittedIdx;
+}
+
 function replyMemoryBytes(reply: CommandReply | undefined): number {
-  if (reply?.kind !== 'executed' || reply.reply.kind !== 'conditionFailed') return 0;
+  if (reply?.kind !== 'executed') return 0;
+  // A string takes at most twice its UTF-8 size.
+  if (reply.reply.kind !== 'conditionFailed') return 2 * replySizeBytes(reply);
   return reply.reply.actual === undefined ? 0 : valueMemoryBytes(reply.reply.actual.value);
 }

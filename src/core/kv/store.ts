@@ -1,22 +1,12 @@
 /**
- * The data: key → value and version, and what each operation does to it.
+ * The keys, with their values, versions and expiries.
  *
- * A version is the log index of the key's last change. Pure and deterministic: the answer of an
- * operation depends only on the operations before it. The store keeps no bytes that it was given,
- * and never changes a value that it gave out.
+ * A version is the log index of the entry that last wrote the value. The store copies the bytes that
+ * it is given, and never changes a value that it has returned.
  */
 
-import { unreachable } from '../assert.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
-import type { Condition, Operation } from './operations/index.js';
-import type { OperationReply } from './operations/command.js';
-import {
-  type VersionedValue,
-  isEqualValue,
-  isU64,
-  valueSizeBytes,
-  type Value,
-} from './model/value.js';
+import { valueSizeBytes, type Value, type VersionedValue } from './model/value.js';
 import type { RowsPart } from './table/frozen-rows.js';
 import type { StateHead } from './frozen-state.js';
 import { KeyTable, NO_ROW } from './table/key-table.js';
@@ -24,20 +14,38 @@ import { OrderedKeys } from './table/ordered-keys.js';
 import { Rows } from './table/rows.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
 import type { ScanBounds, ScanResult, StoredItem } from './model/scan.js';
+import type { KeySpace } from './execute/key-space.js';
+import { expiryOfTtl, NO_EXPIRY, type Expiry, type TtlChange } from './model/expiry.js';
+import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
+import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
+import { ExpiryQueue } from './table/expiry-queue.js';
 
 /** With fewer keys than this, the whole store is in the processor's cache. */
 const LARGE_SIZE = 32_768;
 
 /** Stands for the value in a scan of keys only. */
 const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
-const ZERO: Value = { kind: 'u64', value: 0n };
 /** What an item takes in an answer besides its key and value, rounded up. */
 const ITEM_OVERHEAD_BYTES = 32;
 
-export class Store {
-  readonly #rows = new Rows();
-  readonly #table = new KeyTable(this.#rows);
-  readonly #keys = new OrderedKeys(this.#rows);
+export class Store implements KeySpace {
+  readonly #rows: Rows;
+  readonly #table: KeyTable;
+  readonly #keys: OrderedKeys;
+  readonly expiries: ExpiryQueue;
+  observer: StateObserver = NO_OBSERVER;
+
+  constructor(hashSeed?: number) {
+    this.#rows = new Rows(hashSeed);
+    this.#table = new KeyTable(this.#rows);
+    this.#keys = new OrderedKeys(this.#rows);
+    this.expiries = new ExpiryQueue(this.#rows);
+  }
+
+  /** What the keys count under the quota (O14). */
+  get usedBytes(): number {
+    return this.size * KEY_OVERHEAD_BYTES + this.#rows.keyBytes + this.#rows.values.sizeBytes;
+  }
 
   /** Whether look-ups have to wait for memory. */
   get isLarge(): boolean {
@@ -53,18 +61,46 @@ export class Store {
     return row === NO_ROW ? undefined : this.#rows.get(row);
   }
 
-  execute(operation: Operation, index: number): OperationReply {
-    switch (operation.kind) {
-      case 'put':
-        return this.#put(operation.key, operation.value, operation.condition, index);
-      case 'delete':
-        return this.#delete(operation.keys);
-      case 'increment':
-        return this.#increment(operation.key, operation.by, index);
-      case 'compareAndSet':
-        return this.#compareAndSet(operation.key, operation, index);
-      default:
-        return unreachable(operation);
+  expiryOf(key: string): Expiry {
+    if (this.expiries.size === 0) return NO_EXPIRY;
+    const row = this.#table.find(key);
+    return row === NO_ROW ? NO_EXPIRY : this.#rows.expiryOf(row);
+  }
+
+  set(key: string, value: Value, version: number, ttl: TtlChange): void {
+    let row = this.#table.find(key);
+    if (row === NO_ROW) {
+      row = this.#rows.add(key, value, version);
+      this.#table.add(key, row);
+      this.#keys.added(row, this.size);
+    } else this.#rows.set(row, value, version);
+    if (ttl !== 'keep') this.expiries.set(row, expiryOfTtl(ttl));
+    this.observer.onPut(version, key, value);
+  }
+
+  touch(key: string, ttlMs: number | undefined): boolean {
+    const row = this.#table.find(key);
+    if (row !== NO_ROW) this.expiries.set(row, expiryOfTtl(ttlMs));
+    return row !== NO_ROW;
+  }
+
+  remove(key: string, index: number): boolean {
+    const row = this.#table.find(key);
+    if (row === NO_ROW) return false;
+    this.#removeRow(row, key);
+    this.observer.onDelete(index, key, false);
+    return true;
+  }
+
+  /** Applies a clock entry: starts new TTLs, and removes the first keys that are due (V5). */
+  advance(nowMs: number, index: number): void {
+    this.expiries.start(nowMs);
+    for (let count = 0; count < MAX_EXPIRED_PER_ENTRY; count++) {
+      const row = this.expiries.firstDue(nowMs);
+      if (row === undefined) return;
+      const key = this.#rows.keyOf(row)!;
+      this.#removeRow(row, key);
+      this.observer.onDelete(index, key, true);
     }
   }
 
@@ -132,64 +168,14 @@ export class Store {
       if (!rows.isFree(row)) taken.push(row);
     this.#table.addRows(taken);
     for (const row of taken) this.#keys.added(row, this.size);
+    part.expiries?.forEach((expiry, at) => this.expiries.set(part.firstRow + at, expiry));
   }
 
-  #set(key: string, value: Value, version: number): void {
-    const known = this.#table.find(key);
-    if (known !== NO_ROW) {
-      this.#rows.set(known, value, version);
-      return;
-    }
-    const row = this.#rows.add(key, value, version);
-    this.#table.add(key, row);
-    this.#keys.added(row, this.size);
-  }
-
-  #put(key: string, value: Value, condition: Condition | undefined, index: number): OperationReply {
-    if (condition !== undefined) {
-      const actual = this.get(key);
-      const isMet =
-        condition.kind === 'absent' ? actual === undefined : actual?.version === condition.version;
-      if (!isMet) return { kind: 'conditionFailed', actual };
-    }
-    this.#set(key, value, index);
-    return { kind: 'stored', version: index };
-  }
-
-  #delete(keys: readonly string[]): OperationReply {
-    let count = 0;
-    for (const key of keys) {
-      const row = this.#table.find(key);
-      if (row === NO_ROW) continue;
-      this.#keys.removing(row);
-      this.#table.remove(key, row);
-      this.#rows.remove(row);
-      count += 1;
-    }
-    return { kind: 'deleted', count };
-  }
-
-  #increment(key: string, by: bigint, index: number): OperationReply {
-    const actual = this.get(key);
-    const value = actual?.value ?? ZERO;
-    if (value.kind !== 'u64') return { kind: 'notANumber' };
-    const sum = value.value + by;
-    if (!isU64(sum)) return { kind: 'overflow' };
-    this.#set(key, { kind: 'u64', value: sum }, index);
-    return { kind: 'number', value: sum, version: index };
-  }
-
-  #compareAndSet(
-    key: string,
-    change: { readonly expected: Value; readonly replacement: Value },
-    index: number,
-  ): OperationReply {
-    const actual = this.get(key);
-    if (actual === undefined || !isEqualValue(actual.value, change.expected)) {
-      return { kind: 'conditionFailed', actual };
-    }
-    this.#set(key, change.replacement, index);
-    return { kind: 'swapped', version: index };
+  #removeRow(row: number, key: string): void {
+    this.expiries.set(row, NO_EXPIRY);
+    this.#keys.removing(row);
+    this.#table.remove(key, row);
+    this.#rows.remove(row);
   }
 }
 

@@ -9,7 +9,7 @@ import { AssertionError } from '../assert.js';
 import { SLICE_MS } from '../limits.js';
 import type { Command, CommandReply } from '../kv/operations/command.js';
 import type { Clock } from '../platform/ports/index.js';
-import { decodeCommand } from '../kv/operations/command-codec.js';
+import { decodeCommand, isClockEntry } from '../kv/operations/command-codec.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposal } from './requests/request.js';
 import type { Snapshots } from './snapshot/snapshots.js';
@@ -51,8 +51,10 @@ export class Applier {
     const endsAtMs = clock.nowMs() + SLICE_MS;
     while (stateMachine.appliedIdx < decidedIdx) {
       const entries = consensus.readDecided(stateMachine.appliedIdx, READ_BYTES);
-      for (let from = 0; from < entries.length; from += GROUP_SIZE) {
-        this.#applyGroup(entries, from, Math.min(from + GROUP_SIZE, entries.length));
+      for (let from = 0; from < entries.length;) {
+        const to = endOfGroup(entries, from);
+        this.#applyGroup(entries, from, to);
+        from = to;
         // After each group: until its code is compiled, a node takes twenty times as long.
         if (clock.nowMs() >= endsAtMs) return stateMachine.appliedIdx < decidedIdx;
       }
@@ -84,8 +86,15 @@ export class Applier {
   }
 }
 
+/** A clock entry ends its group, because it is small but may remove hundreds of keys. */
+function endOfGroup(entries: readonly Uint8Array[], from: number): number {
+  const to = Math.min(from + GROUP_SIZE, entries.length);
+  for (let at = from; at < to; at++) if (isClockEntry(entries[at]!)) return at + 1;
+  return to;
+}
+
 function decode(entry: Uint8Array, idx: number): Command {
   const decoded = decodeCommand(entry);
   if (decoded.ok) return decoded.value;
-  throw new AssertionError(`the decided entry ${idx} is no command: ${decoded.error.reason}`);
+  throw new AssertionError(`cannot decode decided entry ${idx}: ${decoded.error.reason}`);
 }

@@ -11,6 +11,7 @@ import type { TableLimits } from './requests/proposer.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';
 import type { StateMachine } from './ports/state-machine.js';
+import type { HistorySizes } from './watch/change-history.js';
 
 export interface ReplicaHandlers {
   /** Messages that may leave now, each for the node in its `to`. */
@@ -50,6 +51,14 @@ export interface ReplicaOptions {
   readonly canRelayTo?: (pid: number) => boolean;
   /** False while a part of a snapshot would hold up heartbeats to that peer. Default: always true. */
   readonly canSendChunkTo?: (pid: number) => boolean;
+  /** The protocol version of a connected peer. Default: every peer is current, and the level is raised on first need. */
+  readonly versionOf?: (pid: number) => number;
+  /** The Unix time, which clock entries record for restores. Default: 0. */
+  readonly wallMs?: () => number;
+  /** The interval at which the owner calls `tick`. Default: `TICK_MS`. */
+  readonly tickMs?: number;
+  /** How much history the node keeps for watches. */
+  readonly historySizes?: HistorySizes;
   /** Without it the log is kept for ever, and a log that names a snapshot cannot be used. */
   readonly snapshots?: SnapshotSettings | undefined;
   /** What this node writes into the first entry of a new log, if it is the one to write it. */

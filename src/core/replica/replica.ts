@@ -13,6 +13,7 @@ import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import {
   DEADLINE_CHECK_TICKS,
   KEY_SORT_SLICE,
+  MAX_LEADERLESS_TICKS,
   REST_TICKS,
   SHUTDOWN_HAND_OVER_MS,
 } from '../limits.js';
@@ -47,6 +48,10 @@ import {
   type Waiter,
 } from './requests/request.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
+import { isHandledBy } from '../wire/requests.js';
+import { FeatureLevels } from './requests/feature-levels.js';
+import { LogClock } from './requests/log-clock.js';
+import { LongPolls } from './watch/long-polls.js';
 
 export class Replica {
   readonly #options: ReplicaOptions;
@@ -54,6 +59,9 @@ export class Replica {
   readonly #proposer: Proposer;
   readonly #memoryGuard: MemoryGuard | undefined;
   readonly #reader: Reader;
+  readonly #levels: FeatureLevels;
+  readonly #logClock: LogClock;
+  readonly #longPolls: LongPolls;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots | undefined;
   readonly #handOver: HandOver;
@@ -71,6 +79,8 @@ export class Replica {
   #isLeaving = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
   #ticksSinceCheck = 0;
+  /** For how many ticks this node could not have learned of new entries. */
+  #leaderlessTicks = 0;
   /** The applied index at the last tick, and the number of ticks since it last changed. */
   #idleAtIdx = 0;
   #idleTicks = 0;
@@ -85,7 +95,19 @@ export class Replica {
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
     this.#memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
+    const { versionOf, historySizes } = options;
+    this.#levels = new FeatureLevels({
+      pid,
+      consensus,
+      stateMachine,
+      connected: this.#connected,
+      versionOf,
+    });
+    this.#logClock = this.#buildLogClock();
+    this.#longPolls = new LongPolls({ stateMachine, historySizes });
+    stateMachine.observe(this.#longPolls);
     this.#proposer = new Proposer({
+      levels: this.#levels,
       consensus,
       stateMachine,
       sizeOf: (entry) => storage.sizeOf(entry),
@@ -96,7 +118,8 @@ export class Replica {
     this.#reader = new Reader({
       consensus,
       stateMachine,
-      isLoading: () => this.#snapshots?.isLoading === true,
+      logClock: this.#logClock,
+      isLoading: () => this.#isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
     });
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
@@ -139,6 +162,11 @@ export class Replica {
   get warnings(): readonly string[] {
     const warnings = [this.#memoryGuard?.warning, this.#snapshots?.warning];
     return warnings.filter((warning) => warning !== undefined);
+  }
+
+  /** Watches and lock waiters that this node has not answered yet. */
+  get longPollCount(): number {
+    return this.#longPolls.count;
   }
 
   get isDiskFull(): boolean {
@@ -196,7 +224,10 @@ export class Replica {
       this.#hasRequests ||
       this.#reader.isWaiting ||
       this.#snapshots?.isWaiting === true;
-    return isWaiting ? 0 : this.#consensus.quietTicks;
+    if (isWaiting) return 0;
+    const untilCheck =
+      this.#longPolls.count > 0 ? DEADLINE_CHECK_TICKS - 1 - this.#ticksSinceCheck : Infinity;
+    return Math.min(this.#consensus.quietTicks, this.#logClock.quietTicks, untilCheck);
   }
 
   status(): OmniPaxosStatus {
@@ -226,6 +257,10 @@ export class Replica {
       if (body.kind === 'execute') {
         const entry = request.commandBytes ?? encodeCommand(body.command);
         this.#proposer.submit(waiter, body.command, entry);
+      } else if (isHandledBy(body, 'longPolls')) {
+        const refusal = this.#longPollRefusal();
+        if (refusal === undefined) this.#longPolls.submit(waiter, body);
+        else refuse(waiter, refusal);
       } else {
         this.#reader.submit({ sink, requestId: request.id, arrivedAtMs, deadlineAtMs, body });
       }
@@ -269,12 +304,14 @@ export class Replica {
       this.#proposer.expire(nowMs);
       this.#reader.expire(nowMs);
       this.#relay.onTick(nowMs);
+      this.#checkLongPolls(nowMs);
     });
   }
 
   linkUp(pid: number): void {
     this.#input(() => {
       this.#connected.add(pid);
+      this.#levels.linkUp(pid);
       this.#consensus.reconnected(pid);
       // What was forwarded over the broken link may be lost (H12).
       if (this.leaderHint === pid) this.#repeatPending();
@@ -327,6 +364,7 @@ export class Replica {
       this.#handOver.end(refusal);
       this.#proposer.refuseWaiting(refusal);
       this.#reader.refuseAll(refusal);
+      this.#longPolls.rejectAll(refusal);
     });
     this.#options.handlers.onTurnEnd();
   }
@@ -342,6 +380,40 @@ export class Replica {
     });
     this.#options.handlers.onTurnEnd();
     this.#state = 'stopped';
+  }
+
+  get #isLoading(): boolean {
+    return this.#snapshots?.isLoading === true;
+  }
+
+  /** A node that learns of no new entries would report "no changes" for ever (W7). */
+  #longPollRefusal(): Refusal | undefined {
+    if (this.#leaderlessTicks < MAX_LEADERLESS_TICKS && this.isMember && !this.#isLoading)
+      return undefined;
+    const message = `node ${this.#options.pid} is not in step with a leader`;
+    return { code: 'OMNIKV_NOT_LEADER', message, leader: 0 };
+  }
+
+  #checkLongPolls(nowMs: number): void {
+    const hearsLeader = this.#consensus.routesToLeader() !== undefined || this.status().isServing;
+    const isInStep = hearsLeader && this.#diskRoom() !== 'none';
+    this.#leaderlessTicks = isInStep ? 0 : this.#leaderlessTicks + DEADLINE_CHECK_TICKS;
+    const refusal = this.#longPollRefusal();
+    if (refusal === undefined) this.#longPolls.onTick(nowMs);
+    else this.#longPolls.rejectAll(refusal);
+  }
+
+  #buildLogClock(): LogClock {
+    const { consensus, stateMachine, ports, wallMs = () => 0, tickMs } = this.#options;
+    const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.#isLoading;
+    return new LogClock({
+      consensus,
+      stateMachine,
+      clock: ports.clock,
+      wallMs,
+      tickMs,
+      acceptsRenewals,
+    });
   }
 
   #makeSnapshot(read: Read): void {
@@ -396,8 +468,11 @@ export class Replica {
     const consensus = this.#consensus;
     this.#arrivedAtMs = undefined;
     this.#handleEvents();
+    this.#logClock.beforeWrites(this.#proposer.waitingCount > 0);
     this.#admit();
-    this.#handOver.poll(this.#options.ports.clock.nowMs());
+    this.#logClock.afterWrites(this.#proposer.takeTtlCount());
+    const nowMs = this.#options.ports.clock.nowMs();
+    this.#handOver.poll(nowMs);
     // AcceptDecide leaves before this node's own disk starts, so that the disks work side by side
     // (P5).
     this.#sendMessages();
@@ -412,11 +487,15 @@ export class Replica {
     const hasMore = this.#applier.applySlice();
     for (const outcome of consensus.takeReadyReads()) this.#reader.handleOutcome(outcome);
     this.#reader.answerScans();
-    this.#reader.answerConfirmed();
+    this.#reader.answerConfirmed(nowMs);
+    if (!this.#isLoading) this.#longPolls.answer(nowMs);
+    const hasAppended = this.#levels.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
     const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting);
-    if (hasNext || this.#reader.hasScans) this.#scheduleTurn();
+    const hasPolls = this.#longPolls.hasDue && !this.#isLoading;
+    if (hasNext || hasAppended || hasPolls || this.#reader.hasScans || this.#logClock.hasWork)
+      this.#scheduleTurn();
   }
 
   /**

@@ -14,9 +14,15 @@ import type { ClientGatewayConnection } from '../transport/client-gateway-connec
 import type { Reconfiguration, ServerReplyBody } from '../wire/client-messages.js';
 import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
 import { isHandledBy, type RequestFor } from '../wire/requests.js';
+import type { Operation } from '../kv/operations/index.js';
+import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
+import { forOlderClient, OVER_QUOTA } from './older-clients.js';
+import { ticketBytes } from '../kv/locks.js';
 
 export interface ClientGatewayOptions {
   readonly replica: Pick<Replica, 'submit' | 'handOver'>;
+  /** Whether this node leads and the write does not fit the quota in the applied state. */
+  readonly exceedsQuota: (operation: Operation) => boolean;
   /** The JSON of `NodeStatus`. */
   readonly describeStatus: () => string;
   readonly reloadFaults: () => void;
@@ -25,7 +31,10 @@ export interface ClientGatewayOptions {
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
 }
 
-type AnswerOfRead = Extract<ServerReplyBody, { readonly kind: 'value' | 'items' }>;
+type AnswerOfRead = Extract<
+  ServerReplyBody,
+  { readonly kind: 'value' | 'values' | 'items' | 'changes' | 'tickets' }
+>;
 
 /** Smaller answers are sent even if all clients together have much left to read (R9). */
 const LARGE_ANSWER_BYTES = 16 * 1024;
@@ -74,8 +83,15 @@ export class ClientGateway {
     request: ReceivedRequest,
   ): void {
     const { body } = request;
-    if (isReplicaRequest(request)) this.#options.replica.submit(sink, request);
+    if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
+      connection.reply({ id: request.id, body: OVER_QUOTA });
+    } else if (isReplicaRequest(request)) this.#options.replica.submit(sink, request);
     else if (isHandledBy(body, 'gateway')) this.#serve(connection, sink, { ...request, body });
+  }
+
+  #exceedsQuota({ body }: ReceivedRequest): boolean {
+    if (body.kind !== 'execute' || body.command.kind === 'register') return false;
+    return this.#options.exceedsQuota(body.command.operation);
   }
 
   #serve(
@@ -129,6 +145,7 @@ export class ClientGateway {
       const isTooMuch = connection.areAllClogged && sizeOf(body) > LARGE_ANSWER_BYTES;
       if (isTooMuch || connection.isClogged) body = ANSWERS_WAIT;
     }
+    if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
     connection.queue({ id, body });
     // Answers of one turn mostly go to one connection, one after the other.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
@@ -136,12 +153,22 @@ export class ClientGateway {
 }
 
 function isAnswerOfRead(body: ServerReplyBody): body is AnswerOfRead {
-  return body.kind === 'value' || body.kind === 'items';
+  const { kind } = body;
+  return (
+    kind === 'value' ||
+    kind === 'items' ||
+    kind === 'values' ||
+    kind === 'changes' ||
+    kind === 'tickets'
+  );
 }
 
 /** The size of the values in an answer. */
 function sizeOf(body: AnswerOfRead): number {
-  const found = body.kind === 'items' ? body.items : [body.found];
+  if (body.kind === 'changes') return body.changes.length;
+  if (body.kind === 'tickets')
+    return body.tickets.reduce((sum, ticket) => sum + ticketBytes(ticket), 0);
+  const found = body.kind === 'items' ? body.items : [body.found].flat();
   return found.reduce(
     (sum, item) => sum + (item === undefined ? 0 : valueSizeBytes(item.value)),
     0,

@@ -22,6 +22,7 @@ import {
   type RelayMessage,
   type SideMessage,
 } from '../wire/index.js';
+import { versionOfRequest } from '../wire/requests.js';
 
 type Links = Pick<
   PeerLinks,
@@ -57,8 +58,8 @@ export function receiveFromPeer(
 }
 
 /**
- * A relayed answer below this size always leaves, as a refusal would be just as long (R3). The only
- * longer answer to a change is a failed condition. That changed nothing, so refusing it is true.
+ * A relayed response below this size always leaves, because a rejection would be just as long (R3).
+ * The relaying node treats the rejection of a write as an unknown outcome, so its client asks again.
  */
 const SMALL_ANSWER_BYTES = 4 * 1024;
 /** Relayed requests must never break the link that carries the protocol (R3). */
@@ -68,6 +69,8 @@ const RELAY_SHARE_BYTES = MAX_PEER_SEND_BUFFER_BYTES / 4;
 export function sendRelay(links: Links, to: number, message: SideMessage): void {
   // An older peer would close the connection over it (N5). Another one is asked after a moment.
   if (message.kind === 'chunkRequest' && links.versionOf(to) < SNAPSHOT_VERSION) return;
+  if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
+    return;
   const frame = encodeRelay(message);
   const isHeldUp = frame.length > SMALL_ANSWER_BYTES && links.waitingBytes(to) > RELAY_SHARE_BYTES;
   const isAnswer = message.kind === 'reply';

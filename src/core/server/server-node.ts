@@ -28,7 +28,7 @@ import { SocketServer } from '../transport/socket-server.js';
 import type { Refusal } from '../replica/requests/request.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
-import type { NodeStatus, RecoveredStatus } from '../wire/node-status.js';
+import type { NodeStatus, RecoveredStatus, StoreStatus } from '../wire/node-status.js';
 import { ClientGateway } from './client-gateway.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
@@ -46,6 +46,7 @@ import {
 import { RunFileWatchdog } from './run-file-watchdog.js';
 import type { RunDirectory } from './run-directory.js';
 import { describeProtocol } from './status.js';
+import { versionOfLevel } from '../wire/handshake-codec.js';
 
 export interface ServerNodeOptions {
   readonly layout: ClusterLayout;
@@ -61,7 +62,7 @@ export interface ServerNodeOptions {
 export class ServerNode {
   readonly #options: ServerNodeOptions;
   readonly #storage: PersistentStorage<Uint8Array>;
-  readonly #stateMachine = new KvStateMachine();
+  readonly #stateMachine = new KvStateMachine((nodeRandom.fraction() * 2 ** 32) | 0);
   readonly #digest = new CurrentDigest(this.#stateMachine, nodeClock);
   readonly #replica: Replica;
   readonly #links: PeerLinks;
@@ -76,6 +77,8 @@ export class ServerNode {
   /** Its data was made for a cluster that ran already. */
   readonly #hasJoined: boolean;
   readonly #recovered: RecoveredStatus | null;
+  /** The feature level for which the links were last checked. */
+  #level = this.#stateMachine.level;
   #isStopping = false;
   #isContinued = false;
 
@@ -106,6 +109,8 @@ export class ServerNode {
     });
     this.#gateway = new ClientGateway({
       replica: this.#replica,
+      exceedsQuota: (operation) =>
+        this.#stateMachine.exceedsQuota(operation) && this.#replica.status().isServing,
       describeStatus: () => this.#describeStatus(),
       reloadFaults: () => this.#faults.reload(),
       requestDigest: (atIdx) => this.#replica.snapshots?.digests.request(atIdx),
@@ -215,6 +220,9 @@ export class ServerNode {
         memoryBudget(memoryLimits, this.#replica.configuration?.members.length ?? 1),
       snapshots: { store: this.#storage.snapshots, clusterId: this.#options.clusterId },
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),
+      versionOf: (peer) => this.#links.versionOf(peer),
+      wallMs: () => Date.now(),
+      tickMs: config.tickMs,
       canRelayTo: (to) => canRelayTo(this.#links, to),
       canSendChunkTo: (to) => canSendChunkTo(this.#links, to),
       handlers: {
@@ -230,6 +238,7 @@ export class ServerNode {
         onTurnEnd: () => {
           this.#gateway.flush();
           this.#ticks.review();
+          if (this.#level !== this.#stateMachine.level) this.#closeOlderLinks();
         },
         onEvent: (event) => {
           if (event.kind === 'configurationEntered') this.#keepLinks();
@@ -310,10 +319,16 @@ export class ServerNode {
     return { code: 'OMNIKV_UNSUPPORTED_FORMAT', message, leader: pid };
   }
 
-  /** Nor must it reach one that was not linked then (M6). */
+  /** Peers that are too old to decode a stop sign (M6), or the entries of the feature level (O6), are rejected. */
   get #lowestPeerVersion(): number {
     const { sinceIdx = 0 } = this.#replica.configuration ?? {};
-    return sinceIdx > 0 ? MEMBERS_VERSION : PROTOCOL_VERSIONS.lowest;
+    const forMembers = sinceIdx > 0 ? MEMBERS_VERSION : PROTOCOL_VERSIONS.lowest;
+    return Math.max(forMembers, versionOfLevel(this.#stateMachine.level));
+  }
+
+  #closeOlderLinks(): void {
+    this.#level = this.#stateMachine.level;
+    this.#links.resetBelow(this.#lowestPeerVersion);
   }
 
   /** All that the nodes of a new cluster were told must agree; who joined was told by the log (M12). */
@@ -343,6 +358,21 @@ export class ServerNode {
     });
   }
 
+  #describeStore(): StoreStatus {
+    const { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } =
+      this.#stateMachine;
+    const { longPollCount } = this.#replica;
+    return {
+      level,
+      keyCount,
+      expiringKeyCount,
+      ticketCount,
+      longPollCount,
+      usedBytes,
+      quotaBytes: quotaBytes ?? null,
+    };
+  }
+
   #describeStatus(): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
@@ -362,6 +392,7 @@ export class ServerNode {
       snapshotDigests: this.#replica.snapshots?.digests.status,
       isLoading,
       recovered: this.#recovered,
+      store: isLoading ? undefined : this.#describeStore(),
       isDiskFull: this.#replica.isDiskFull,
       warnings: this.#replica.warnings,
       loopDelay: this.#loopDelay.summary(),

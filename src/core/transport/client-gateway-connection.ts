@@ -22,6 +22,7 @@ import type { FrameSocket } from './frame-socket.js';
 import { Patience } from './patience.js';
 import type { Reservation, ReceiveBudget } from './receive-budget.js';
 import type { UnreadAnswers } from './unread-answers.js';
+import { isHandledBy } from '../wire/requests.js';
 
 /** More than the kernel takes at once: from here on the client has to read. */
 const UNREAD_BYTES = 256 * 1024;
@@ -48,6 +49,8 @@ export class ClientGatewayConnection {
   #handlers: ClientGatewayHandlers | undefined;
   readonly #replies = serverReplyBatch();
   #inFlight = 0;
+  /** The ids of unanswered watches and lock waiters, which would otherwise block the connection (W4). */
+  readonly #longPolls = new Set<number>();
   #lastAskedAtMs: number;
   /** Nothing more is read. */
   #isHeld = false;
@@ -56,9 +59,10 @@ export class ClientGatewayConnection {
   /** Of the large request that is being received. */
   #reservation: Reservation | undefined;
 
-  /** `id` is unique within the server. */
+  /** `id` is unique within the server. `version` is the protocol version that both ends speak. */
   constructor(
     readonly id: number,
+    readonly version: number,
     socket: FrameSocket,
     shares: ClientShares,
   ) {
@@ -117,7 +121,9 @@ export class ClientGatewayConnection {
    */
   isIdleSince(timeMs: number): boolean {
     const isAtRest =
-      this.#inFlight === 0 && this.#reservation === undefined && this.unreadBytes === 0;
+      this.#inFlight + this.#longPolls.size === 0 &&
+      this.#reservation === undefined &&
+      this.unreadBytes === 0;
     return isAtRest && this.#lastAskedAtMs <= timeMs && !this.isClosed;
   }
 
@@ -134,7 +140,7 @@ export class ClientGatewayConnection {
   /** As `reply`, for an owner that calls `flush` soon. */
   queue(reply: ServerReply): void {
     if (this.isClosed) return;
-    this.#inFlight--;
+    if (this.#longPolls.size === 0 || !this.#longPolls.delete(reply.id)) this.#inFlight--;
     const full = this.#replies.add(reply);
     if (full !== undefined) this.#socket.queue(full);
     // A large answer is counted before the next one is made, not at the end of the turn.
@@ -194,7 +200,9 @@ export class ClientGatewayConnection {
 
   /** What came in one frame is taken as a whole: the limit may be passed by that much. */
   #take(request: ReceivedRequest): void {
-    this.#inFlight++;
+    const isLongPoll = isHandledBy(request.body, 'longPolls') && !this.#longPolls.has(request.id);
+    if (isLongPoll) this.#longPolls.add(request.id);
+    else this.#inFlight++;
     if (this.#inFlight >= MAX_CLIENT_INFLIGHT_REQUESTS) this.#hold();
     this.#handlers?.onRequest(request);
   }

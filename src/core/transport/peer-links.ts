@@ -130,6 +130,11 @@ export class PeerLinks {
     this.#links.get(pid)?.reset();
   }
 
+  /** Closes the connections to all peers that speak an older protocol version. */
+  resetBelow(version: number): void {
+    for (const link of this.#links.values()) if (link.isUp && link.version < version) link.reset();
+  }
+
   /** Bytes that wait on their way to this peer. */
   waitingBytes(pid: Pid): number {
     return this.#faults.waitingBytes(pid) + (this.#links.get(pid)?.waitingBytes ?? 0);

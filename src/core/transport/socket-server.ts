@@ -260,11 +260,11 @@ export class SocketServer {
     // First, so that nothing that is said because of this connection overtakes it.
     socket.flush();
     if (hello.role === 'peer') links.acceptInbound(hello.from, socket);
-    else this.#acceptClient(socket);
+    else this.#acceptClient(socket, version);
   }
 
-  #acceptClient(socket: FrameSocket): void {
-    const connection = new ClientGatewayConnection(this.#nextClientId++, socket, {
+  #acceptClient(socket: FrameSocket, version: number): void {
+    const connection = new ClientGatewayConnection(this.#nextClientId++, version, socket, {
       clock: this.#options.clock,
       scheduler: this.#options.scheduler,
       unread: this.#unread,

@@ -6,9 +6,11 @@
  */
 
 import type { ErrorId } from '../errors.js';
-import type { Command, CommandReply } from '../kv/operations/command.js';
+import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../membership.js';
+import type { KeySelector } from '../kv/model/change.js';
+import type { Ticket, TicketState } from '../kv/model/ticket.js';
 
 export type Consistency = 'linearizable' | 'local';
 
@@ -23,14 +25,35 @@ export interface ScanRange {
   readonly isKeysOnly: boolean;
 }
 
-/** The commands that a client may propose. */
-export type ClientCommand = Extract<Command, { kind: 'register' | 'request' | 'oneShot' }>;
+export type { ClientCommand };
 
 /** Each kind has a row in requests.ts. */
 export type ClientRequestBody =
   | { readonly kind: 'execute'; readonly command: ClientCommand }
   | { readonly kind: 'get'; readonly key: string; readonly consistency: Consistency }
   | { readonly kind: 'scan'; readonly range: ScanRange; readonly consistency: Consistency }
+  /**
+   * Reads several keys from one state, with their TTLs. Without keys it only reports the applied index,
+   * which is then above that of every write that was acknowledged before.
+   */
+  | {
+      readonly kind: 'getMany';
+      readonly keys: readonly string[];
+      readonly consistency: Consistency;
+      /** Replaces every value by empty bytes. */
+      readonly omitsValues: boolean;
+    }
+  /** Lists the holders and waiters of the locks whose names start with `prefix`. */
+  | { readonly kind: 'locks'; readonly prefix: string; readonly consistency: Consistency }
+  /** Waits up to `waitMs` for changes of the selected keys in the entries from index `since` on. */
+  | {
+      readonly kind: 'watch';
+      readonly selector: KeySelector;
+      readonly since: number;
+      readonly waitMs: number;
+    }
+  /** Waits up to `waitMs` until the ticket holds its lock or is gone. */
+  | { readonly kind: 'ticket'; readonly ticket: number; readonly waitMs: number }
   /** Hand over the lead (E8). `to` 0: to the node that can take it soonest. */
   | { readonly kind: 'handOver'; readonly to: number }
   | { readonly kind: 'status' }
@@ -66,6 +89,16 @@ export interface ScanItem extends VersionedValue {
   readonly key: string;
 }
 
+export interface ValueWithTtl extends VersionedValue {
+  /** The remaining time, at least 1 ms; undefined if the key does not expire. */
+  readonly ttlMs: number | undefined;
+}
+
+/** `timeLeftMs` is the time until the ticket expires unless it is renewed. */
+export interface ListedTicket extends Omit<Ticket, 'expiry'> {
+  readonly timeLeftMs: number;
+}
+
 export type ServerReplyBody =
   | { readonly kind: 'executed'; readonly reply: CommandReply }
   /** `appliedIdx`: the state the answer was read from. */
@@ -81,6 +114,20 @@ export type ServerReplyBody =
       /** True if the answer ended at a limit: continue from the last key. */
       readonly hasMore: boolean;
     }
+  /** `found` has one element for each key of the request. */
+  | {
+      readonly kind: 'values';
+      readonly found: readonly (ValueWithTtl | undefined)[];
+      readonly appliedIdx: number;
+    }
+  | {
+      readonly kind: 'tickets';
+      readonly tickets: readonly ListedTicket[];
+      readonly hasMore: boolean;
+    }
+  /** All selected changes from the request's `since` up to, but not including, `next`. See `decodeChanges`. */
+  | { readonly kind: 'changes'; readonly changes: Uint8Array; readonly next: number }
+  | { readonly kind: 'ticket'; readonly state: TicketState }
   /** UTF-8 JSON of `NodeStatus` (node-status.ts): for people, off the hot path. */
   | { readonly kind: 'status'; readonly json: string }
   | { readonly kind: 'pong' }

@@ -42,7 +42,7 @@ export interface ReceivedRequest<
 }
 
 /** A request that the replica serves. The gateway serves all others. */
-export type ReplicaRequest = ReceivedRequest<RequestFor<'proposer' | 'reader'>>;
+export type ReplicaRequest = ReceivedRequest<RequestFor<'proposer' | 'reader' | 'longPolls'>>;
 
 export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRequest {
   return !isHandledBy(request.body, 'gateway');

@@ -25,13 +25,14 @@ import { decodeAll } from '../codec/decoded.js';
 import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
+import { BASE_LEVEL } from '../kv/model/format-constants.js';
 
 /**
  * What this program speaks: an inclusive range. 3 adds the hand-over of the lead (E8), 4 relayed
  * requests (X7) and link faults, 5 the membership in the reply (M12), 6 snapshots (P9) and members that change (M6),
- * 7 the request for a digest (D38).
+ * 7 the request for a digest (D38), 8 feature level 2, watches and reads of several keys.
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 7 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 8 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -39,6 +40,13 @@ export const SNAPSHOT_VERSION = 6;
 /** Log and handshake know of members that come and go. */
 export const MEMBERS_VERSION = 6;
 export const DIGEST_VERSION = 7;
+export const COORDINATION_VERSION = 8;
+
+/** The first protocol version whose nodes can apply the entries of a feature level. */
+export function versionOfLevel(level: number): number {
+  return level > BASE_LEVEL ? COORDINATION_VERSION : PROTOCOL_VERSIONS.lowest;
+}
+
 export const CLUSTER_ID_BYTES = 16;
 
 export type ConnectionRole = 'peer' | 'client';

@@ -51,6 +51,8 @@ export interface NodeStatus {
   readonly isLoading?: boolean;
   /** What the node found on the disk when it started; null if the storage was new. */
   readonly recovered: RecoveredStatus | null;
+  /** It is absent while a snapshot loads, and on nodes before protocol version 8. */
+  readonly store?: StoreStatus | undefined;
   /** The disk is nearly full, and new writes are refused (D19). */
   readonly isDiskFull: boolean;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
@@ -111,4 +113,16 @@ export interface RecoveredStatus {
   readonly acceptedIdx: number;
   /** Bytes of a torn last record that were cut (kept in a `.torn` file). */
   readonly tornBytes: number;
+}
+
+export interface StoreStatus {
+  readonly level: number;
+  readonly keyCount: number;
+  readonly expiringKeyCount: number;
+  /** The holders and waiters of all locks. */
+  readonly ticketCount: number;
+  /** The watches and lock waiters that are waiting on this node. */
+  readonly longPollCount: number;
+  readonly usedBytes: number;
+  readonly quotaBytes: number | null;
 }

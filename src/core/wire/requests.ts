@@ -9,11 +9,21 @@ import { assert } from '../assert.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
-import { bool, noFields, oneOf, optional, pid, record, uint, type Field } from '../codec/fields.js';
+import {
+  bool,
+  list,
+  noFields,
+  oneOf,
+  optional,
+  pid,
+  record,
+  uint,
+  type Field,
+} from '../codec/fields.js';
 import { OmnikvError } from '../errors.js';
-import { readKey, writeKey } from '../kv/model/value-codec.js';
+import { keyField, readKey, writeKey } from '../kv/model/value-codec.js';
 import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
-import { MAX_KEY_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_READ, MAX_SCAN_LIMIT } from '../limits.js';
 import type { FlexibleQuorum } from '../membership.js';
 import { utf8ByteLength } from '../text.js';
 import type {
@@ -25,22 +35,28 @@ import type {
   ScanRange,
 } from './client-messages.js';
 import {
+  COORDINATION_VERSION,
   DIGEST_VERSION,
   HAND_OVER_VERSION,
   MEMBERS_VERSION,
   PROTOCOL_VERSIONS,
   RELAY_VERSION,
   SNAPSHOT_VERSION,
+  versionOfLevel,
 } from './handshake-codec.js';
+import type { KeySelector } from '../kv/model/change.js';
+import { isClientCommand } from '../kv/operations/command.js';
+import { levelOf } from '../kv/operations/index.js';
 
 export type RequestKind = ClientRequestBody['kind'];
 export type RequestOf<Kind extends RequestKind> = Extract<ClientRequestBody, { kind: Kind }>;
 
 /**
  * The component of a node that serves a request. The replica's `proposer` appends it to the log,
- * the replica's `reader` answers it from the state machine, and the `gateway` does everything else.
+ * the replica's `reader` answers it from the state machine, `longPolls` answers it when the state
+ * changes, and the `gateway` does everything else.
  */
-export type Handler = 'proposer' | 'reader' | 'gateway';
+export type Handler = 'proposer' | 'reader' | 'longPolls' | 'gateway';
 
 export type RequestSpec<Body> = {
   /** The byte that identifies the kind on the wire. 8 is reserved for the relay marker. */
@@ -86,7 +102,7 @@ function bound(what: string): Field<string> {
       if (sizeBytes < 0 || sizeBytes > MAX_BOUND_BYTES) {
         throw new OmnikvError(
           'OMNIKV_INVALID_KEY',
-          'A bound of a scan is well-formed text of at most the length of a key.',
+          'a prefix or a bound is well-formed text of at most the length of a key',
         );
       }
       writer.text(text);
@@ -117,6 +133,10 @@ const reconfiguration = record<Reconfiguration>({
   members,
   flexibleQuorum: optional(record<FlexibleQuorum>({ readQuorumSize: uint, writeQuorumSize: uint })),
 });
+
+const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
+const prefix = bound('prefix');
+const keys = list(keyField, MAX_KEYS_PER_READ);
 
 export const REQUESTS = {
   execute: {
@@ -233,6 +253,78 @@ export const REQUESTS = {
     write: (writer, body) => writer.uint(body.atIdx),
     read: (reader) => ({ kind: 'digest', atIdx: reader.uint() }),
   },
+  watch: {
+    code: 10,
+    sinceVersion: COORDINATION_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'longPolls',
+    reply: 'changes',
+    write: (writer, body) => {
+      selector.write(writer, body.selector);
+      writer.uint(body.since);
+      writer.uint(body.waitMs);
+    },
+    read: (reader) => ({
+      kind: 'watch',
+      selector: selector.read(reader),
+      since: reader.uint(),
+      waitMs: reader.uint(),
+    }),
+  },
+  ticket: {
+    code: 11,
+    sinceVersion: COORDINATION_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'longPolls',
+    reply: 'ticket',
+    write: (writer, body) => {
+      writer.uint(body.ticket);
+      writer.uint(body.waitMs);
+    },
+    read: (reader) => ({ kind: 'ticket', ticket: reader.uint(), waitMs: reader.uint() }),
+  },
+  getMany: {
+    code: 15,
+    sinceVersion: COORDINATION_VERSION,
+    route: 'byConsistency',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'values',
+    write: (writer, body) => {
+      if (body.keys.length > MAX_KEYS_PER_READ) {
+        const message = `one read names at most ${MAX_KEYS_PER_READ} keys, not ${body.keys.length}`;
+        throw new OmnikvError('OMNIKV_USAGE', message);
+      }
+      consistency.write(writer, body.consistency);
+      writer.bool(body.omitsValues);
+      keys.write(writer, body.keys);
+    },
+    read: (reader) => ({
+      kind: 'getMany',
+      consistency: consistency.read(reader),
+      omitsValues: reader.bool(),
+      keys: keys.read(reader),
+    }),
+  },
+  locks: {
+    code: 22,
+    sinceVersion: COORDINATION_VERSION,
+    route: 'byConsistency',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'tickets',
+    write: (writer, body) => {
+      consistency.write(writer, body.consistency);
+      prefix.write(writer, body.prefix);
+    },
+    read: (reader) => ({
+      kind: 'locks',
+      consistency: consistency.read(reader),
+      prefix: prefix.read(reader),
+    }),
+  },
 } as const satisfies RequestTable;
 
 /** The requests that the given component serves. */
@@ -255,6 +347,13 @@ export function isHandledBy<H extends Handler>(
   return REQUESTS[body.kind].handler === handler;
 }
 
+/** The protocol version that a node needs to decode the request. An older node would close the connection. */
+export function versionOfRequest(body: ClientRequestBody): number {
+  if (body.kind !== 'execute' || body.command.kind === 'register')
+    return REQUESTS[body.kind].sinceVersion;
+  return versionOfLevel(levelOf(body.command.operation));
+}
+
 /** Whether only the leader can answer. Any other node responds with a redirect. */
 export function isForLeader(body: ClientRequestBody): boolean {
   const { route } = REQUESTS[body.kind];
@@ -262,11 +361,9 @@ export function isForLeader(body: ClientRequestBody): boolean {
   return (body as HasConsistency).consistency === 'linearizable';
 }
 
-/** Every other command is proposed by the nodes themselves, and must not come from a client (C3). */
+/** Every other command is proposed by the nodes themselves, and must not come from a client (O9). */
 function readClientCommand(reader: ByteReader): ClientCommand {
   const command = readCommand(reader);
-  if (command.kind === 'request' || command.kind === 'oneShot' || command.kind === 'register') {
-    return command;
-  }
+  if (isClientCommand(command)) return command;
   throw new DecodeFailure(`a client may not ask for ${command.kind}`);
 }

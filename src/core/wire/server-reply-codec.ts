@@ -8,26 +8,41 @@
  */
 
 import { isErrorId } from '../errors.js';
-import { MAX_CLIENT_FRAME_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../limits.js';
+import {
+  MAX_CLIENT_FRAME_BYTES,
+  MAX_KEYS_PER_READ,
+  MAX_LISTED_TICKETS,
+  MAX_PID,
+  MAX_SCAN_LIMIT,
+} from '../limits.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
-import type { ScanItem, ServerReply, ServerReplyBody } from './client-messages.js';
+import type {
+  ListedTicket,
+  ScanItem,
+  ServerReply,
+  ServerReplyBody,
+  ValueWithTtl,
+} from './client-messages.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
 import type { Decoded } from '../codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
-import { noFields, type Field } from '../codec/fields.js';
+import { list, noFields, optional, record, uint, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
-import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
+import { readCommandReply, ticketState, writeCommandReply } from '../kv/operations/reply-codec.js';
 import {
   readOptionalVersioned,
   readVersioned,
   writeOptionalVersioned,
   writeVersioned,
   readKey,
+  readValue,
+  writeValue,
   writeKey,
 } from '../kv/model/value-codec.js';
+import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
 const MAX_ERROR_ID_BYTES = 64;
 const TYPICAL_REPLY_BYTES = 48;
@@ -42,6 +57,17 @@ interface ReplyCodec<Body> extends Field<Body> {
 type ReplyTable = {
   readonly [Kind in ServerReplyBody['kind']]: ReplyCodec<Extract<ServerReplyBody, { kind: Kind }>>;
 };
+
+const valueWithTtl = record<ValueWithTtl>({
+  version: uint,
+  value: { write: writeValue, read: readValue },
+  ttlMs: optional(uint),
+});
+const values = list(optional(valueWithTtl), MAX_KEYS_PER_READ);
+const tickets = list(
+  record<ListedTicket>({ ...TICKET_FIELDS, timeLeftMs: uint }),
+  MAX_LISTED_TICKETS,
+);
 
 export const REPLIES: ReplyTable = {
   executed: {
@@ -115,6 +141,41 @@ export const REPLIES: ReplyTable = {
     },
   },
   reconfiguring: { code: 11, write: noFields, read: () => ({ kind: 'reconfiguring' }) },
+  changes: {
+    code: 12,
+    write: (writer, body) => {
+      writer.uint(body.next);
+      writer.bytes(body.changes);
+    },
+    read: (reader) => {
+      const next = reader.uint();
+      return { kind: 'changes', changes: reader.bytes(MAX_CLIENT_FRAME_BYTES, 'changes'), next };
+    },
+  },
+  ticket: {
+    code: 13,
+    write: (writer, body) => ticketState.write(writer, body.state),
+    read: (reader) => ({ kind: 'ticket', state: ticketState.read(reader) }),
+  },
+  values: {
+    code: 15,
+    write: (writer, body) => {
+      writer.uint(body.appliedIdx);
+      values.write(writer, body.found);
+    },
+    read: (reader) => {
+      const appliedIdx = reader.uint();
+      return { kind: 'values', found: values.read(reader), appliedIdx };
+    },
+  },
+  tickets: {
+    code: 20,
+    write: (writer, body) => {
+      tickets.write(writer, body.tickets);
+      writer.bool(body.hasMore);
+    },
+    read: (reader) => ({ kind: 'tickets', tickets: tickets.read(reader), hasMore: reader.bool() }),
+  },
 };
 
 const CODECS_BY_CODE: (ReplyCodec<ServerReplyBody> | undefined)[] = [];

@@ -7,11 +7,14 @@
  *     body   1 head       `OMNIKVSN` | version | cluster id (16 bytes) | loggedBytes | limits of
  *                         sessions and one-shots | fallenIdx + 1 | row count | first free row + 1
  *                         | optional configuration in force
+ *                         version 2 adds: feature level | log time | Unix time | quota or 0
  *            2 sessions   id | nonce | last sequence | last committed index | optional reply, each
  *            3 one-shots  index | nonce | reply, each
  *            4 rows       first row | size of the records | records | for each row with something
  *                         beside its record: row - first row | optional key | optional value
  *            5 end        number of chunks | digest
+ *            6 rows with expiries   size of the expiries | an f64 for each row | as kind 4
+ *            7 tickets    id | name | limit | TTL | label | optional fence | expiry, each
  *
  * Nodes with the same log write the same bytes. The digest is the checksum of the checksums of all
  * bodies, in order: two snapshots of one index with the same digest are the same. The layout is
@@ -19,8 +22,8 @@
  */
 
 import { bytesOfHex, hexOf } from '../bytes.js';
-import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
-import type { StateHead, StatePart } from '../kv/frozen-state.js';
+import { RECORD_BYTES, type BesideRecord, type RowsPart } from '../kv/table/frozen-rows.js';
+import type { Coordination, StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
 import type { EncodedValue } from '../kv/table/row-values.js';
 import { isUtf8 } from '../codec/utf8.js';
@@ -31,9 +34,12 @@ import { crc32, crc32OfRange, joinCrc32 } from '../codec/checksum.js';
 import { configuration } from '../kv/operations/command-codec.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
 import { decodeAll, protocolError, type Decoded } from '../codec/decoded.js';
-import { optional } from '../codec/fields.js';
+import { optional, record, uint, uintUpTo } from '../codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
+import { HIGHEST_LEVEL } from '../kv/model/format-constants.js';
+import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
+import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
 
 /** The number of the layout of records. */
 export const SNAPSHOT_LAYOUT = 1;
@@ -42,12 +48,35 @@ export const DIGEST_FORMAT = 1;
 export const CHUNK_HEADER_BYTES = 32;
 
 const optionalConfiguration = optional(configuration);
+const coordination = record<Coordination>({
+  level: uintUpTo(HIGHEST_LEVEL, 'feature level'),
+  nowMs: uint,
+  wallMs: uint,
+  quotaBytes: {
+    write: (writer, quotaBytes) => writer.uint(quotaBytes ?? 0),
+    read: (reader) => reader.uint() || undefined,
+  },
+});
+const ticket = record<Ticket>({
+  ...TICKET_FIELDS,
+  expiry: { write: writeExpiry, read: readExpiry },
+});
 const MAGIC = Uint8Array.from('OMNIKVSN', (letter) => letter.charCodeAt(0));
-const VERSION = 1;
+/** A state of feature level 1 is still written as version 1, which older nodes read (O10). */
+const BASE_VERSION = 1;
+const COORDINATION_VERSION = 2;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
-const KIND = { head: 1, sessions: 2, oneShots: 3, rows: 4, end: 5 } as const;
+const KIND = {
+  head: 1,
+  sessions: 2,
+  oneShots: 3,
+  rows: 4,
+  end: 5,
+  rowsWithExpiries: 6,
+  tickets: 7,
+} as const;
 
 /** What a snapshot says of itself, beside the state. */
 export interface SnapshotHead extends StateHead {
@@ -118,7 +147,7 @@ export class SnapshotEncoder {
     const bodyEnd = CHUNK_HEADER_BYTES + bodyBytes;
     const bodyCrc = crc32OfRange(chunk, CHUNK_HEADER_BYTES, bodyEnd);
     writeU32(chunk, 0, bodyBytes);
-    chunk[4] = KIND[part.kind];
+    chunk[4] = KIND[part.kind === 'rows' && part.expiries ? 'rowsWithExpiries' : part.kind];
     writeU32(chunk, 8, (this.#snapshotIdx % 2 ** 32) | 0);
     writeU32(chunk, 12, Math.floor(this.#snapshotIdx / 2 ** 32));
     writeU32(chunk, 16, this.#chunkCount);
@@ -215,7 +244,7 @@ function writeBody(writer: ByteWriter, part: SnapshotPart): void {
   switch (part.kind) {
     case 'head':
       writer.fixedBytes(MAGIC);
-      writer.uint(VERSION);
+      writer.uint(part.coordination === undefined ? BASE_VERSION : COORDINATION_VERSION);
       writer.fixedBytes(bytesOfHex(part.clusterId));
       writer.uint(part.loggedBytes);
       writer.uint(part.sessionLimit);
@@ -224,6 +253,7 @@ function writeBody(writer: ByteWriter, part: SnapshotPart): void {
       writer.uint(part.rowCount);
       writer.uint(part.firstFreeRow + 1);
       optionalConfiguration.write(writer, part.configuration);
+      if (part.coordination !== undefined) coordination.write(writer, part.coordination);
       return;
     case 'sessions':
       for (const session of part.sessions) {
@@ -242,7 +272,11 @@ function writeBody(writer: ByteWriter, part: SnapshotPart): void {
         writeCommandReply(writer, oneShot.reply);
       }
       return;
+    case 'tickets':
+      for (const each of part.tickets) ticket.write(writer, each);
+      return;
     case 'rows':
+      if (part.expiries !== undefined) writeExpiries(writer, part.expiries);
       writeRows(writer, part);
       return;
     case 'end':
@@ -261,6 +295,10 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
       return { kind: 'oneShots', oneShots: readItems(reader, readOneShot) };
     case KIND.rows:
       return readRows(reader);
+    case KIND.rowsWithExpiries:
+      return readRowsWithExpiries(reader);
+    case KIND.tickets:
+      return { kind: 'tickets', tickets: readItems(reader, () => ticket.read(reader)) };
     case KIND.end:
       return { kind: 'end', chunkCount: reader.uint(), digest: reader.uint() };
     default:
@@ -272,7 +310,9 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('this is no snapshot');
   const version = reader.uint();
-  if (version !== VERSION) throw new DecodeFailure(`version ${version} of snapshots is not known`);
+  if (version !== BASE_VERSION && version !== COORDINATION_VERSION) {
+    throw new DecodeFailure(`version ${version} of snapshots is not known`);
+  }
   return {
     kind: 'head',
     clusterId: hexOf(reader.fixedBytes(CLUSTER_ID_BYTES)),
@@ -284,6 +324,7 @@ function readHead(reader: ByteReader): SnapshotHead {
     firstFreeRow: reader.uint() - 1,
     // Absent in the first snapshots.
     configuration: reader.remainingBytes === 0 ? undefined : optionalConfiguration.read(reader),
+    ...(version === COORDINATION_VERSION && { coordination: coordination.read(reader) }),
   };
 }
 
@@ -323,6 +364,23 @@ function readRows(reader: ByteReader): RowsPart {
   const records = reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'records');
   const beside = readItems(reader, () => readBeside(reader, firstRow));
   return { kind: 'rows', firstRow, records, beside };
+}
+
+function writeExpiries(writer: ByteWriter, expiries: Float64Array): void {
+  writer.bytes(new Uint8Array(expiries.buffer, expiries.byteOffset, expiries.byteLength));
+}
+
+function readRowsWithExpiries(reader: ByteReader): RowsPart {
+  // The copy is aligned, as a Float64Array requires.
+  const bytes = new Uint8Array(reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'expiries'));
+  const rows = readRows(reader);
+  if (
+    bytes.length / Float64Array.BYTES_PER_ELEMENT !==
+    Math.floor(rows.records.length / RECORD_BYTES)
+  ) {
+    throw new DecodeFailure('the number of expiries is not the number of rows');
+  }
+  return { ...rows, expiries: new Float64Array(bytes.buffer) };
 }
 
 function readBeside(reader: ByteReader, firstRow: number): BesideRecord {

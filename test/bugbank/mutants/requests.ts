@@ -43,7 +43,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
         find: `const verdict = tables.sessions.judge(command.sessionId, command.sequence);`,
         replace: `const verdict = tables.sessions.judge(command.sessionId, command.sequence);
         if (verdict.kind === 'answered' && verdict.reply.kind === 'executed') {
-          this.#store.execute(command.operation, index);
+          this.#executor.execute(command.operation, index);
         }`,
       },
     ],

@@ -22,7 +22,7 @@ export type HistoryOperation =
   | { readonly kind: 'get'; readonly key: string }
   /** One for each key. */
   | { readonly kind: 'delete'; readonly key: string }
-  | Exclude<Operation, { readonly kind: 'put' | 'delete' }>;
+  | Extract<Operation, { readonly kind: 'increment' | 'compareAndSet' }>;
 
 export type HistoryResult =
   | { readonly kind: 'stored' }

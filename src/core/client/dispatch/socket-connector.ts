@@ -7,9 +7,11 @@ import type { Endpoint, Endpoints } from '../../endpoint.js';
 import { OmnikvError } from '../../errors.js';
 import type { Scheduler } from '../../platform/ports/index.js';
 import { ClientConnection } from '../../transport/client-connection.js';
-import { RELAY_VERSION } from '../../wire/handshake-codec.js';
-import { REQUESTS } from '../../wire/requests.js';
+import { COORDINATION_VERSION, RELAY_VERSION } from '../../wire/handshake-codec.js';
+import { versionOfRequest } from '../../wire/requests.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
+import type { Violation } from '../../kv/model/validate.js';
+import type { ClientRequestBody } from '../../wire/client-messages.js';
 
 export interface SocketConnectorOptions {
   readonly clusterId: string;
@@ -33,16 +35,14 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
       send: (request) => {
         const { version } = connection;
         // An older node would close the connection over what it does not know (N5).
-        if (version >= REQUESTS[request.body.kind].sinceVersion) {
+        if (version >= versionOfRequest(request.body)) {
           const isRelayable = request.isRelayable === true && version >= RELAY_VERSION;
           return connection.send(
             isRelayable === request.isRelayable ? request : { ...request, isRelayable },
           );
         }
         scheduler.defer(() => {
-          const message = `node ${pid} is of a version without ${request.body.kind}`;
-          const code =
-            request.body.kind === 'handOver' ? 'OMNIKV_NOT_HANDED_OVER' : 'OMNIKV_PROTOCOL';
+          const { code, message } = tooOld(pid, request.body);
           handlers.replied({ id: request.id, body: { kind: 'refused', code, message, leader: 0 } });
         });
         return true;
@@ -50,6 +50,15 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
       close: () => connection.close(),
     };
   };
+}
+
+function tooOld(pid: number, body: ClientRequestBody): Violation {
+  if (versionOfRequest(body) >= COORDINATION_VERSION) {
+    const message = `node ${pid} runs an older omnikv. Install this version and run: omnikv restart --rolling`;
+    return { code: 'OMNIKV_UPGRADE_PENDING', message };
+  }
+  const code = body.kind === 'handOver' ? 'OMNIKV_NOT_HANDED_OVER' : 'OMNIKV_PROTOCOL';
+  return { code, message: `node ${pid} is of a version without ${body.kind}` };
 }
 
 function neverOpened(

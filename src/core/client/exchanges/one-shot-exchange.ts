@@ -17,6 +17,9 @@ import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.j
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import { formatRequestId, type RequestId } from './request-id.js';
 
+/** The read that fetches a newer floor needs a key, which an operation on locks does not have. */
+const ANY_KEY = 'floor';
+
 export class OneShotExchange implements Exchange {
   readonly isForLeader = true;
   readonly #operation: Operation;
@@ -56,7 +59,7 @@ export class OneShotExchange implements Exchange {
   body(floorIdx: number): ClientRequestBody {
     const operation = this.#operation;
     if (this.#isFloorTooOld) {
-      return { kind: 'get', key: keysOf(operation)[0]!, consistency: 'linearizable' };
+      return { kind: 'get', key: keysOf(operation)[0] ?? ANY_KEY, consistency: 'linearizable' };
     }
     this.#floorIdx ??= floorIdx;
     const command = { kind: 'oneShot', nonce: this.#nonce, floorIdx: this.#floorIdx } as const;

@@ -13,6 +13,7 @@ import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../limit
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { Field } from '../../codec/fields.js';
 
 export const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<
   Value['kind'],
@@ -30,6 +31,8 @@ export function readKey(reader: ByteReader): string {
   return key;
 }
 
+export const keyField: Field<string> = { write: writeKey, read: readKey };
+
 export function writeKeys(writer: ByteWriter, keys: readonly string[]): void {
   refuse(checkKeys(keys));
   writer.uint(keys.length);
@@ -44,6 +47,11 @@ export function readKeys(reader: ByteReader): readonly string[] {
 
 export function writeValue(writer: ByteWriter, value: Value): void {
   refuse(checkValue(value));
+  writeCheckedValue(writer, value);
+}
+
+/** For a value that was decoded or checked before. */
+export function writeCheckedValue(writer: ByteWriter, value: Value): void {
   writer.u8(VALUE_KIND[value.kind]);
   switch (value.kind) {
     case 'u64':

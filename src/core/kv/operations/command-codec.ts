@@ -5,9 +5,11 @@
  *                2 register   | nonce (16 bytes)
  *                3 request    | session id | sequence | operation
  *                4 oneShot    | nonce (16 bytes) | floor index | operation
- *                7 stopSign   | configuration that ends | the next one (5 and 6 are kept free)
+ *                5 clock      | log time | Unix time
+ *                6 level      | feature level
+ *                7 stopSign   | configuration that ends | the next one
  *
- * The bytes of each operation are defined in core/operations. Canonical: equal commands have equal
+ * The bytes of each operation are defined in its file. Canonical: equal commands have equal
  * bytes, and only those bytes decode to them. R5 is checked in both directions, so that no node
  * ever applies a command that another could not have encoded. Kind numbers are on disks: they are
  * never used twice (D4).
@@ -25,12 +27,15 @@ import type { Decoded } from '../../codec/decoded.js';
 import { decodeAll } from '../../codec/decoded.js';
 import { pid, record, uint, type Field } from '../../codec/fields.js';
 import type { StopSigns } from '../../omnipaxos/model/stop-sign.js';
+import { HIGHEST_LEVEL } from '../model/format-constants.js';
 
 const COMMAND_KIND = {
   configure: 1,
   register: 2,
   request: 3,
   oneShot: 4,
+  clock: 5,
+  level: 6,
   stopSign: 7,
 } as const satisfies Record<Command['kind'], number>;
 
@@ -82,6 +87,10 @@ export const commandStopSigns: StopSigns<Uint8Array> = {
   entryOf: ({ ends, next }) => encodeCommand({ kind: 'stopSign', ends, next }),
 };
 
+export function isClockEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.clock;
+}
+
 export function writeCommand(writer: ByteWriter, command: Command): void {
   writer.u8(COMMAND_KIND[command.kind]);
   switch (command.kind) {
@@ -92,6 +101,13 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
     case 'stopSign':
       writer.uint(command.ends);
       configuration.write(writer, command.next);
+      return;
+    case 'clock':
+      writer.uint(command.logMs);
+      writer.uint(command.wallMs);
+      return;
+    case 'level':
+      writer.uint(command.level);
       return;
     case 'register':
       writeNonce(writer, command.nonce);
@@ -116,6 +132,11 @@ export function readCommand(reader: ByteReader): Command {
       return { kind: 'configure', sessionLimit: reader.uint(), oneShotLimit: reader.uint() };
     case COMMAND_KIND.stopSign:
       return { kind: 'stopSign', ends: reader.uint(), next: configuration.read(reader) };
+    case COMMAND_KIND.clock:
+      return { kind: 'clock', logMs: reader.uint(), wallMs: reader.uint() };
+    case COMMAND_KIND.level:
+      // A node stops at a level that it does not know, instead of diverging after it (O4).
+      return { kind: 'level', level: reader.uintUpTo(HIGHEST_LEVEL, 'feature level') };
     case COMMAND_KIND.register:
       return { kind: 'register', nonce: reader.fixedBytes(NONCE_BYTES) };
     case COMMAND_KIND.request:

@@ -1,20 +1,18 @@
 /**
- * What a log entry says to the state machine, and what the state machine answers.
+ * The entries of the log.
  *
- * A command is decided first and judged afterwards. "Stale", "gap" and "expired" are answers of the
- * state machine, never of a server that may still have entries to apply (C2).
+ * A command is decided first and evaluated afterwards. Only the state machine says that a request is
+ * stale or has expired, because a server may still have entries to apply (C2).
  */
 
 import type { Configuration } from '../../membership.js';
 import type { Operation } from './index.js';
-import type { VersionedValue } from '../model/value.js';
 
-export type Command =
-  /** The first entry of every log: the limits are replicated state (C3). */
-  | { readonly kind: 'configure'; readonly sessionLimit: number; readonly oneShotLimit: number }
-  /** Ends a configuration and names the next one: see omnipaxos/stop-sign.ts. */
-  | { readonly kind: 'stopSign'; readonly ends: number; readonly next: Configuration }
-  /** `nonce`: 16 random bytes, remembered with the session, so that a repeat finds it. */
+export type { CommandReply, OperationReply } from './replies.js';
+
+/** The only commands that a client may send. A client that sent `clock` could end every lock (O9). */
+export type ClientCommand =
+  /** The session remembers the 16 random bytes of `nonce`, so that a retry finds it. */
   | { readonly kind: 'register'; readonly nonce: Uint8Array }
   | {
       readonly kind: 'request';
@@ -22,7 +20,7 @@ export type Command =
       readonly sequence: number;
       readonly operation: Operation;
     }
-  /** `floorIdx`: the applied index that the server named before the first sending. */
+  /** `floorIdx` is the applied index that a server reported before the first attempt. */
   | {
       readonly kind: 'oneShot';
       readonly nonce: Uint8Array;
@@ -30,22 +28,17 @@ export type Command =
       readonly operation: Operation;
     };
 
-export type OperationReply =
-  /** `version`: the key's version after the put. */
-  | { readonly kind: 'stored'; readonly version: number }
-  | { readonly kind: 'deleted'; readonly count: number }
-  | { readonly kind: 'number'; readonly value: bigint; readonly version: number }
-  | { readonly kind: 'swapped'; readonly version: number }
-  /** Nothing changed. `actual` is what the key holds; undefined if it has no value. */
-  | { readonly kind: 'conditionFailed'; readonly actual: VersionedValue | undefined }
-  | { readonly kind: 'notANumber' }
-  | { readonly kind: 'overflow' };
+export type Command =
+  | ClientCommand
+  /** The first entry of every log sets the table limits, which are replicated state (C3). */
+  | { readonly kind: 'configure'; readonly sessionLimit: number; readonly oneShotLimit: number }
+  /** Ends a configuration and names the next one. */
+  | { readonly kind: 'stopSign'; readonly ends: number; readonly next: Configuration }
+  /** Advances log time. `wallMs` is the leader's Unix time, which only a restore uses (D41). */
+  | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
+  /** Raises the feature level. */
+  | { readonly kind: 'level'; readonly level: number };
 
-export type CommandReply =
-  | { readonly kind: 'configured' }
-  | { readonly kind: 'registered'; readonly sessionId: number }
-  | { readonly kind: 'executed'; readonly reply: OperationReply }
-  | { readonly kind: 'stale' }
-  | { readonly kind: 'gap' }
-  | { readonly kind: 'sessionExpired' }
-  | { readonly kind: 'requestExpired' };
+export function isClientCommand(command: Command): command is ClientCommand {
+  return command.kind === 'request' || command.kind === 'oneShot' || command.kind === 'register';
+}

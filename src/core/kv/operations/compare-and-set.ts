@@ -1,10 +1,9 @@
-/**
- * compareAndSet: replaces a value that equals the expected one, in kind and in content.
- */
+/** compareAndSet replaces a value that equals the expected one. The key keeps its expiry (V6). */
 
+import { BASE_LEVEL } from '../model/format-constants.js';
 import { checkKey, checkPair } from '../model/validate.js';
-import type { Value } from '../model/value.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
+import type { Value } from '../model/value.js';
 import type { Declaration } from './declaration.js';
 
 export interface CompareAndSet {
@@ -14,19 +13,28 @@ export interface CompareAndSet {
   readonly replacement: Value;
 }
 
+export type CompareAndSetReply = 'swapped' | 'conditionFailed' | 'quotaExceeded';
+
 export const compareAndSet: Declaration<CompareAndSet> = {
-  code: 4,
+  encodings: [
+    {
+      code: 4,
+      level: BASE_LEVEL,
+      write: (writer, { key, expected, replacement }) => {
+        writeKey(writer, key);
+        writeValue(writer, expected);
+        writeValue(writer, replacement);
+      },
+      read: (reader) => ({
+        kind: 'compareAndSet',
+        key: readKey(reader),
+        expected: readValue(reader),
+        replacement: readValue(reader),
+      }),
+    },
+  ],
   keysOf: ({ key }) => [key],
   check: ({ key, expected, replacement }) => checkKey(key) ?? checkPair(expected, replacement),
-  write: (writer, { key, expected, replacement }) => {
-    writeKey(writer, key);
-    writeValue(writer, expected);
-    writeValue(writer, replacement);
-  },
-  read: (reader) => ({
-    kind: 'compareAndSet',
-    key: readKey(reader),
-    expected: readValue(reader),
-    replacement: readValue(reader),
-  }),
+  mayGrow: () => true,
+  ttlCount: () => 0,
 };

@@ -1,22 +1,83 @@
 /**
- * An operation's keys, limits and binary encoding.
+ * What defines an operation: its keys, limits and encodings.
  *
- * Only what it does is in kv/store.ts, and what it may answer in the checker, which is written
- * independently on purpose.
+ * Its effect is in kv/execute/. The checker has a model of its own, written from the promise and not
+ * from that code.
  */
 
-import type { Violation } from '../model/validate.js';
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { Violation } from '../model/validate.js';
 
-export interface Declaration<O extends { readonly kind: string }> {
-  /** Its number on disks and sockets, which is never used twice (D4). */
+export interface Encoding<O> {
+  /** The number on disk and on the wire. Its meaning never changes (O1). */
   readonly code: number;
-
-  keysOf(operation: O): readonly string[];
-  /** Checked before anything is sent (R5). */
-  check(operation: O): Violation | undefined;
-  /** Canonical: equal operations have equal bytes. */
+  /** The feature level that the log must have reached before this code is proposed (O4). */
+  readonly level: number;
   write(writer: ByteWriter, operation: O): void;
   read(reader: ByteReader): O;
+}
+
+export interface Declaration<O extends { readonly kind: string }> {
+  readonly encodings: readonly Encoding<O>[];
+  /**
+   * The oldest encoding that can express the operation, so that equal operations have equal bytes and
+   * a plain put stays readable by older nodes (O2). A declaration with one encoding omits it.
+   */
+  encodingOf?(operation: O): Encoding<O>;
+  keysOf(operation: O): readonly string[];
+  /** Clients check this before they send, and encoders before they write (R5). */
+  check(operation: O): Violation | undefined;
+  /** False if the state cannot grow: such operations pass the quota, heap and disk guards (D19). */
+  mayGrow(operation: O): boolean;
+  /** How many TTLs the operation may start. The leader then appends a clock entry after it (V9). */
+  ttlCount(operation: O): number;
+}
+
+export type Declarations<O extends { readonly kind: string }> = {
+  readonly [K in O['kind']]: Declaration<Extract<O, { readonly kind: K }>>;
+};
+
+/** Looks up declarations by kind and by code, for one union of operations. */
+export class OperationTable<O extends { readonly kind: string }> {
+  readonly #byKind: Readonly<Record<string, Declaration<O>>>;
+  readonly #byCode: (Encoding<O> | undefined)[] = [];
+
+  constructor(declarations: Declarations<O>) {
+    this.#byKind = declarations as Readonly<Record<string, Declaration<O>>>;
+    for (const { encodings } of Object.values(this.#byKind)) {
+      for (const encoding of encodings) this.#byCode[encoding.code] = encoding;
+    }
+  }
+
+  declarationOf({ kind }: O): Declaration<O> {
+    return this.#byKind[kind]!;
+  }
+
+  encodingOf(operation: O): Encoding<O> {
+    const declaration = this.declarationOf(operation);
+    return declaration.encodingOf?.(operation) ?? declaration.encodings[0]!;
+  }
+
+  write(writer: ByteWriter, operation: O): void {
+    const encoding = this.encodingOf(operation);
+    writer.u8(encoding.code);
+    encoding.write(writer, operation);
+  }
+
+  read(reader: ByteReader): O {
+    const code = reader.u8();
+    const encoding = this.#byCode[code];
+    if (encoding === undefined) throw new DecodeFailure(`operation kind ${code} is not known`);
+    const operation = encoding.read(reader);
+    if (this.encodingOf(operation) === encoding) return operation;
+    throw new DecodeFailure(`operation kind ${code} is not the encoding of this ${operation.kind}`);
+  }
+}
+
+/** A decoder rejects whatever an encoder would reject, so that all nodes accept the same entries. */
+export function decoded<O>(operation: O, violation: Violation | undefined): O {
+  if (violation !== undefined) throw new DecodeFailure(violation.message);
+  return operation;
 }

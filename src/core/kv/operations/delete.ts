@@ -1,20 +1,63 @@
-/**
- * delete: removes keys, all together or none, and counts those that had a value.
- */
+/** delete removes keys atomically and counts those that existed. */
 
-import { checkKeys } from '../model/validate.js';
-import { readKeys, writeKeys } from '../model/value-codec.js';
-import type { Declaration } from './declaration.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import {
+  checkCondition,
+  readCondition,
+  writeCondition,
+  type Condition,
+} from '../model/condition.js';
+import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
+import { checkKeys, refuse, type Violation } from '../model/validate.js';
+import { readKey, readKeys, writeKey, writeKeys } from '../model/value-codec.js';
+import type { Declaration, Encoding } from './declaration.js';
 
 export interface Delete {
   readonly kind: 'delete';
   readonly keys: readonly string[];
+  /** A delete with a condition names exactly one key. */
+  readonly condition?: Condition | undefined;
 }
 
-export const deletion: Declaration<Delete> = {
+export type DeleteReply = 'deleted' | 'conditionFailed';
+
+const plain: Encoding<Delete> = {
   code: 2,
-  keysOf: ({ keys }) => keys,
-  check: ({ keys }) => checkKeys(keys),
+  level: BASE_LEVEL,
   write: (writer, { keys }) => writeKeys(writer, keys),
   read: (reader) => ({ kind: 'delete', keys: readKeys(reader) }),
 };
+
+const conditional: Encoding<Delete> = {
+  code: 6,
+  level: COORDINATION_LEVEL,
+  write: (writer, operation) => {
+    refuse(checkDelete(operation));
+    writeKey(writer, operation.keys[0]!);
+    writeCondition(writer, operation.condition);
+  },
+  read: (reader) => {
+    const keys = [readKey(reader)];
+    const condition = readCondition(reader);
+    if (condition === undefined)
+      throw new DecodeFailure('a conditional delete without a condition');
+    return { kind: 'delete', keys, condition };
+  },
+};
+
+export const deletion: Declaration<Delete> = {
+  encodings: [plain, conditional],
+  encodingOf: ({ condition }) => (condition === undefined ? plain : conditional),
+  keysOf: ({ keys }) => keys,
+  check: checkDelete,
+  mayGrow: () => false,
+  ttlCount: () => 0,
+};
+
+function checkDelete({ keys, condition }: Delete): Violation | undefined {
+  if (condition !== undefined && keys.length !== 1) {
+    const message = `a delete with a condition names one key, not ${keys.length}`;
+    return { code: 'OMNIKV_USAGE', message };
+  }
+  return checkKeys(keys) ?? checkCondition(condition);
+}

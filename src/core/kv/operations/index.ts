@@ -1,58 +1,92 @@
 /**
- * The door of the operations room: every change that a log entry can ask of the store.
- *
- * A new operation is a file here and a line in `DECLARATIONS`; the compiler then names the places that
- * say what it does and what it may answer. Reads never enter the log.
+ * Every write that a log entry can carry. A new operation is a file in this folder and a row in the
+ * table below; the compiler then reports each other table that lacks it.
  */
 
-import type { Violation } from '../model/validate.js';
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { compareAndSet, type CompareAndSet } from './compare-and-set.js';
-import type { Declaration } from './declaration.js';
-import { deletion, type Delete } from './delete.js';
-import { increment, type Increment } from './increment.js';
-import { put, type Put } from './put.js';
+import type { Violation } from '../model/validate.js';
+import type { CompareAndSetReply } from './compare-and-set.js';
+import type { DecrementReply, IncrementReply } from './counters.js';
+import { OperationTable } from './declaration.js';
+import type { DeleteReply } from './delete.js';
+import {
+  acquire,
+  release,
+  renew,
+  type Acquire,
+  type AcquireReply,
+  type Release,
+  type ReleaseReply,
+  type Renew,
+  type RenewReply,
+} from './locks.js';
+import type { PutReply } from './put.js';
+import type { OperationReply } from './replies.js';
+import { setQuota, type SetQuota, type SetQuotaReply } from './set-quota.js';
+import { KEY_OPERATIONS, type KeyOperation } from './statements.js';
+import type { TouchReply } from './touch.js';
+import { transaction, type Transaction, type TransactionReply } from './transaction.js';
 
-export type { Declaration } from './declaration.js';
-export type { Condition } from './put.js';
+export type { Condition } from '../model/condition.js';
+export type { KeyOperation, Statement } from './statements.js';
+export type { Check, Transaction } from './transaction.js';
 
-export type Operation = Put | Delete | Increment | CompareAndSet;
+export type Operation = KeyOperation | Transaction | Acquire | Renew | Release | SetQuota;
 
-type Declarations = {
-  readonly [K in Operation['kind']]: Declaration<Extract<Operation, { readonly kind: K }>>;
-};
-
-export const DECLARATIONS: Declarations = { put, delete: deletion, increment, compareAndSet };
-
-const BY_CODE: (Declaration<Operation> | undefined)[] = [];
-for (const declaration of Object.values<Declaration<Operation>>(DECLARATIONS)) {
-  BY_CODE[declaration.code] = declaration;
+interface ReplyKinds {
+  put: PutReply;
+  delete: DeleteReply;
+  increment: IncrementReply;
+  decrement: DecrementReply;
+  compareAndSet: CompareAndSetReply;
+  touch: TouchReply;
+  transaction: TransactionReply;
+  acquire: AcquireReply;
+  renew: RenewReply;
+  release: ReleaseReply;
+  setQuota: SetQuotaReply;
 }
 
-export function declarationOf({ kind }: Operation): Declaration<Operation> {
-  return DECLARATIONS[kind];
-}
+/** The replies that an operation can get. */
+export type ReplyTo<O extends Operation> = Extract<OperationReply, { kind: ReplyKinds[O['kind']] }>;
 
+const OPERATIONS = new OperationTable<Operation>({
+  ...KEY_OPERATIONS,
+  transaction,
+  acquire,
+  renew,
+  release,
+  setQuota,
+});
+
+/** The keys that the operation reads or writes. The names of locks are not keys. */
 export function keysOf(operation: Operation): readonly string[] {
-  return declarationOf(operation).keysOf(operation);
+  return OPERATIONS.declarationOf(operation).keysOf(operation);
 }
 
-/** An operation that violates this is neither sent by a client nor proposed by a server (R5). */
+/** A client does not send, and a server does not propose, an operation that violates this (R5). */
 export function checkOperation(operation: Operation): Violation | undefined {
-  return declarationOf(operation).check(operation);
+  return OPERATIONS.declarationOf(operation).check(operation);
+}
+
+/** The feature level that the operation needs. */
+export function levelOf(operation: Operation): number {
+  return OPERATIONS.encodingOf(operation).level;
+}
+
+export function mayGrow(operation: Operation): boolean {
+  return OPERATIONS.declarationOf(operation).mayGrow(operation);
+}
+
+export function ttlCountOf(operation: Operation): number {
+  return OPERATIONS.declarationOf(operation).ttlCount(operation);
 }
 
 export function writeOperation(writer: ByteWriter, operation: Operation): void {
-  const declaration = declarationOf(operation);
-  writer.u8(declaration.code);
-  declaration.write(writer, operation);
+  OPERATIONS.write(writer, operation);
 }
 
 export function readOperation(reader: ByteReader): Operation {
-  const code = reader.u8();
-  const declaration = BY_CODE[code];
-  if (declaration === undefined) throw new DecodeFailure(`operation kind ${code} is not known`);
-  return declaration.read(reader);
+  return OPERATIONS.read(reader);
 }

@@ -1,33 +1,33 @@
-/**
- * put: stores a value; with a condition only if the key is as the caller believes.
- */
+/** put stores a value, optionally with a TTL and only if a condition holds. */
 
-import { checkKey, checkValue } from '../model/validate.js';
-import type { Value } from '../model/value.js';
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
+import {
+  checkCondition,
+  readCondition,
+  writeCondition,
+  type Condition,
+} from '../model/condition.js';
+import { checkTtl, readTtl, writeTtl, type TtlChange } from '../model/expiry.js';
+import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
+import { checkKey, checkPair, checkValue, refuse, type Violation } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
-import type { Declaration } from './declaration.js';
-
-export type Condition =
-  | { readonly kind: 'absent' }
-  /** The key's version: the log index of its last change. */
-  | { readonly kind: 'version'; readonly version: number };
+import type { Value } from '../model/value.js';
+import { decoded, type Declaration, type Encoding } from './declaration.js';
 
 export interface Put {
   readonly kind: 'put';
   readonly key: string;
   readonly value: Value;
   readonly condition: Condition | undefined;
+  /** Without it, the put removes an existing expiry (V6). */
+  readonly ttlMs?: TtlChange;
 }
 
-const CONDITION_CODE = { none: 0, absent: 1, version: 2 } as const;
+export type PutReply = 'stored' | 'conditionFailed' | 'quotaExceeded';
 
-export const put: Declaration<Put> = {
+const plain: Encoding<Put> = {
   code: 1,
-  keysOf: ({ key }) => [key],
-  check: ({ key, value }) => checkKey(key) ?? checkValue(value),
+  level: BASE_LEVEL,
   write: (writer, { key, value, condition }) => {
     writeKey(writer, key);
     writeValue(writer, value);
@@ -40,21 +40,50 @@ export const put: Declaration<Put> = {
   },
 };
 
-function writeCondition(writer: ByteWriter, condition: Condition | undefined): void {
-  writer.u8(CONDITION_CODE[condition?.kind ?? 'none']);
-  if (condition?.kind === 'version') writer.uint(condition.version);
-}
+/** The plain encoding, then whether the expiry is kept, then the TTL. */
+const extended: Encoding<Put> = {
+  code: 5,
+  level: COORDINATION_LEVEL,
+  write: (writer, operation) => {
+    const { ttlMs } = operation;
+    refuse(checkExtras(operation));
+    plain.write(writer, operation);
+    writer.bool(ttlMs === 'keep');
+    writeTtl(writer, ttlMs === 'keep' ? undefined : ttlMs);
+  },
+  read: (reader) => {
+    const key = readKey(reader);
+    const value = readValue(reader);
+    const condition = readCondition(reader);
+    const keepsExpiry = reader.bool();
+    const ttlMs = readTtl(reader);
+    if (keepsExpiry && ttlMs !== undefined) throw new DecodeFailure('a TTL that is set and kept');
+    const operation: Put = {
+      kind: 'put',
+      key,
+      value,
+      condition,
+      ttlMs: keepsExpiry ? 'keep' : ttlMs,
+    };
+    return decoded(operation, checkExtras(operation));
+  },
+};
 
-function readCondition(reader: ByteReader): Condition | undefined {
-  const code = reader.u8();
-  switch (code) {
-    case CONDITION_CODE.none:
-      return undefined;
-    case CONDITION_CODE.absent:
-      return { kind: 'absent' };
-    case CONDITION_CODE.version:
-      return { kind: 'version', version: reader.uint() };
-    default:
-      throw new DecodeFailure(`condition kind ${code} is not known`);
-  }
+export const put: Declaration<Put> = {
+  encodings: [plain, extended],
+  encodingOf: ({ condition, ttlMs }) =>
+    ttlMs !== undefined || condition?.kind === 'present' || condition?.kind === 'equal'
+      ? extended
+      : plain,
+  keysOf: ({ key }) => [key],
+  check: (operation) =>
+    checkKey(operation.key) ?? checkValue(operation.value) ?? checkExtras(operation),
+  mayGrow: () => true,
+  ttlCount: ({ ttlMs }) => (typeof ttlMs === 'number' ? 1 : 0),
+};
+
+function checkExtras({ value, condition, ttlMs }: Put): Violation | undefined {
+  const violation =
+    condition?.kind === 'equal' ? checkPair(value, condition.value) : checkCondition(condition);
+  return violation ?? checkTtl(ttlMs);
 }

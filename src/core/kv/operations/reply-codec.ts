@@ -1,110 +1,236 @@
 /**
- * What the state machine answers, as bytes: part of a server's reply to a client.
- *
- *     command reply:   1 configured | 2 registered, session id | 3 executed, operation reply
- *                      4 stale | 5 gap | 6 sessionExpired | 7 requestExpired
- *     operation reply: 1 stored, version | 2 deleted, count | 3 number, u64, version
- *                      4 swapped, version | 5 conditionFailed, optional versioned value
- *                      6 notANumber | 7 overflow
- *
- * Kind numbers are never used twice. Canonical, like every codec of this room.
+ * Replies as bytes, in responses and in snapshots: a code, then the fields in the order given here.
+ * A code is never reused, and equal replies have equal bytes.
  */
 
-import type { CommandReply, OperationReply } from './command.js';
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
+import { list, type Field } from '../../codec/fields.js';
+import { readExpiry, writeExpiry } from '../model/expiry.js';
+import { MAX_TICKETS_PER_OPERATION, MAX_TRANSACTION_KEYS } from '../model/format-constants.js';
+import type { TicketState } from '../model/ticket.js';
 import { readOptionalVersioned, writeOptionalVersioned } from '../model/value-codec.js';
+import {
+  isFailure,
+  type CommandReply,
+  type OperationReply,
+  type StatementReply,
+} from './replies.js';
 
-const REPLY_KIND = {
-  configured: 1,
-  registered: 2,
-  executed: 3,
-  stale: 4,
-  gap: 5,
-  sessionExpired: 6,
-  requestExpired: 7,
-} as const satisfies Record<CommandReply['kind'], number>;
+interface Variant<T> {
+  readonly code: number;
+  write?(writer: ByteWriter, value: T): void;
+  read(reader: ByteReader): T;
+}
 
-const OPERATION_REPLY_KIND = {
-  stored: 1,
-  deleted: 2,
-  number: 3,
-  swapped: 4,
-  conditionFailed: 5,
-  notANumber: 6,
-  overflow: 7,
-} as const satisfies Record<OperationReply['kind'], number>;
+type Variants<T extends { readonly kind: string }> = {
+  readonly [K in T['kind']]: Variant<Extract<T, { readonly kind: K }>>;
+};
+
+function union<T extends { readonly kind: string }>(variants: Variants<T>, what: string): Field<T> {
+  const byKind = variants as Readonly<Record<string, Variant<T>>>;
+  const byCode: (Variant<T> | undefined)[] = [];
+  for (const variant of Object.values(byKind)) byCode[variant.code] = variant;
+  return {
+    write: (writer, value) => {
+      const variant = byKind[value.kind]!;
+      writer.u8(variant.code);
+      variant.write?.(writer, value);
+    },
+    read: (reader) => {
+      const code = reader.u8();
+      const variant = byCode[code];
+      if (variant === undefined) throw new DecodeFailure(`${what} kind ${code} is not known`);
+      return variant.read(reader);
+    },
+  };
+}
+
+/** A variant without fields. */
+function bare<Kind extends string>(kind: Kind, code: number): Variant<{ readonly kind: Kind }> {
+  return { code, read: () => ({ kind }) };
+}
+
+export const ticketState = union<TicketState>(
+  {
+    held: {
+      code: 1,
+      write: (writer, { fence }) => writer.uint(fence),
+      read: (reader) => ({ kind: 'held', fence: reader.uint() }),
+    },
+    waiting: bare('waiting', 2),
+    gone: bare('gone', 3),
+  },
+  'ticket state',
+);
+
+const STATEMENT_REPLIES: Variants<StatementReply> = {
+  stored: {
+    code: 1,
+    write: (writer, { version }) => writer.uint(version),
+    read: (reader) => ({ kind: 'stored', version: reader.uint() }),
+  },
+  deleted: {
+    code: 2,
+    write: (writer, { count }) => writer.uint(count),
+    read: (reader) => ({ kind: 'deleted', count: reader.uint() }),
+  },
+  number: {
+    code: 3,
+    write: (writer, { value, version }) => {
+      writer.u64(value);
+      writer.uint(version);
+    },
+    read: (reader) => ({ kind: 'number', value: reader.u64(), version: reader.uint() }),
+  },
+  swapped: {
+    code: 4,
+    write: (writer, { version }) => writer.uint(version),
+    read: (reader) => ({ kind: 'swapped', version: reader.uint() }),
+  },
+  conditionFailed: {
+    code: 5,
+    write: (writer, { actual }) => writeOptionalVersioned(writer, actual),
+    read: (reader) => ({ kind: 'conditionFailed', actual: readOptionalVersioned(reader) }),
+  },
+  notANumber: bare('notANumber', 6),
+  overflow: bare('overflow', 7),
+  underflow: bare('underflow', 8),
+  quotaExceeded: bare('quotaExceeded', 9),
+  replyTooLarge: bare('replyTooLarge', 10),
+  touched: {
+    code: 11,
+    write: (writer, { exists }) => writer.bool(exists),
+    read: (reader) => ({ kind: 'touched', exists: reader.bool() }),
+  },
+  found: {
+    code: 12,
+    write: (writer, { actual, expiry }) => {
+      writeOptionalVersioned(writer, actual);
+      writeExpiry(writer, expiry);
+    },
+    read: (reader) => ({
+      kind: 'found',
+      actual: readOptionalVersioned(reader),
+      expiry: readExpiry(reader),
+    }),
+  },
+};
+
+/** A transaction's reply contains only these, so decoding never recurses (N10). */
+const statementReply = union(STATEMENT_REPLIES, 'statement reply');
+const statementReplies = list(statementReply, MAX_TRANSACTION_KEYS);
+const ticketStates = list(ticketState, MAX_TICKETS_PER_OPERATION);
+
+export const operationReply = union<OperationReply>(
+  {
+    ...STATEMENT_REPLIES,
+    committed: {
+      code: 13,
+      write: (writer, { version, replies }) => {
+        writer.uint(version);
+        statementReplies.write(writer, replies);
+      },
+      read: (reader) => ({
+        kind: 'committed',
+        version: reader.uint(),
+        replies: statementReplies.read(reader),
+      }),
+    },
+    checkFailed: {
+      code: 14,
+      write: (writer, { at, actual }) => {
+        writer.uint(at);
+        writeOptionalVersioned(writer, actual);
+      },
+      read: (reader) => ({
+        kind: 'checkFailed',
+        at: reader.uint(),
+        actual: readOptionalVersioned(reader),
+      }),
+    },
+    aborted: {
+      code: 15,
+      write: (writer, { at, reply }) => {
+        writer.uint(at);
+        statementReply.write(writer, reply);
+      },
+      read: (reader) => {
+        const at = reader.uint();
+        const reply = statementReply.read(reader);
+        if (!isFailure(reply))
+          throw new DecodeFailure(`${reply.kind} does not abort a transaction`);
+        return { kind: 'aborted', at, reply };
+      },
+    },
+    held: {
+      code: 16,
+      write: (writer, { ticket }) => writer.uint(ticket),
+      read: (reader) => ({ kind: 'held', ticket: reader.uint() }),
+    },
+    waiting: {
+      code: 17,
+      write: (writer, { ticket, ahead }) => {
+        writer.uint(ticket);
+        writer.uint(ahead);
+      },
+      read: (reader) => ({ kind: 'waiting', ticket: reader.uint(), ahead: reader.uint() }),
+    },
+    busy: bare('busy', 18),
+    limitDiffers: {
+      code: 19,
+      write: (writer, { limit }) => writer.uint(limit),
+      read: (reader) => ({ kind: 'limitDiffers', limit: reader.uint() }),
+    },
+    tooManyTickets: bare('tooManyTickets', 20),
+    renewed: {
+      code: 21,
+      write: (writer, { states }) => ticketStates.write(writer, states),
+      read: (reader) => ({
+        kind: 'renewed',
+        states: ticketStates.read(reader),
+      }),
+    },
+    released: {
+      code: 22,
+      write: (writer, { count }) => writer.uint(count),
+      read: (reader) => ({ kind: 'released', count: reader.uint() }),
+    },
+    quotaSet: {
+      code: 23,
+      write: (writer, { usedBytes }) => writer.uint(usedBytes),
+      read: (reader) => ({ kind: 'quotaSet', usedBytes: reader.uint() }),
+    },
+  },
+  'operation reply',
+);
+
+const commandReply = union<CommandReply>(
+  {
+    configured: bare('configured', 1),
+    registered: {
+      code: 2,
+      write: (writer, { sessionId }) => writer.uint(sessionId),
+      read: (reader) => ({ kind: 'registered', sessionId: reader.uint() }),
+    },
+    executed: {
+      code: 3,
+      write: (writer, { reply }) => operationReply.write(writer, reply),
+      read: (reader) => ({ kind: 'executed', reply: operationReply.read(reader) }),
+    },
+    stale: bare('stale', 4),
+    gap: bare('gap', 5),
+    sessionExpired: bare('sessionExpired', 6),
+    requestExpired: bare('requestExpired', 7),
+  },
+  'reply',
+);
 
 export function writeCommandReply(writer: ByteWriter, reply: CommandReply): void {
-  writer.u8(REPLY_KIND[reply.kind]);
-  if (reply.kind === 'registered') writer.uint(reply.sessionId);
-  else if (reply.kind === 'executed') writeOperationReply(writer, reply.reply);
+  commandReply.write(writer, reply);
 }
 
 export function readCommandReply(reader: ByteReader): CommandReply {
-  const kind = reader.u8();
-  switch (kind) {
-    case REPLY_KIND.configured:
-      return { kind: 'configured' };
-    case REPLY_KIND.registered:
-      return { kind: 'registered', sessionId: reader.uint() };
-    case REPLY_KIND.executed:
-      return { kind: 'executed', reply: readOperationReply(reader) };
-    case REPLY_KIND.stale:
-      return { kind: 'stale' };
-    case REPLY_KIND.gap:
-      return { kind: 'gap' };
-    case REPLY_KIND.sessionExpired:
-      return { kind: 'sessionExpired' };
-    case REPLY_KIND.requestExpired:
-      return { kind: 'requestExpired' };
-    default:
-      throw new DecodeFailure(`reply kind ${kind} is not known`);
-  }
-}
-
-function writeOperationReply(writer: ByteWriter, reply: OperationReply): void {
-  writer.u8(OPERATION_REPLY_KIND[reply.kind]);
-  switch (reply.kind) {
-    case 'stored':
-    case 'swapped':
-      writer.uint(reply.version);
-      return;
-    case 'deleted':
-      writer.uint(reply.count);
-      return;
-    case 'number':
-      writer.u64(reply.value);
-      writer.uint(reply.version);
-      return;
-    case 'conditionFailed':
-      writeOptionalVersioned(writer, reply.actual);
-      return;
-    case 'notANumber':
-    case 'overflow':
-      return;
-  }
-}
-
-function readOperationReply(reader: ByteReader): OperationReply {
-  const kind = reader.u8();
-  switch (kind) {
-    case OPERATION_REPLY_KIND.stored:
-      return { kind: 'stored', version: reader.uint() };
-    case OPERATION_REPLY_KIND.deleted:
-      return { kind: 'deleted', count: reader.uint() };
-    case OPERATION_REPLY_KIND.number:
-      return { kind: 'number', value: reader.u64(), version: reader.uint() };
-    case OPERATION_REPLY_KIND.swapped:
-      return { kind: 'swapped', version: reader.uint() };
-    case OPERATION_REPLY_KIND.conditionFailed:
-      return { kind: 'conditionFailed', actual: readOptionalVersioned(reader) };
-    case OPERATION_REPLY_KIND.notANumber:
-      return { kind: 'notANumber' };
-    case OPERATION_REPLY_KIND.overflow:
-      return { kind: 'overflow' };
-    default:
-      throw new DecodeFailure(`operation reply kind ${kind} is not known`);
-  }
+  return commandReply.read(reader);
 }

@@ -9,6 +9,7 @@
 
 import { SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
 import { RowValues, type EncodedValue } from './row-values.js';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 
 export const RECORD_BYTES = 32;
 const RECORD_INTS = RECORD_BYTES / Int32Array.BYTES_PER_ELEMENT;
@@ -28,6 +29,8 @@ export interface RowsPart {
   readonly records: Uint8Array;
   /** In the order of the rows. */
   readonly beside: readonly BesideRecord[];
+  /** One for each row. It is absent if none of the rows has an expiry. */
+  readonly expiries?: Float64Array | undefined;
 }
 
 /** The rows of today. */
@@ -41,6 +44,9 @@ export interface RowSource {
   /** False: none of these rows has ever had a key or a value beside its record. */
   mayHaveBeside(firstRow: number, endRow: number): boolean;
   readonly values: RowValues;
+  expiryOf(row: number): Expiry;
+  /** False if none of these rows has ever had an expiry. */
+  mayHaveExpiry(firstRow: number, endRow: number): boolean;
   /** They need not hear of changes any more. */
   thaw(frozen: FrozenRows): void;
 }
@@ -106,13 +112,27 @@ export class FrozenRows {
     const records = new Uint8Array(this.#records.buffer, 0, (endRow - firstRow) * RECORD_BYTES);
     this.#source.copyRecords(firstRow, records);
     kept?.layOver(this.#records, firstRow, endRow);
+    const expiries = this.#expiriesOf(firstRow, endRow, kept);
     this.#nextRow = endRow;
     this.#given = beside;
     if (endRow === blockEnd) {
       this.#keptBytes -= kept?.sizeBytes ?? 0;
       this.#kept[block] = undefined;
     }
-    return { kind: 'rows', firstRow, records, beside };
+    return { kind: 'rows', firstRow, records, beside, ...(expiries && { expiries }) };
+  }
+
+  #expiriesOf(
+    firstRow: number,
+    endRow: number,
+    kept: KeptRows | undefined,
+  ): Float64Array | undefined {
+    if (!this.#source.mayHaveExpiry(firstRow, endRow)) return undefined;
+    const expiries = new Float64Array(endRow - firstRow);
+    for (let row = firstRow; row < endRow; row++) {
+      expiries[row - firstRow] = (kept?.has(row) === true ? kept : this.#source).expiryOf(row);
+    }
+    return expiries.some((expiry) => expiry !== NO_EXPIRY) ? expiries : undefined;
   }
 
   /** Ends the part before the row that would make it too large, unless it is the first. */
@@ -142,6 +162,8 @@ class KeptRows {
   readonly #firstRow: number;
   readonly #isKept = new Uint8Array(BLOCK_ROWS / 8);
   readonly #keys = new Map<number, string>();
+  /** By row within the block; it is allocated with the first expiry. */
+  #expiries: Float64Array | undefined;
   #rows = new Int32Array(FIRST_KEPT_ROWS);
   #records = new Int32Array(FIRST_KEPT_ROWS * RECORD_INTS);
   #count = 0;
@@ -166,6 +188,8 @@ class KeptRows {
     this.#count += 1;
     const key = source.keyBeside(row);
     if (key !== undefined) this.#keys.set(row, key);
+    const expiry = source.expiryOf(row);
+    if (expiry !== NO_EXPIRY) (this.#expiries ??= new Float64Array(BLOCK_ROWS))[at] = expiry;
     const sizeBytes = RECORD_BYTES + 4 + keyBytes(key);
     this.sizeBytes += sizeBytes;
     return sizeBytes;
@@ -173,6 +197,10 @@ class KeptRows {
 
   keyBeside(row: number): string | undefined {
     return this.#keys.get(row);
+  }
+
+  expiryOf(row: number): Expiry {
+    return this.#expiries?.[row - this.#firstRow] ?? NO_EXPIRY;
   }
 
   layOver(records: Int32Array, firstRow: number, endRow: number): void {

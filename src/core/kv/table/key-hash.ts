@@ -1,19 +1,27 @@
 /**
  * The hash of a key: 32 bits, signed. The key table chooses a page by the first bits and a slot by
  * the last ones, so both must be well mixed.
+ *
+ * A server picks a random seed, because strangers may choose its keys, as they do in a rate limiter.
+ * No snapshot and no reply depends on a hash (O15).
  */
 
-const SEED = 0x3c6ef372;
+export const DEFAULT_HASH_SEED = 0x3c6ef372;
 
-export function hashKey(key: string): number {
-  let hash = SEED;
+export function hashKey(key: string, seed = DEFAULT_HASH_SEED): number {
+  let hash = seed;
   for (let at = 0; at < key.length; at++) hash = mix(hash, key.charCodeAt(at));
   return finish(hash);
 }
 
 /** The same for a key whose characters are these bytes: no string is made for it. */
-export function hashKeyBytes(bytes: Uint8Array, from: number, length: number): number {
-  let hash = SEED;
+export function hashKeyBytes(
+  bytes: Uint8Array,
+  from: number,
+  length: number,
+  seed = DEFAULT_HASH_SEED,
+): number {
+  let hash = seed;
   for (let at = from; at < from + length; at++) hash = mix(hash, bytes[at]!);
   return finish(hash);
 }

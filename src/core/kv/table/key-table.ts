@@ -59,7 +59,10 @@ export class KeyTable {
   readonly #aheadHashes = new Int32Array(MAX_AHEAD);
   readonly #aheadRows = new Int32Array(MAX_AHEAD);
 
-  constructor(rows: Rows, { hash = hashKey, pageSlots = PAGE_SLOTS } = {}) {
+  constructor(
+    rows: Rows,
+    { hash = (key: string) => hashKey(key, rows.hashSeed), pageSlots = PAGE_SLOTS } = {},
+  ) {
     this.#rows = rows;
     this.#hash = hash;
     this.#pageSlots = pageSlots;

@@ -8,7 +8,7 @@
  *     version (f64) | number (u64) | key length (u8) | key, a byte a character (15)
  *
  * A longer key, one with other characters, and a value that is not a number are stored beside the
- * records.
+ * records, and so is the expiry.
  *
  * Which row a key gets, and every byte of a record, depend on the changes alone: the records of two
  * nodes with the same log are equal, free ones too. Snapshots hold them as they are, so this layout
@@ -25,10 +25,11 @@ import {
   type RowsPart,
   type RowSource,
 } from './frozen-rows.js';
-import { hashKey, hashKeyBytes } from './key-hash.js';
+import { DEFAULT_HASH_SEED, hashKey, hashKeyBytes } from './key-hash.js';
 import { RowValues } from './row-values.js';
 import { shortAscii } from '../../codec/short-ascii.js';
-import { compareKeys } from '../../codec/utf8.js';
+import { compareKeys, utf8SizeBytes } from '../../codec/utf8.js';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 
 const RECORD_WORDS = RECORD_BYTES / 8;
 const KEY_LENGTH_AT = 16;
@@ -75,6 +76,16 @@ export class Rows implements RowSource {
   #readAheadCount = 0;
   #keysLength = 0;
   #keyHeapBytes = 0;
+  #keyBytes = 0;
+  /** In pages that are allocated when one of their rows first gets an expiry (V8). */
+  readonly #expiries: (Float64Array | undefined)[] = [];
+
+  constructor(readonly hashSeed = DEFAULT_HASH_SEED) {}
+
+  /** The UTF-8 size of all keys. */
+  get keyBytes(): number {
+    return this.#keyBytes;
+  }
 
   /** What the keys that do not fit their records take on the heap. */
   get keyHeapBytes(): number {
@@ -89,6 +100,7 @@ export class Rows implements RowSource {
   add(key: string, value: Value, version: number): number {
     const row = this.#firstFree === NO_ROW ? this.#addRows(1) : this.#takeFree();
     this.#setKey(row, key);
+    this.#keyBytes += this.#keyBytesOf(row);
     this.set(row, value, version);
     return row;
   }
@@ -105,6 +117,21 @@ export class Rows implements RowSource {
     }
     page.numbers[word + 1] = value.value;
     this.values.remove(row);
+  }
+
+  expiryOf(row: number): Expiry {
+    return this.#expiries[row >> BESIDE_BITS]?.[row & BESIDE_MASK] ?? NO_EXPIRY;
+  }
+
+  setExpiry(row: number, expiry: Expiry): void {
+    this.#keep(row);
+    const page = (this.#expiries[row >> BESIDE_BITS] ??= new Float64Array(BESIDE_ROWS));
+    page[row & BESIDE_MASK] = expiry;
+  }
+
+  mayHaveExpiry(firstRow: number, endRow: number): boolean {
+    const pages = this.#expiries.slice(firstRow >> BESIDE_BITS, ((endRow - 1) >> BESIDE_BITS) + 1);
+    return pages.some((page) => page !== undefined);
   }
 
   versionOf(row: number): number {
@@ -187,8 +214,10 @@ export class Rows implements RowSource {
     return shortAscii(bytes, from + KEY_AT, length);
   }
 
+  /** The caller has removed the row's expiry. */
   remove(row: number): void {
     this.#keep(row);
+    this.#keyBytes -= this.#keyBytesOf(row);
     const { bytes, versions } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     bytes.fill(0, from, from + RECORD_BYTES);
@@ -243,7 +272,7 @@ export class Rows implements RowSource {
     return pages.some((page) => page !== undefined) || this.values.mayHave(firstRow, endRow);
   }
 
-  /** Adds the rows of a part, which begins where these end. */
+  /** Adds the rows of a part, which begins where these end. The caller sets their expiries. */
   load({ firstRow, records, beside }: RowsPart): void {
     assert(firstRow === this.#count, 'rows are loaded in their order');
     this.#addRows(records.length / RECORD_BYTES);
@@ -252,6 +281,7 @@ export class Rows implements RowSource {
       if (key !== undefined) this.#setKeyBeside(row, key);
       if (value !== undefined) this.values.setEncoded(row, value);
     }
+    for (let row = firstRow; row < this.#count; row++) this.#keyBytes += this.#keyBytesOf(row);
   }
 
   /** Before rows are loaded: which of them is the first free one. */
@@ -268,8 +298,8 @@ export class Rows implements RowSource {
     const { bytes } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
     const length = bytes[from + KEY_LENGTH_AT]!;
-    if (length === KEY_BESIDE) return hashKey(this.keyBeside(row)!);
-    return hashKeyBytes(bytes, from + KEY_AT, length);
+    if (length === KEY_BESIDE) return hashKey(this.keyBeside(row)!, this.hashSeed);
+    return hashKeyBytes(bytes, from + KEY_AT, length, this.hashSeed);
   }
 
   #keep(row: number): void {
@@ -295,8 +325,23 @@ export class Rows implements RowSource {
     while (last < PAGE_ROWS && last >= this.#pages[0]!.versions.length / RECORD_WORDS) {
       this.#pages[0] = grown(this.#pages[0]!);
     }
-    while (last >> BESIDE_BITS >= this.#keys.length) this.#keys.push(undefined);
+    while (last >> BESIDE_BITS >= this.#keys.length) {
+      this.#keys.push(undefined);
+      this.#expiries.push(undefined);
+    }
     return firstRow;
+  }
+
+  #keyBytesOf(row: number): number {
+    const { bytes } = this.#pageOf(row);
+    const from = (row & PAGE_MASK) * RECORD_BYTES;
+    const length = bytes[from + KEY_LENGTH_AT]!;
+    if (length === FREE) return 0;
+    if (length === KEY_BESIDE) return utf8SizeBytes(this.keyBeside(row)!)!;
+    // A record holds Latin-1, in which a character from U+0080 on takes two bytes of UTF-8.
+    let sizeBytes = length;
+    for (let i = 0; i < length; i++) sizeBytes += bytes[from + KEY_AT + i]! >> 7;
+    return sizeBytes;
   }
 
   #setKey(row: number, key: string): void {

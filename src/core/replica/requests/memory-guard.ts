@@ -7,7 +7,7 @@
  */
 
 import { valueMemoryBytes } from '../../kv/model/heap-size.js';
-import type { Operation } from '../../kv/operations/index.js';
+import { keysOf, mayGrow, type Operation, type Statement } from '../../kv/operations/index.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Proposal, Refusal } from './request.js';
@@ -83,12 +83,12 @@ export class MemoryGuard {
   }
 
   /** Reserves memory for the proposal if the answer is `admitted`. */
-  admit(proposal: Proposal): 'admitted' | 'wait' | Refusal {
-    const { command } = proposal;
-    if (command.kind === 'register' || command.operation.kind === 'delete') return 'admitted';
+  admit(proposal: Proposal, operation: Operation): 'admitted' | 'wait' | Refusal {
     // The replies of requests without a session have a bound of their own.
-    const replyBytes = command.kind === 'request' ? this.#replyBytesOf(command.operation) : 0;
-    if (this.#freeBytes <= 0 && (replyBytes > 0 || this.#mayGrow(command.operation))) {
+    const replyBytes = proposal.command.kind === 'request' ? this.#replyBytesOf(operation) : 0;
+    if (replyBytes === 0 && !mayGrow(operation)) return 'admitted';
+    // A conditional delete must work on a full node. The budget for replies bounds what it stores.
+    if (this.#freeBytes <= 0 && (replyBytes > 0 ? mayGrow(operation) : this.#growsNow(operation))) {
       return outOfMemory(`the leader is out of memory: ${describe(this.#nearestLimit())}`);
     }
     if (replyBytes > 0 && this.#freeReplyBytes <= 0) {
@@ -103,7 +103,8 @@ export class MemoryGuard {
     );
     if (this.#reservedBytes > 0 && this.#reservedBytes >= reservableBytes) return 'wait';
     // One character above U+00FF doubles the size of a string.
-    const sizeBytes = 2 * proposal.sizeBytes + WRITE_OVERHEAD_BYTES + replyBytes;
+    const writeCount = operation.kind === 'transaction' ? operation.statements.length : 1;
+    const sizeBytes = 2 * proposal.sizeBytes + writeCount * WRITE_OVERHEAD_BYTES + replyBytes;
     this.#reservedBytes += sizeBytes;
     this.#turnBytes += sizeBytes;
     this.#lastAdmitted = proposal;
@@ -118,17 +119,32 @@ export class MemoryGuard {
     this.#turnBytes = 0;
   }
 
-  /** If a condition fails, the session stores the current value as its reply. */
+  /** A session stores the reply, which has the current value of a key that was read or failed a condition. */
   #replyBytesOf(operation: Operation): number {
-    const isConditional =
-      operation.kind === 'compareAndSet' ||
-      (operation.kind === 'put' && operation.condition !== undefined);
-    const sizeBytes = isConditional ? (this.#storedBytesOf(operation.key) ?? 0) : 0;
+    let sizeBytes = 0;
+    if (operation.kind === 'transaction') {
+      for (const check of operation.checks) {
+        if (check.kind === 'key')
+          sizeBytes = Math.max(sizeBytes, this.#storedBytesOf(check.key) ?? 0);
+      }
+      for (const each of operation.statements) sizeBytes += this.#returnedBytesOf(each);
+    } else sizeBytes = this.#returnedBytesOf(operation);
     return sizeBytes > SMALL_REPLY_BYTES ? sizeBytes : 0;
   }
 
+  #returnedBytesOf(operation: Operation | Statement): number {
+    if (operation.kind === 'read') return this.#storedBytesOf(operation.key) ?? 0;
+    const isConditional =
+      operation.kind === 'compareAndSet' ||
+      ('condition' in operation && operation.condition !== undefined);
+    return isConditional ? (this.#storedBytesOf(keysOf(operation)[0]!) ?? 0) : 0;
+  }
+
   /** Counters, locks and values that shrink keep working on a full node. */
-  #mayGrow(operation: Operation): boolean {
+  #growsNow(operation: Operation | Statement): boolean {
+    if (operation.kind === 'read' || !mayGrow(operation)) return false;
+    if (operation.kind === 'transaction')
+      return operation.statements.some((each) => this.#growsNow(each));
     if (operation.kind === 'increment') return this.#storedBytesOf(operation.key) === undefined;
     if (operation.kind !== 'put' && operation.kind !== 'compareAndSet') return true;
     const value = operation.kind === 'put' ? operation.value : operation.replacement;

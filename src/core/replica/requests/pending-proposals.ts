@@ -48,6 +48,8 @@ export class PendingProposals {
         return this.#ofNonce.get(nonceName(command));
       case 'configure':
       case 'stopSign':
+      case 'clock':
+      case 'level':
         return undefined;
     }
   }

@@ -33,6 +33,8 @@ import {
   type Waiter,
 } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import { levelOf, mayGrow, ttlCountOf } from '../../kv/operations/index.js';
+import type { FeatureLevels } from './feature-levels.js';
 
 export interface ProposerOptions {
   readonly consensus: Consensus;
@@ -41,6 +43,7 @@ export interface ProposerOptions {
   readonly diskRoom: () => DiskRoom;
   /** Undefined: memory is not limited. */
   readonly memoryGuard?: MemoryGuard | undefined;
+  readonly levels: Pick<FeatureLevels, 'admit'>;
   readonly tableLimits: TableLimits;
 }
 
@@ -77,6 +80,7 @@ export class Proposer {
   /** The lot that was forwarded last, and when to forward it again. */
   #forwarded: readonly Proposal[] = [];
   #forwardAgainAtMs = 0;
+  #ttlCount = 0;
 
   constructor(options: ProposerOptions) {
     this.#options = options;
@@ -123,6 +127,13 @@ export class Proposer {
     this.proposeLimits();
     this.#proposeAgain();
     if (this.#arrived.length > 0) this.#proposeNew(nowMs);
+  }
+
+  /** How many TTLs the writes that were proposed since the last call may start. */
+  takeTtlCount(): number {
+    const count = this.#ttlCount;
+    this.#ttlCount = 0;
+    return count;
   }
 
   /** The first entry of every log sets the limits; whatever follows stands on it (C3). */
@@ -247,19 +258,13 @@ export class Proposer {
       if (proposal.deadlineAtMs <= nowMs) refuse(proposal, DEADLINE_PASSED);
       else if (!canPropose) this.#keep(proposal);
       else if (!this.#answeredOrAttached(proposal)) {
-        const code = consensus.refusal(lotBytes + proposal.sizeBytes);
-        if (!hasRoomFor(proposal.command, room)) refuse(proposal, DISK_FULL);
-        else if (code === 'OMNIKV_OVERLOADED') this.#keep(proposal);
-        else if (code !== undefined) refuse(proposal, this.#refusalOf(code));
+        const verdict = this.#admit(proposal, lotBytes, room);
+        if (verdict === 'wait') {
+          // Later writes wait too, so that they stay in order.
+          canPropose = false;
+          this.#keep(proposal);
+        } else if (verdict !== 'admitted') refuse(proposal, verdict);
         else {
-          const verdict = memoryGuard?.admit(proposal) ?? 'admitted';
-          if (verdict !== 'admitted') {
-            // Later writes wait too, so that they stay in order.
-            canPropose = verdict !== 'wait';
-            if (verdict === 'wait') this.#keep(proposal);
-            else refuse(proposal, verdict);
-            continue;
-          }
           this.#pending.add(proposal);
           lot.push(proposal);
           lotBytes += proposal.sizeBytes;
@@ -272,6 +277,21 @@ export class Proposer {
     }
     if (lot.length > 0) this.#propose(lot);
     memoryGuard?.end();
+  }
+
+  /** `batchBytes` is the size of the proposals that precede this one in the same append. */
+  #admit(proposal: Proposal, batchBytes: number, room: DiskRoom): 'admitted' | 'wait' | Refusal {
+    const { consensus, memoryGuard, levels } = this.#options;
+    const { command } = proposal;
+    if (!hasRoomFor(command, room)) return DISK_FULL;
+    const code = consensus.refusal(batchBytes + proposal.sizeBytes);
+    if (code !== undefined) return code === 'OMNIKV_OVERLOADED' ? 'wait' : this.#refusalOf(code);
+    if (command.kind === 'register') return 'admitted';
+    const byLevel = levels.admit(levelOf(command.operation));
+    if (byLevel !== 'admitted') return byLevel;
+    const verdict = memoryGuard?.admit(proposal, command.operation) ?? 'admitted';
+    if (verdict === 'admitted') this.#ttlCount += ttlCountOf(command.operation);
+    return verdict;
   }
 
   #propose(lot: readonly Proposal[]): void {
@@ -339,8 +359,8 @@ export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
   return room === 'none' || (isLeader && room === 'forDeletes');
 }
 
-/** A delete takes little, and may free much; a client without a session needs one first (D19). */
+/** The reserve is for operations that cannot grow the state, and for the sessions that they need (D19). */
 function hasRoomFor(command: ClientCommand, room: DiskRoom): boolean {
   if (room !== 'forDeletes') return room === 'enough';
-  return command.kind === 'register' || command.operation.kind === 'delete';
+  return command.kind === 'register' || !mayGrow(command.operation);
 }

@@ -11,17 +11,25 @@
  */
 
 import { unreachable } from '../../assert.js';
-import { KEY_SORT_SLICE, MAX_WAITING_REQUESTS, SCAN_SLICE } from '../../limits.js';
+import {
+  KEY_SORT_SLICE,
+  MAX_WAITING_REQUESTS,
+  OVERDUE_READ_WAIT_MS,
+  SCAN_SLICE,
+} from '../../limits.js';
 import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
 import { isForLeader } from '../../wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import { listLocks, readMany } from './key-reads.js';
+import type { LogClock } from './log-clock.js';
 
 export interface ReaderOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
+  readonly logClock: Pick<LogClock, 'isOverdue' | 'timeLeftMs'>;
   /** True while there is no whole state that could be read. */
   readonly isLoading: () => boolean;
   /** Answers the read once there is a snapshot of at least the state of now. */
@@ -62,6 +70,8 @@ export class Reader {
   #confirmed: ConfirmedGroup[] = [];
   /** Scans that could be answered once the keys are in order, and it is their turn. */
   #scans: Read[] = [];
+  /** Confirmed reads that wait for the clock entry that removes one of their keys (V9). */
+  #overdue: Read[] = [];
   /** Items of this turn. */
   #scannedCount = 0;
   #lastGroup = 0;
@@ -79,7 +89,10 @@ export class Reader {
 
   /** A read has no answer yet, and a deadline. */
   get isWaiting(): boolean {
-    return this.#arrived.length + this.#askedCount + this.#confirmed.length > 0 || this.hasScans;
+    return (
+      this.#arrived.length + this.#askedCount + this.#confirmed.length + this.#overdue.length > 0 ||
+      this.hasScans
+    );
   }
 
   /** True while scans wait for their turn. */
@@ -137,13 +150,19 @@ export class Reader {
   }
 
   /** Answers every confirmed group whose index is applied. */
-  answerConfirmed(): void {
-    if (this.#confirmed.length === 0 || this.#options.isLoading()) return;
-    const { appliedIdx } = this.#options.stateMachine;
+  answerConfirmed(nowMs: number): void {
+    if (this.#confirmed.length + this.#overdue.length === 0 || this.#options.isLoading()) return;
+    const { appliedIdx, nextDeadlineMs } = this.#options.stateMachine;
+    const answer = (read: Read): void => {
+      if (nextDeadlineMs !== Infinity && this.#waitsForExpiry(read, nowMs))
+        this.#overdue.push(read);
+      else this.#answer(read);
+    };
+    this.#overdue.splice(0).forEach(answer);
     const waiting: ConfirmedGroup[] = [];
     for (const group of this.#confirmed) {
       if (group.readIdx > appliedIdx) waiting.push(group);
-      else for (const read of group.reads) this.#answer(read);
+      else for (const read of group.reads) answer(read);
     }
     this.#confirmed = waiting;
   }
@@ -180,12 +199,13 @@ export class Reader {
 
   refuseAll(refusal: Refusal): void {
     const groups = [...this.#asked, ...this.#confirmed].flatMap((group) => group.reads);
-    const all = [...this.#arrived, ...groups, ...this.#scans];
+    const all = [...this.#arrived, ...groups, ...this.#overdue, ...this.#scans];
     for (const read of all) refuse(read, refusal);
     this.#arrived = [];
     this.#asked = [];
     this.#askedCount = 0;
     this.#confirmed = [];
+    this.#overdue = [];
     this.#scans = [];
   }
 
@@ -196,6 +216,13 @@ export class Reader {
       if (!isAlive) refuse(read, DEADLINE_PASSED);
       return isAlive;
     });
+  }
+
+  #waitsForExpiry({ body, arrivedAtMs }: Read, nowMs: number): boolean {
+    if (nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS) return false;
+    const { logClock } = this.#options;
+    if (body.kind === 'get') return logClock.isOverdue(body.key);
+    return body.kind === 'getMany' && body.keys.some((key) => logClock.isOverdue(key));
   }
 
   #answer(read: Read): void {
@@ -216,6 +243,12 @@ export class Reader {
     switch (body.kind) {
       case 'get':
         sink.reply(requestId, { kind: 'value', found: stateMachine.get(body.key), appliedIdx });
+        return;
+      case 'getMany':
+        sink.reply(requestId, readMany(this.#options, body));
+        return;
+      case 'locks':
+        sink.reply(requestId, listLocks(this.#options, body.prefix));
         return;
       case 'scan': {
         const { items, hasMore } = stateMachine.scan(body.range);

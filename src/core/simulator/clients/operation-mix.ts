@@ -8,11 +8,11 @@
 import { unreachable } from '../../assert.js';
 import type { HistoryResult } from '../../checker/index.js';
 import type { Value } from '../../kv/index.js';
-import type { Operation } from '../../kv/operations/index.js';
+import type { KeyOperation } from '../../kv/operations/index.js';
 import type { Prng } from '../base/prng.js';
 import type { Call, ClientPlan } from './client-plan.js';
 
-export type ClientOperation = Operation | { readonly kind: 'get'; readonly key: string };
+export type ClientOperation = KeyOperation | { readonly kind: 'get'; readonly key: string };
 
 const COUNTER_INDEX = 0;
 const NUMBERS_PER_CLIENT = 10n ** 12n;
@@ -77,11 +77,11 @@ export class OperationMix {
     return 'get';
   }
 
-  #increment(key: string): Operation {
+  #increment(key: string): KeyOperation {
     return { kind: 'increment', key, by: BigInt(this.#prng.int(1, 3)) };
   }
 
-  #delete(key: string): Operation {
+  #delete(key: string): KeyOperation {
     const { keyCount } = this.#plan;
     if (keyCount < 3 || !this.#prng.chance(0.2)) return { kind: 'delete', keys: [key] };
     const other = keyName(this.#prng.int(COUNTER_INDEX + 1, keyCount - 1));

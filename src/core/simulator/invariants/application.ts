@@ -6,6 +6,7 @@
  */
 
 import type { Command, CommandReply } from '../../kv/operations/command.js';
+import { isClientCommand } from '../../kv/operations/command.js';
 import { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { nonceKey } from '../../kv/model/nonce.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
@@ -254,7 +255,7 @@ function isSameRequest(a: Command, b: Command): boolean {
   if (a.kind === 'request') {
     return b.kind === 'request' && a.sequence === b.sequence && a.sessionId === b.sessionId;
   }
-  if (a.kind === 'configure' || a.kind === 'stopSign') return b.kind === a.kind;
+  if (!isClientCommand(a)) return b.kind === a.kind;
   return a.kind === b.kind && areBytesEqual(a.nonce, b.nonce);
 }
 
@@ -263,6 +264,8 @@ function requestKey(command: Command): string | undefined {
   switch (command.kind) {
     case 'configure':
     case 'stopSign':
+    case 'clock':
+    case 'level':
       return undefined;
     case 'register':
       return `register ${nonceKey(command.nonce)}`;

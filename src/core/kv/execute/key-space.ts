@@ -1,0 +1,13 @@
+import type { Expiry, TtlChange } from '../model/expiry.js';
+import type { Value, VersionedValue } from '../model/value.js';
+
+/** The keys as a statement sees them: the store itself, or a transaction's overlay on it. */
+export interface KeySpace {
+  get(key: string): VersionedValue | undefined;
+  expiryOf(key: string): Expiry;
+  set(key: string, value: Value, version: number, ttl: TtlChange): void;
+  /** Changes only the expiry. Returns false if the key does not exist. */
+  touch(key: string, ttlMs: number | undefined): boolean;
+  /** Returns false if the key does not exist. `index` is that of the entry being applied. */
+  remove(key: string, index: number): boolean;
+}

@@ -1,0 +1,83 @@
+/** Collects changes on top of the store, so that they can be measured, discarded or committed. */
+
+import { utf8SizeBytes } from '../../codec/utf8.js';
+import { expiryOfTtl, type Expiry, type TtlChange } from '../model/expiry.js';
+import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
+import { valueSizeBytes, type Value, type VersionedValue } from '../model/value.js';
+import type { KeySpace } from './key-space.js';
+
+interface Change {
+  /** The new value, `removed`, or `unchanged` if only the expiry has changed. */
+  readonly content: VersionedValue | 'removed' | 'unchanged';
+  readonly ttl: TtlChange;
+}
+
+export class Overlay implements KeySpace {
+  readonly #base: KeySpace;
+  /** A Map keeps the order of first change. That order decides rows, and so digests (O12). */
+  readonly #changes = new Map<string, Change>();
+
+  constructor(base: KeySpace) {
+    this.#base = base;
+  }
+
+  get(key: string): VersionedValue | undefined {
+    const content = this.#changes.get(key)?.content ?? 'unchanged';
+    if (content === 'unchanged') return this.#base.get(key);
+    return content === 'removed' ? undefined : content;
+  }
+
+  expiryOf(key: string): Expiry {
+    const ttl = this.#ttlOf(key);
+    return ttl === 'keep' ? this.#base.expiryOf(key) : expiryOfTtl(ttl);
+  }
+
+  set(key: string, value: Value, version: number, ttl: TtlChange): void {
+    const content = { value, version };
+    this.#changes.set(key, { content, ttl: ttl === 'keep' ? this.#ttlOf(key) : ttl });
+  }
+
+  touch(key: string, ttlMs: number | undefined): boolean {
+    if (this.get(key) === undefined) return false;
+    this.#changes.set(key, { content: this.#changes.get(key)?.content ?? 'unchanged', ttl: ttlMs });
+    return true;
+  }
+
+  remove(key: string): boolean {
+    if (this.get(key) === undefined) return false;
+    this.#changes.set(key, { content: 'removed', ttl: undefined });
+    return true;
+  }
+
+  /** By how much a commit would change the usage under the quota. */
+  get growthBytes(): number {
+    let growthBytes = 0;
+    for (const [key, { content }] of this.#changes) {
+      if (content === 'unchanged') continue;
+      if (content !== 'removed') growthBytes += usageOf(key, content);
+      const old = this.#base.get(key);
+      if (old !== undefined) growthBytes -= usageOf(key, old);
+    }
+    return growthBytes;
+  }
+
+  /** Writes each key once, so a key that exists before and after keeps its row. */
+  commit(index: number): void {
+    for (const [key, { content, ttl }] of this.#changes) {
+      if (content === 'removed') this.#base.remove(key, index);
+      else if (content !== 'unchanged') this.#base.set(key, content.value, content.version, ttl);
+      else if (ttl !== 'keep') this.#base.touch(key, ttl);
+    }
+  }
+
+  #ttlOf(key: string): TtlChange {
+    const change = this.#changes.get(key);
+    return change === undefined ? 'keep' : change.ttl;
+  }
+}
+
+/** The store keeps the sum of this over all keys. A number is part of the overhead. */
+function usageOf(key: string, { value }: VersionedValue): number {
+  const valueBytes = value.kind === 'u64' ? 0 : valueSizeBytes(value);
+  return KEY_OVERHEAD_BYTES + utf8SizeBytes(key)! + valueBytes;
+}

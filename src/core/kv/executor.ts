@@ -1,0 +1,100 @@
+/** Executes operations on the keys and locks, within the quota. */
+
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
+import { executeStatement } from './execute/execute-statement.js';
+import { executeTransaction } from './execute/execute-transaction.js';
+import { Overlay } from './execute/overlay.js';
+import type { Locks } from './locks.js';
+import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
+import {
+  mayGrow,
+  type KeyOperation,
+  type Operation,
+  type Transaction,
+} from './operations/index.js';
+import type { OperationReply } from './operations/replies.js';
+import type { Store } from './store.js';
+
+/** With this much of the quota left, an operation on one key fits without being measured. */
+const LARGEST_KEY_BYTES = KEY_OVERHEAD_BYTES + MAX_KEY_BYTES + MAX_VALUE_BYTES;
+
+const QUOTA_EXCEEDED: OperationReply = { kind: 'quotaExceeded' };
+
+export class Executor {
+  readonly #store: Store;
+  readonly #locks: Locks;
+  #quotaBytes: number | undefined;
+  readonly #isHeld = (ticket: number): boolean => this.#locks.stateOf(ticket).kind === 'held';
+
+  constructor(store: Store, locks: Locks, quotaBytes: number | undefined) {
+    this.#store = store;
+    this.#locks = locks;
+    this.#quotaBytes = quotaBytes;
+  }
+
+  get quotaBytes(): number | undefined {
+    return this.#quotaBytes;
+  }
+
+  get usedBytes(): number {
+    return this.#store.usedBytes + this.#locks.usedBytes;
+  }
+
+  execute(operation: Operation, index: number): OperationReply {
+    switch (operation.kind) {
+      case 'put':
+      case 'delete':
+      case 'increment':
+      case 'decrement':
+      case 'compareAndSet':
+      case 'touch':
+        if (this.#surelyFits(operation)) return executeStatement(this.#store, operation, index);
+        return this.#executeOnOverlay(operation, index);
+      case 'transaction':
+        return this.#executeOnOverlay(operation, index);
+      case 'acquire':
+        return this.#locks.acquire(operation, index, this.#freeBytes);
+      case 'renew':
+        return { kind: 'renewed', states: operation.tickets.map((id) => this.#locks.renew(id)) };
+      case 'release':
+        return { kind: 'released', count: this.#locks.release(operation.tickets, index) };
+      case 'setQuota':
+        this.#quotaBytes = operation.quotaBytes;
+        return { kind: 'quotaSet', usedBytes: this.usedBytes };
+    }
+  }
+
+  /** Whether an operation on one key would exceed the quota now. This changes nothing. */
+  exceedsQuota(operation: Operation, index: number): boolean {
+    if (!('key' in operation) || this.#surelyFits(operation)) return false;
+    const overlay = new Overlay(this.#store);
+    executeStatement(overlay, operation, index);
+    return !this.#fits(overlay);
+  }
+
+  /** Above the quota this is 0, so that whatever does not grow the state still passes. */
+  get #freeBytes(): number {
+    if (this.#quotaBytes === undefined) return Infinity;
+    return Math.max(0, this.#quotaBytes - this.usedBytes);
+  }
+
+  #surelyFits(operation: KeyOperation): boolean {
+    return this.#freeBytes >= LARGEST_KEY_BYTES || !mayGrow(operation);
+  }
+
+  #fits(overlay: Overlay): boolean {
+    return this.#quotaBytes === undefined || overlay.growthBytes <= this.#freeBytes;
+  }
+
+  #executeOnOverlay(operation: KeyOperation | Transaction, index: number): OperationReply {
+    const overlay = new Overlay(this.#store);
+    const reply =
+      operation.kind === 'transaction'
+        ? executeTransaction(overlay, operation, index, this.#isHeld)
+        : executeStatement(overlay, operation, index);
+    if (reply.kind === 'aborted') return reply;
+    if (!this.#fits(overlay)) return QUOTA_EXCEEDED;
+    overlay.commit(index);
+    return reply;
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * The locks and semaphores: for each name, a queue of tickets in order of arrival.
+ *
+ * Invariants: at most `limit` tickets of a name hold it; a ticket waits only while `limit` tickets
+ * hold it; tickets begin to hold in the order of their ids; and a fence is the index of the entry at
+ * which its ticket began to hold (B1).
+ */
+
+import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
+import { expiryOfTtl, NO_EXPIRY, type Expiry } from './model/expiry.js';
+import { MAX_TICKETS, TICKET_OVERHEAD_BYTES } from './model/format-constants.js';
+import { stateOfTicket, type Ticket, type TicketState } from './model/ticket.js';
+import type { ReplyTo } from './operations/index.js';
+import type { Acquire } from './operations/locks.js';
+import { ExpiryQueue } from './table/expiry-queue.js';
+
+interface LiveTicket extends Ticket {
+  expiry: Expiry;
+  fence: number | undefined;
+  /** Its item in the expiry queue. Slots differ between nodes, so they decide nothing. */
+  readonly slot: number;
+}
+
+interface Queue {
+  readonly limit: number;
+  readonly holders: Set<LiveTicket>;
+  readonly waiters: Set<LiveTicket>;
+}
+
+export class Locks {
+  /** In order of id. */
+  readonly #byId = new Map<number, LiveTicket>();
+  readonly #queues = new Map<string, Queue>();
+  readonly #bySlot: (LiveTicket | undefined)[] = [];
+  readonly #freeSlots: number[] = [];
+  readonly #onChange: (ticket: number) => void;
+  #usedBytes = 0;
+  readonly expiries = new ExpiryQueue({
+    expiryOf: (slot) => this.#bySlot[slot]?.expiry ?? NO_EXPIRY,
+    setExpiry: (slot, expiry) => {
+      this.#bySlot[slot]!.expiry = expiry;
+    },
+  });
+
+  /** `onChange` is called when a waiting ticket begins to hold its lock, and when a ticket ends. */
+  constructor(onChange: (ticket: number) => void) {
+    this.#onChange = onChange;
+  }
+
+  get ticketCount(): number {
+    return this.#byId.size;
+  }
+
+  /** What the tickets count under the quota. */
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  stateOf(id: number): TicketState {
+    return stateOfTicket(this.#byId.get(id));
+  }
+
+  /** `freeBytes` is what the quota leaves. */
+  acquire(operation: Acquire, index: number, freeBytes: number): ReplyTo<Acquire> {
+    const { name, limit, ttlMs, label, waits } = operation;
+    const queue = this.#queues.get(name);
+    if (queue !== undefined && queue.limit !== limit) {
+      return { kind: 'limitDiffers', limit: queue.limit };
+    }
+    const isFree = queue === undefined || queue.holders.size < limit;
+    if (!isFree && !waits) return { kind: 'busy' };
+    if (this.#byId.size >= MAX_TICKETS) return { kind: 'tooManyTickets' };
+    if (ticketBytes(operation) > freeBytes) return { kind: 'quotaExceeded' };
+    const ahead = queue?.waiters.size ?? 0;
+    const fence = isFree ? index : undefined;
+    this.add({ id: index, name, limit, ttlMs, label, expiry: expiryOfTtl(ttlMs), fence });
+    return isFree ? { kind: 'held', ticket: index } : { kind: 'waiting', ticket: index, ahead };
+  }
+
+  renew(id: number): TicketState {
+    const ticket = this.#byId.get(id);
+    if (ticket !== undefined) this.expiries.set(ticket.slot, expiryOfTtl(ticket.ttlMs));
+    return stateOfTicket(ticket);
+  }
+
+  /** Returns how many of the tickets existed. All end before a waiter takes their place. */
+  release(ids: readonly number[], index: number): number {
+    const names = new Set<string>();
+    let count = 0;
+    for (const id of ids) {
+      const ticket = this.#byId.get(id);
+      if (ticket === undefined) continue;
+      this.#remove(ticket);
+      names.add(ticket.name);
+      count += 1;
+    }
+    for (const name of names) this.#promote(name, index);
+    return count;
+  }
+
+  /** Starts new TTLs and ends all tickets that are due, so that no dead waiter gets the lock. */
+  advance(nowMs: number, index: number): void {
+    const { expiries } = this;
+    expiries.start(nowMs);
+    const due: number[] = [];
+    for (let slot = expiries.firstDue(nowMs); slot !== undefined; slot = expiries.firstDue(nowMs)) {
+      due.push(this.#bySlot[slot]!.id);
+      expiries.set(slot, NO_EXPIRY);
+    }
+    if (due.length > 0) this.release(due, index);
+  }
+
+  /** Copies of all tickets, in order of id. */
+  copyTickets(): readonly Ticket[] {
+    return Array.from(this.#byId.values(), copyOf);
+  }
+
+  /** The first tickets of the locks under a prefix, by name and then in order of arrival. */
+  list(prefix: string, limit: number): readonly Ticket[] {
+    const names = [...this.#queues.keys()].filter((name) => name.startsWith(prefix));
+    const tickets: Ticket[] = [];
+    for (const name of names.sort(compareKeys)) {
+      const { holders, waiters } = this.#queues.get(name)!;
+      for (const ticket of [...holders, ...waiters]) {
+        if (tickets.length === limit) return tickets;
+        tickets.push(copyOf(ticket));
+      }
+    }
+    return tickets;
+  }
+
+  /** Adds a new ticket, or one from a snapshot. Tickets are added in order of id. */
+  add({ id, name, limit, ttlMs, label, expiry, fence }: Ticket): void {
+    const slot = this.#freeSlots.pop() ?? this.#bySlot.length;
+    const ticket: LiveTicket = { id, name, limit, ttlMs, label, expiry: NO_EXPIRY, fence, slot };
+    let queue = this.#queues.get(name);
+    if (queue === undefined) {
+      queue = { limit, holders: new Set(), waiters: new Set() };
+      this.#queues.set(name, queue);
+    }
+    (fence === undefined ? queue.waiters : queue.holders).add(ticket);
+    this.#byId.set(id, ticket);
+    this.#bySlot[slot] = ticket;
+    this.expiries.set(slot, expiry);
+    this.#usedBytes += ticketBytes(ticket);
+  }
+
+  #remove(ticket: LiveTicket): void {
+    const queue = this.#queues.get(ticket.name)!;
+    (ticket.fence === undefined ? queue.waiters : queue.holders).delete(ticket);
+    this.#byId.delete(ticket.id);
+    this.expiries.set(ticket.slot, NO_EXPIRY);
+    this.#bySlot[ticket.slot] = undefined;
+    this.#freeSlots.push(ticket.slot);
+    this.#usedBytes -= ticketBytes(ticket);
+    this.#onChange(ticket.id);
+  }
+
+  #promote(name: string, index: number): void {
+    const { limit, holders, waiters } = this.#queues.get(name)!;
+    for (const ticket of waiters) {
+      if (holders.size >= limit) break;
+      waiters.delete(ticket);
+      holders.add(ticket);
+      ticket.fence = index;
+      this.#onChange(ticket.id);
+    }
+    if (holders.size === 0) this.#queues.delete(name);
+  }
+}
+
+function copyOf({ id, name, limit, ttlMs, label, expiry, fence }: Ticket): Ticket {
+  return { id, name, limit, ttlMs, label, expiry, fence };
+}
+
+export function ticketBytes({ name, label }: Pick<Ticket, 'name' | 'label'>): number {
+  return TICKET_OVERHEAD_BYTES + utf8SizeBytes(name)! + utf8SizeBytes(label)!;
+}

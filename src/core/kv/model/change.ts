@@ -1,0 +1,45 @@
+/**
+ * A change of one key, as a watch reports it.
+ *
+ *     change: index | 1 put, 2 delete, 3 expiry | key | the value of a put
+ */
+
+import { decodeAll, type Decoded } from '../../codec/decoded.js';
+import { oneOf } from '../../codec/fields.js';
+import { readKey, readValue } from './value-codec.js';
+import type { Value } from './value.js';
+
+/** `index` is that of the log entry. For a put it is also the key's new version. */
+export type KeyChange =
+  | { readonly kind: 'put'; readonly index: number; readonly key: string; readonly value: Value }
+  | {
+      readonly kind: 'delete';
+      readonly index: number;
+      readonly key: string;
+      readonly isExpired: boolean;
+    };
+
+/** The keys that a watch covers: one key, or all that start with `key`. */
+export interface KeySelector {
+  readonly key: string;
+  readonly isPrefix: boolean;
+}
+
+export const CHANGE_CODE = { put: 1, delete: 2, expiry: 3 } as const;
+
+const changeKind = oneOf(CHANGE_CODE, 'change kind');
+
+/** Decodes the changes of one response. A node sends them as it has stored them. */
+export function decodeChanges(bytes: Uint8Array): Decoded<readonly KeyChange[]> {
+  return decodeAll(bytes, (reader) => {
+    const changes: KeyChange[] = [];
+    while (reader.remainingBytes > 0) {
+      const index = reader.uint();
+      const kind = changeKind.read(reader);
+      const key = readKey(reader);
+      if (kind === 'put') changes.push({ kind, index, key, value: readValue(reader) });
+      else changes.push({ kind: 'delete', index, key, isExpired: kind === 'expiry' });
+    }
+    return changes;
+  });
+}

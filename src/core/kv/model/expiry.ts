@@ -1,0 +1,70 @@
+/**
+ * When a key or a ticket expires.
+ *
+ * Deadlines are in log time: milliseconds that start at 0 and advance only with clock entries, so
+ * that every replica removes a key at the same index (V1). A TTL starts with the first clock entry
+ * after the write (V2), because the log time at the write itself may be hours old.
+ */
+
+import type { ByteReader } from '../../codec/byte-reader.js';
+import type { ByteWriter } from '../../codec/byte-writer.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import { MAX_TTL_MS } from './format-constants.js';
+import type { Violation } from './validate.js';
+
+/**
+ * One number, because a store has one for each of millions of rows. 0 means no expiry. A negative
+ * number is a TTL that waits for the next clock entry. A positive number is a deadline.
+ */
+export type Expiry = number;
+
+export const NO_EXPIRY: Expiry = 0;
+
+/** What a write does to a key's expiry: set a TTL in ms, keep it, or (undefined) remove it. */
+export type TtlChange = number | 'keep' | undefined;
+
+export function expiryOfTtl(ttlMs: number | undefined): Expiry {
+  return ttlMs === undefined ? NO_EXPIRY : -ttlMs;
+}
+
+/** The comparison is strict: log time is rounded down, and a key must never expire early. */
+export function isDue(expiry: Expiry, nowMs: number): boolean {
+  return expiry > 0 && expiry < nowMs;
+}
+
+/** The remaining time, at least 1 ms while the key exists; undefined if it does not expire. */
+export function timeLeftMs(expiry: Expiry, nowMs: number): number | undefined {
+  if (expiry === NO_EXPIRY) return undefined;
+  return expiry < 0 ? -expiry : Math.max(1, expiry - nowMs);
+}
+
+export function checkTtl(ttl: TtlChange): Violation | undefined {
+  if (ttl === undefined || ttl === 'keep') return undefined;
+  if (Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS) return undefined;
+  return {
+    code: 'OMNIKV_USAGE',
+    message: `a TTL is a whole number of milliseconds from 1 to ${MAX_TTL_MS} (ten years), not ${ttl}`,
+  };
+}
+
+/** The encoding is 0 for no TTL, or else the TTL. */
+export function writeTtl(writer: ByteWriter, ttlMs: number | undefined): void {
+  writer.uint(ttlMs ?? 0);
+}
+
+export function readTtl(reader: ByteReader): number | undefined {
+  const ttlMs = reader.uintUpTo(MAX_TTL_MS, 'TTL');
+  return ttlMs === 0 ? undefined : ttlMs;
+}
+
+export function writeExpiry(writer: ByteWriter, expiry: Expiry): void {
+  writer.bool(expiry < 0);
+  writer.uint(Math.abs(expiry));
+}
+
+export function readExpiry(reader: ByteReader): Expiry {
+  if (!reader.bool()) return reader.uint();
+  const ttlMs = readTtl(reader);
+  if (ttlMs === undefined) throw new DecodeFailure('a TTL of 0');
+  return expiryOfTtl(ttlMs);
+}

@@ -1,0 +1,23 @@
+import type { Value } from './value.js';
+
+/**
+ * Hears of every change of the state while an entry is being applied, which is how watches and lock
+ * waiters learn of it. An observer must not read or change the state from within these calls, and
+ * must copy a binary value that it keeps. One entry reports each key at most once.
+ */
+export interface StateObserver {
+  /** `index` is that of the entry, and the key's new version. */
+  onPut(index: number, key: string, value: Value): void;
+  onDelete(index: number, key: string, isExpired: boolean): void;
+  /** The ticket has begun to hold its lock after waiting, or has ended. */
+  onTicket(ticket: number): void;
+  /** A snapshot has replaced the state. No change below `appliedIdx` will be reported. */
+  onLoaded(appliedIdx: number): void;
+}
+
+export const NO_OBSERVER: StateObserver = {
+  onPut: () => undefined,
+  onDelete: () => undefined,
+  onTicket: () => undefined,
+  onLoaded: () => undefined,
+};

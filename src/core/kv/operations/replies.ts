@@ -1,0 +1,117 @@
+/** The replies of the state machine. Sessions store them, so snapshots contain them too. */
+
+import type { Expiry } from '../model/expiry.js';
+import type { TicketState } from '../model/ticket.js';
+import { valueSizeBytes, type VersionedValue } from '../model/value.js';
+
+/** The statement changed nothing. */
+export type StatementFailure =
+  /** `actual` is what the key holds; it is undefined if the key does not exist. */
+  | { readonly kind: 'conditionFailed'; readonly actual: VersionedValue | undefined }
+  | { readonly kind: 'notANumber' }
+  | { readonly kind: 'overflow' }
+  | { readonly kind: 'underflow' }
+  /** The values that the transaction returns would exceed `MAX_TRANSACTION_REPLY_BYTES`. */
+  | { readonly kind: 'replyTooLarge' }
+  | { readonly kind: 'quotaExceeded' };
+
+/** A `version` is the key's version after the statement. */
+export type StatementReply =
+  | { readonly kind: 'stored'; readonly version: number }
+  | { readonly kind: 'deleted'; readonly count: number }
+  | { readonly kind: 'number'; readonly value: bigint; readonly version: number }
+  | { readonly kind: 'swapped'; readonly version: number }
+  | { readonly kind: 'touched'; readonly exists: boolean }
+  | { readonly kind: 'found'; readonly actual: VersionedValue | undefined; readonly expiry: Expiry }
+  | StatementFailure;
+
+export type OperationReply =
+  | StatementReply
+  /** `version` is the index of the entry, and `replies` has one reply for each statement. */
+  | {
+      readonly kind: 'committed';
+      readonly version: number;
+      readonly replies: readonly StatementReply[];
+    }
+  /** Check number `at`, counted from 0, failed. `actual` is undefined for the check of a ticket. */
+  | {
+      readonly kind: 'checkFailed';
+      readonly at: number;
+      readonly actual: VersionedValue | undefined;
+    }
+  /** Statement number `at`, counted from 0, failed, and the transaction changed nothing. */
+  | { readonly kind: 'aborted'; readonly at: number; readonly reply: StatementFailure }
+  /** The lock was free. The ticket's id is also its fence. */
+  | { readonly kind: 'held'; readonly ticket: number }
+  /** `ahead` counts the tickets that were waiting already. */
+  | { readonly kind: 'waiting'; readonly ticket: number; readonly ahead: number }
+  | { readonly kind: 'busy' }
+  /** The lock has tickets with another limit. */
+  | { readonly kind: 'limitDiffers'; readonly limit: number }
+  | { readonly kind: 'tooManyTickets' }
+  | { readonly kind: 'renewed'; readonly states: readonly TicketState[] }
+  | { readonly kind: 'released'; readonly count: number }
+  | { readonly kind: 'quotaSet'; readonly usedBytes: number };
+
+export type CommandReply =
+  | { readonly kind: 'configured' }
+  | { readonly kind: 'registered'; readonly sessionId: number }
+  | { readonly kind: 'executed'; readonly reply: OperationReply }
+  | { readonly kind: 'stale' }
+  | { readonly kind: 'gap' }
+  | { readonly kind: 'sessionExpired' }
+  | { readonly kind: 'requestExpired' };
+
+const IS_FAILURE: Record<StatementReply['kind'], boolean> = {
+  stored: false,
+  deleted: false,
+  number: false,
+  swapped: false,
+  touched: false,
+  found: false,
+  conditionFailed: true,
+  notANumber: true,
+  overflow: true,
+  underflow: true,
+  replyTooLarge: true,
+  quotaExceeded: true,
+};
+
+export function isStatementReply(reply: OperationReply): reply is StatementReply {
+  return reply.kind in IS_FAILURE;
+}
+
+export function isFailure(reply: StatementReply): reply is StatementFailure {
+  return IS_FAILURE[reply.kind];
+}
+
+/** An upper bound for the encoding of one element of a list in a reply. It is part of the format. */
+const ELEMENT_BYTES = 32;
+
+/**
+ * The part of a reply's size that is not constant. It bounds the memory of stored replies and the
+ * size of snapshot chunks (O11), and decides evictions, so it must never change.
+ */
+export function replySizeBytes(reply: CommandReply | undefined): number {
+  return reply?.kind === 'executed' ? operationReplyBytes(reply.reply) : 0;
+}
+
+export function operationReplyBytes(reply: OperationReply): number {
+  switch (reply.kind) {
+    case 'conditionFailed':
+    case 'checkFailed':
+    case 'found':
+      return reply.actual === undefined ? 0 : valueSizeBytes(reply.actual.value);
+    case 'aborted':
+      return operationReplyBytes(reply.reply);
+    case 'committed':
+      return reply.replies.reduce(
+        (sum, each) => sum + ELEMENT_BYTES + operationReplyBytes(each),
+        0,
+      );
+    case 'renewed':
+      return reply.states.length * ELEMENT_BYTES;
+    default:
+      return 0;
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * A transaction is one log entry: checks against the state before it, then statements in order, each
+ * seeing the effects of those before it. Every key that it writes gets the entry's index as version.
+ */
+
+import type { ByteReader } from '../../codec/byte-reader.js';
+import type { ByteWriter } from '../../codec/byte-writer.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import { oneOf } from '../../codec/fields.js';
+import { utf8SizeBytes } from '../../codec/utf8.js';
+import {
+  checkCondition,
+  conditionSizeBytes,
+  readCondition,
+  writeCondition,
+  type Condition,
+} from '../model/condition.js';
+import {
+  COORDINATION_LEVEL,
+  MAX_TRANSACTION_BYTES,
+  MAX_TRANSACTION_CHECKS,
+  MAX_TRANSACTION_KEYS,
+} from '../model/format-constants.js';
+import { checkKey, refuse, type Violation } from '../model/validate.js';
+import { readKey, writeKey } from '../model/value-codec.js';
+import { valueSizeBytes } from '../model/value.js';
+import { decoded, type Declaration } from './declaration.js';
+import { checkTicketId } from './locks.js';
+import { STATEMENTS, type Statement } from './statements.js';
+
+export type Check =
+  | { readonly kind: 'key'; readonly key: string; readonly condition: Condition }
+  /** The ticket holds its lock. */
+  | { readonly kind: 'held'; readonly ticket: number };
+
+export interface Transaction {
+  readonly kind: 'transaction';
+  readonly checks: readonly Check[];
+  readonly statements: readonly Statement[];
+  /** If a statement fails, `abort` discards all changes, and `continue` skips that statement alone. */
+  readonly onError: 'abort' | 'continue';
+}
+
+export type TransactionReply = 'committed' | 'checkFailed' | 'aborted' | 'quotaExceeded';
+
+const onErrorField = oneOf({ abort: 1, continue: 2 }, 'error mode');
+const checkKindField = oneOf({ key: 1, held: 2 }, 'check kind');
+
+export const transaction: Declaration<Transaction> = {
+  encodings: [{ code: 10, level: COORDINATION_LEVEL, write, read }],
+  keysOf: ({ checks, statements }) => [
+    ...checks.flatMap((check) => (check.kind === 'key' ? [check.key] : [])),
+    ...statements.flatMap(keysOfStatement),
+  ],
+  check: (operation) => checkSize(operation) ?? checkParts(operation),
+  mayGrow: ({ statements }) =>
+    statements.some((statement) => STATEMENTS.declarationOf(statement).mayGrow(statement)),
+  ttlCount: ({ statements }) =>
+    statements.reduce((sum, each) => sum + STATEMENTS.declarationOf(each).ttlCount(each), 0),
+};
+
+function write(writer: ByteWriter, operation: Transaction): void {
+  refuse(checkSize(operation));
+  onErrorField.write(writer, operation.onError);
+  writer.uint(operation.checks.length);
+  for (const check of operation.checks) {
+    checkKindField.write(writer, check.kind);
+    if (check.kind === 'held') writer.uint(check.ticket);
+    else {
+      writeKey(writer, check.key);
+      writeCondition(writer, check.condition);
+    }
+  }
+  writer.uint(operation.statements.length);
+  for (const statement of operation.statements) STATEMENTS.write(writer, statement);
+}
+
+function read(reader: ByteReader): Transaction {
+  const onError = onErrorField.read(reader);
+  const checks: Check[] = [];
+  for (let left = reader.uintUpTo(MAX_TRANSACTION_CHECKS, 'check count'); left > 0; left--) {
+    checks.push(readCheck(reader));
+  }
+  const statements: Statement[] = [];
+  for (let left = reader.uintUpTo(MAX_TRANSACTION_KEYS, 'statement count'); left > 0; left--) {
+    statements.push(STATEMENTS.read(reader));
+  }
+  const operation: Transaction = { kind: 'transaction', checks, statements, onError };
+  return decoded(operation, checkSize(operation));
+}
+
+function readCheck(reader: ByteReader): Check {
+  if (checkKindField.read(reader) === 'held') return { kind: 'held', ticket: reader.uint() };
+  const key = readKey(reader);
+  const condition = readCondition(reader);
+  if (condition === undefined) throw new DecodeFailure('a check without a condition');
+  return { kind: 'key', key, condition };
+}
+
+function checkParts({ checks, statements }: Transaction): Violation | undefined {
+  for (const check of checks) {
+    const violation =
+      check.kind === 'held'
+        ? checkTicketId(check.ticket)
+        : (checkKey(check.key) ?? checkCondition(check.condition));
+    if (violation !== undefined) return violation;
+  }
+  for (const statement of statements) {
+    const violation = STATEMENTS.declarationOf(statement).check(statement);
+    if (violation !== undefined) return violation;
+  }
+  return undefined;
+}
+
+function checkSize({ checks, statements }: Transaction): Violation | undefined {
+  if (checks.length > MAX_TRANSACTION_CHECKS) {
+    return tooLarge(`has ${checks.length} checks; the limit is ${MAX_TRANSACTION_CHECKS}`);
+  }
+  let keyCount = 0;
+  let sizeBytes = 0;
+  for (const check of checks) {
+    if (check.kind === 'key')
+      sizeBytes += keyBytes(check.key) + conditionSizeBytes(check.condition);
+  }
+  for (const statement of statements) {
+    const keys = keysOfStatement(statement);
+    keyCount += keys.length;
+    if (keyCount > MAX_TRANSACTION_KEYS) {
+      return tooLarge(`has statements that name more than ${MAX_TRANSACTION_KEYS} keys together`);
+    }
+    for (const key of keys) sizeBytes += keyBytes(key);
+    sizeBytes += valueBytesOf(statement);
+  }
+  // A string without a UTF-8 form has an infinite size. The check of that statement names it.
+  if (sizeBytes <= MAX_TRANSACTION_BYTES || sizeBytes === Infinity) return undefined;
+  return tooLarge(
+    `has ${sizeBytes} bytes of keys and values; the limit is ${MAX_TRANSACTION_BYTES}`,
+  );
+}
+
+function keysOfStatement(statement: Statement): readonly string[] {
+  return STATEMENTS.declarationOf(statement).keysOf(statement);
+}
+
+function keyBytes(key: string): number {
+  return utf8SizeBytes(key) ?? Infinity;
+}
+
+function valueBytesOf(statement: Statement): number {
+  switch (statement.kind) {
+    case 'put':
+      return valueSizeBytes(statement.value) + conditionSizeBytes(statement.condition);
+    case 'compareAndSet':
+      return valueSizeBytes(statement.expected) + valueSizeBytes(statement.replacement);
+    case 'delete':
+    case 'touch':
+      return conditionSizeBytes(statement.condition);
+    case 'increment':
+    case 'decrement':
+    case 'read':
+      return 0;
+  }
+}
+
+function tooLarge(problem: string): Violation {
+  return { code: 'OMNIKV_TRANSACTION_TOO_LARGE', message: `the transaction ${problem}` };
+}

@@ -1,0 +1,65 @@
+/** Finds the items whose TTL starts with the next clock entry, and those that are due. */
+
+import { isDue, NO_EXPIRY, type Expiry } from '../model/expiry.js';
+import { DeadlineHeap } from './deadline-heap.js';
+
+/** Where the expiries are stored. The queue is only an index over it, and is in no snapshot. */
+export interface ExpiryColumn {
+  expiryOf(item: number): Expiry;
+  setExpiry(item: number, expiry: Expiry): void;
+}
+
+export class ExpiryQueue {
+  readonly #column: ExpiryColumn;
+  readonly #heap = new DeadlineHeap();
+  /** The items that got a TTL since the last clock entry. Some may have lost it again. */
+  #unstarted: number[] = [];
+  #size = 0;
+
+  constructor(column: ExpiryColumn) {
+    this.#column = column;
+  }
+
+  /** How many items have an expiry. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Whether a TTL may be waiting for a clock entry. */
+  get hasUnstarted(): boolean {
+    return this.#unstarted.length > 0;
+  }
+
+  /** An item with a new TTL counts with its old deadline until the next clock entry. */
+  get nextDeadlineMs(): number | undefined {
+    return this.#heap.firstDeadline;
+  }
+
+  set(item: number, expiry: Expiry): void {
+    const old = this.#column.expiryOf(item);
+    if (old === expiry) return;
+    this.#column.setExpiry(item, expiry);
+    if (old === NO_EXPIRY) this.#size += 1;
+    if (expiry === NO_EXPIRY) {
+      this.#size -= 1;
+      this.#heap.delete(item);
+    } else if (expiry > 0) this.#heap.set(item, expiry);
+    else if (old >= 0) this.#unstarted.push(item);
+  }
+
+  /** Turns every waiting TTL into a deadline. A clock entry calls this before `firstDue`. */
+  start(nowMs: number): void {
+    if (this.#unstarted.length === 0) return;
+    const items = this.#unstarted;
+    this.#unstarted = [];
+    for (const item of items) {
+      const expiry = this.#column.expiryOf(item);
+      if (expiry < 0) this.set(item, nowMs - expiry);
+    }
+  }
+
+  /** The item with the earliest deadline, if that has passed. The caller removes its expiry. */
+  firstDue(nowMs: number): number | undefined {
+    return isDue(this.#heap.firstDeadline ?? NO_EXPIRY, nowMs) ? this.#heap.firstItem : undefined;
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Raises the feature level of the log.
+ *
+ * Invariant: no operation is proposed before the level that it needs is applied on the proposing node,
+ * and no level is proposed while a member is known to be too old for it (O4, O7). An existing cluster
+ * raises its level for the first request that needs it, so an upgrade can be rolled back until then (O8).
+ */
+
+import { HIGHEST_LEVEL } from '../../kv/model/format-constants.js';
+import { encodeCommand } from '../../kv/operations/command-codec.js';
+import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
+import { versionOfLevel } from '../../wire/handshake-codec.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { Refusal } from './request.js';
+
+export interface FeatureLevelsOptions {
+  readonly pid: number;
+  readonly consensus: Consensus;
+  readonly stateMachine: Pick<StateMachine, 'level' | 'appliedIdx' | 'contentBytes'>;
+  readonly connected: ReadonlySet<number>;
+  /** The protocol version of a connected peer. Without this function, no level is raised unasked. */
+  readonly versionOf: ((pid: number) => number) | undefined;
+}
+
+export class FeatureLevels {
+  readonly #options: FeatureLevelsOptions;
+  /** The version of each peer when it was last connected. */
+  readonly #versions = new Map<number, number>();
+  /** The leadership in which this node has caught up with the log, which may contain a level entry. */
+  #currentIn: Ballot | undefined;
+  /** The leadership in which this node has appended the level entry. */
+  #raisedIn: Ballot | undefined;
+
+  constructor(options: FeatureLevelsOptions) {
+    this.#options = options;
+  }
+
+  linkUp(pid: number): void {
+    const version = this.#options.versionOf?.(pid) ?? Infinity;
+    if (version > 0) this.#versions.set(pid, version);
+  }
+
+  /**
+   * Called in every turn after entries were applied. A cluster without data gets the highest level at
+   * once, so that it can use it later with a node down. Returns true if an entry was appended.
+   */
+  afterApply(): boolean {
+    const { consensus, stateMachine, versionOf } = this.#options;
+    if (stateMachine.level >= HIGHEST_LEVEL) return false;
+    const leader = consensus.getCurrentLeader();
+    if (
+      leader?.isReady !== true ||
+      stateMachine.appliedIdx < Math.max(1, consensus.getDecidedIdx())
+    ) {
+      return false;
+    }
+    this.#currentIn = leader.ballot;
+    if (stateMachine.contentBytes > 0 || versionOf === undefined) return false;
+    return this.#olderPeer() === undefined && this.#raise();
+  }
+
+  /** Says whether an operation of this level may be proposed now, and raises the level if necessary. */
+  admit(level: number): 'admitted' | 'wait' | Refusal {
+    const { consensus, stateMachine, pid } = this.#options;
+    if (level <= stateMachine.level) return 'admitted';
+    if (!this.#leadsIn(this.#currentIn) || this.#leadsIn(this.#raisedIn)) return 'wait';
+    const older = this.#olderPeer();
+    if (older !== undefined) {
+      return upgradePending(
+        `node ${older} runs an older omnikv. Install this version and run: omnikv restart --rolling`,
+      );
+    }
+    const members = consensus.getConfiguration()?.members ?? [];
+    const unknown = members.find((member) => member !== pid && !this.#versions.has(member));
+    if (unknown !== undefined) {
+      return upgradePending(
+        `node ${unknown} is not reachable, so its version is unknown. Start it, or run: omnikv member remove ${unknown}`,
+      );
+    }
+    this.#raise();
+    return 'wait';
+  }
+
+  #leadsIn(ballot: Ballot | undefined): boolean {
+    const leader = this.#options.consensus.getCurrentLeader();
+    return ballot !== undefined && leader !== undefined && ballotsEqual(leader.ballot, ballot);
+  }
+
+  /** A connected learner counts like a member, because it applies the same log. */
+  #olderPeer(): number | undefined {
+    const { consensus, connected } = this.#options;
+    const peers = [...(consensus.getConfiguration()?.members ?? []), ...connected];
+    return peers.find(
+      (peer) => (this.#versions.get(peer) ?? Infinity) < versionOfLevel(HIGHEST_LEVEL),
+    );
+  }
+
+  #raise(): boolean {
+    const { consensus } = this.#options;
+    if (this.#leadsIn(this.#raisedIn)) return false;
+    if (!consensus.appendNow([encodeCommand({ kind: 'level', level: HIGHEST_LEVEL })]))
+      return false;
+    this.#raisedIn = consensus.getCurrentLeader()?.ballot;
+    return true;
+  }
+}
+
+function upgradePending(reason: string): Refusal {
+  const message = `this operation needs every node to be upgraded, but ${reason}`;
+  return { code: 'OMNIKV_UPGRADE_PENDING', message, leader: 0 };
+}

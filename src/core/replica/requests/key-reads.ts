@@ -1,0 +1,43 @@
+/** Builds the responses that contain remaining times, which come from the leader's clock (V7). */
+
+import { valueSizeBytes, type Value } from '../../kv/model/value.js';
+import { MAX_LISTED_TICKETS, MAX_READ_BYTES } from '../../limits.js';
+import type { ServerReplyBody, ValueWithTtl } from '../../wire/client-messages.js';
+import type { RequestOf } from '../../wire/requests.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { LogClock } from './log-clock.js';
+
+interface Sources {
+  readonly stateMachine: StateMachine;
+  readonly logClock: Pick<LogClock, 'timeLeftMs'>;
+}
+
+const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
+
+export function readMany(
+  { stateMachine, logClock }: Sources,
+  { keys, omitsValues }: RequestOf<'getMany'>,
+): ServerReplyBody {
+  const found: (ValueWithTtl | undefined)[] = [];
+  let sizeBytes = 0;
+  for (const key of keys) {
+    const stored = stateMachine.get(key);
+    const value = omitsValues || stored === undefined ? NO_VALUE : stored.value;
+    sizeBytes += valueSizeBytes(value);
+    if (sizeBytes > MAX_READ_BYTES) {
+      const message = `the values of one read have more than ${MAX_READ_BYTES} bytes together; read fewer keys at a time`;
+      return { kind: 'refused', code: 'OMNIKV_TRANSACTION_TOO_LARGE', message, leader: 0 };
+    }
+    const ttlMs = logClock.timeLeftMs(stateMachine.expiryOf(key));
+    found.push(stored && { version: stored.version, value, ttlMs });
+  }
+  return { kind: 'values', found, appliedIdx: stateMachine.appliedIdx };
+}
+
+export function listLocks({ stateMachine, logClock }: Sources, prefix: string): ServerReplyBody {
+  const all = stateMachine.listTickets(prefix, MAX_LISTED_TICKETS + 1);
+  const tickets = all
+    .slice(0, MAX_LISTED_TICKETS)
+    .map(({ expiry, ...ticket }) => ({ ...ticket, timeLeftMs: logClock.timeLeftMs(expiry)! }));
+  return { kind: 'tickets', tickets, hasMore: all.length > tickets.length };
+}

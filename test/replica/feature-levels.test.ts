@@ -1,0 +1,85 @@
+/** A rolling upgrade never writes what an older member cannot read. */
+
+import { describe, expect, it } from 'vitest';
+
+import type { Operation } from '../../src/core/kv/operations/index.js';
+import { put, ReplicaWorld } from '../support/replica-world.js';
+
+const NEW_OPERATION: Operation = { kind: 'decrement', key: 'n', by: 1n };
+
+/** A cluster with data whose peers all report `versions.all`. */
+function olderCluster() {
+  const versions = { all: 7 };
+  const world = new ReplicaWorld(3, undefined, { versionOf: () => versions.all });
+  const write = (operation: Operation) => {
+    const leader = world.elect();
+    const id = leader.write(operation);
+    world.until(() => leader.replies.has(id));
+    return leader.replies.get(id);
+  };
+  write(put('n', 5n));
+  const levels = () => world.nodes.map(({ stateMachine }) => stateMachine.level);
+  const restart = (pid: number) => {
+    world.crash(pid);
+    world.restart(pid);
+  };
+  return { world, versions, write, levels, restart };
+}
+
+describe('the feature level', () => {
+  it('is raised at once in a new cluster, which can then use it with a node down', () => {
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => 8 });
+    world.crash(3);
+    const leader = world.elect();
+    world.settle();
+    expect(leader.stateMachine.level).toBe(2);
+  });
+
+  it('is not raised while a member is older, and the error names that member', () => {
+    const { world, versions, write, levels, restart } = olderCluster();
+    const [upgraded, older] = world.followers(world.elect());
+    versions.all = 8;
+    restart(upgraded!.pid);
+    expect(write(NEW_OPERATION)).toMatchObject({
+      code: 'OMNIKV_UPGRADE_PENDING',
+      message: expect.stringContaining(`node ${older!.pid} runs an older omnikv`) as string,
+    });
+    expect(write(put('n', 6n))?.kind).toBe('executed');
+    expect(levels()).toEqual([1, 1, 1]);
+  });
+
+  it('stays after an upgrade until the first request needs more', () => {
+    const { world, versions, write, levels, restart } = olderCluster();
+    versions.all = 8;
+    for (const { pid } of world.followers(world.elect())) restart(pid);
+    world.ticks(100);
+    expect(levels()).toEqual([1, 1, 1]);
+    expect(write(NEW_OPERATION)).toMatchObject({ reply: { reply: { value: 4n } } });
+    world.ticks(5);
+    expect(levels()).toEqual([2, 2, 2]);
+  });
+
+  it('is not raised for a member whose version is unknown, and the error names the remedy', () => {
+    const { world, versions, write, restart } = olderCluster();
+    versions.all = 8;
+    world.crash(3);
+    restart(1);
+    restart(2);
+    expect(write(NEW_OPERATION)).toMatchObject({
+      code: 'OMNIKV_UPGRADE_PENDING',
+      message: expect.stringContaining('omnikv member remove 3') as string,
+    });
+  });
+
+  it('is decided before the operation that needs it is proposed', () => {
+    const world = new ReplicaWorld(3);
+    const leader = world.elect();
+    world.settle();
+    for (const { pid } of world.followers(leader)) world.silence(leader.pid, pid);
+    const before = leader.omniPaxos.getAcceptedIdx();
+    leader.write(NEW_OPERATION);
+    world.ticks(3);
+    expect(leader.omniPaxos.getAcceptedIdx()).toBe(before + 1);
+    expect(leader.replica.pendingCount).toBe(0);
+  });
+});
