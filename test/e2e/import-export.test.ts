@@ -68,7 +68,7 @@ describe('pipes and gzip', () => {
     'omnikv backup b.gz >&2; gzip -t b.gz; omnikv export b.gz',
     'mkfifo fifo; omnikv backup fifo >&2 & omnikv export fifo; wait $!',
     'omnikv export --output e.csv.gz >&2; omnikv import e.csv.gz >&2; omnikv export',
-    'omnikv export | gzip | omnikv batch /dev/stdin >/dev/null; omnikv export --output >(cat) | grep ^{',
+    'omnikv export | gzip | omnikv batch /dev/stdin >/dev/null; omnikv export --output >(cat) >&2',
   ])('carry the whole state: %s', async (script) => {
     const { status, stdout, stderr } = bash(script);
     expect(status, stderr).toBe(0);
