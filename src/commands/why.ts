@@ -60,7 +60,7 @@ export default class Why extends ClusterCommand {
 }
 
 function errorOf(
-  { stuck, deadNodes }: ClusterExplanation,
+  { stuck, deadNodes = [] }: ClusterExplanation,
   dataDirectory: string,
 ): OmnikvError | undefined {
   switch (stuck.kind) {

@@ -22,7 +22,7 @@ import type { JsonObject } from '../terminal/output.js';
 import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
 
 /** Why it is stuck, if it is; else why the leader leads, and what is wrong all the same. */
-export function renderWhy({ leader, stuck, deadNodes }: ClusterExplanation): string[] {
+export function renderWhy({ leader, stuck, deadNodes = [] }: ClusterExplanation): string[] {
   const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${remedy}`);
   const deaths = [...describeFailures(deadNodes), ...remedies];
   if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...deaths];

@@ -46,7 +46,7 @@ function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
 export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;
-  readonly deadNodes: readonly DeadNode[];
+  readonly deadNodes?: readonly DeadNode[];
 }
 
 export async function explainCluster(
