@@ -19,6 +19,8 @@ const RARE: ReadonlySet<string> = new Set([
   'snapshot installed below the end of the log',
   'snapshot ended by a full disk',
   'request ended by a snapshot',
+  'snapshot damaged under a running node',
+  'damaged snapshot noticed',
   'stop sign cut',
   'history too hard to judge',
 ]);

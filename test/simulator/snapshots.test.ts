@@ -58,3 +58,26 @@ test(
     expect(world.violation).toBeUndefined();
   },
 );
+
+test('D42: a lagging node catches up although its only source has a damaged snapshot', () => {
+  const prng = new Prng('damaged snapshot');
+  const calm = calmPlan(prng.split('plan'), 3);
+  const snapshots = { pointBytes: 1_024, keptBytes: 128 };
+  const plan = { ...calm, cluster: { ...calm.cluster, snapshots } };
+  const world = new World({ plan, prng, onExit: () => undefined });
+  world.start(1);
+  world.start(2);
+  const writer = world.addClient(9, { ...WRITER, callerCount: 4 });
+  writer.start();
+  world.run(10_000_000, () => world.node(1).consensus.getCompactedIdx() > 0);
+  writer.stopNew();
+  world.run(world.queue.nowUs + 1_000_000, () => false);
+  const decidedIdx = world.node(1).consensus.getDecidedIdx();
+  world.kill(2);
+  expect(world.damageSnapshot(1)).toBe(true);
+  world.start(3);
+  const hasCaughtUp = (): boolean => world.node(3).stateMachine.appliedIdx >= decidedIdx;
+  expect(world.run(world.queue.nowUs + 10_000_000, hasCaughtUp)).toBe(true);
+  expect(world.marks.counts()).toHaveProperty('damaged snapshot noticed');
+  expect(world.violation).toBeUndefined();
+});

@@ -65,6 +65,7 @@ export function statusNotes(status: ClusterStatus): string[] {
     if (node.standing !== 'member') notes.push(nonMemberNote(node));
     if (!node.hasData) notes.push(`node ${node.pid}: data/node${node.pid} is gone`);
     if (node.problem !== undefined) notes.push(`node ${node.pid}: ${node.problem}`);
+    for (const warning of node.status?.warnings ?? []) notes.push(`node ${node.pid}: ${warning}`);
     if (node.isConfigChanged && node.problem === undefined) {
       notes.push(
         `node ${node.pid}: config/node${node.pid}.toml has changed since the node started; ` +

@@ -67,10 +67,7 @@ export class Nemesis {
     this.#repeat('edit', plan.editEveryMs, (prng) => this.#edit(prng));
     this.#repeat('hand-over', plan.handOverEveryMs, (prng) => this.#handOver(prng));
     this.#repeat('damage', plan.damageEveryMs, (prng) => this.#damage(prng));
-    this.#repeat('snapshot damage', plan.damageEveryMs, (prng) => {
-      const pid = this.#pick(prng, ['running', 'stopped']);
-      if (pid !== undefined && victim.needed.canSpare(pid)) victim.damageSnapshot(pid);
-    });
+    this.#repeat('snapshot damage', plan.damageEveryMs / 20, (prng) => this.#damageSnapshot(prng));
     const changes = new MemberChanges({
       world: victim,
       onProposed: (prng, pid) => this.#disturb(prng, pid),
@@ -204,6 +201,18 @@ export class Nemesis {
     const { victim } = this.#options;
     const pid = this.#pick(prng, ['down']);
     if (pid !== undefined && victim.needed.canSpare(pid)) victim.damage(pid);
+  }
+
+  /** Strikes only while a peer needs the snapshot: otherwise the next one replaces it unread. */
+  #damageSnapshot(prng: Prng): void {
+    const { victim } = this.#options;
+    const pid = this.#pick(prng, ['running']);
+    if (pid === undefined || !victim.needed.canSpare(pid)) return;
+    const compactedIdx = victim.node(pid).consensus.getCompactedIdx();
+    const isNeeded = [...victim.nodes.values()].some(
+      (peer) => peer.isAlive && peer.consensus.getDecidedIdx() < compactedIdx,
+    );
+    if (isNeeded) victim.damageSnapshot(pid);
   }
 
   /** While a change of the members is under way: often as soon as it was proposed. */

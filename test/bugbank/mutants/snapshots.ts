@@ -298,6 +298,8 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     id: 77,
     title: 'a node sends its damaged snapshot again and again, and a lagging node never catches up',
     takenFrom: 'D42',
+    unseenBySimulator:
+      'the damage must hit a snapshot that a peer then fetches; test/simulator/snapshots.test.ts scripts that',
     edits: [
       {
         file: 'src/core/replica/snapshot/stored-snapshot.ts',

@@ -81,6 +81,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     loopDelay: status?.loopDelay ?? null,
     problem: node.problem ?? null,
     failure: node.failure ?? null,
+    warnings: status?.warnings ?? [],
   };
 }
 
