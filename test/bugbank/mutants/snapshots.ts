@@ -146,8 +146,8 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/kv/frozen-state.ts',
-        find: `for (const some of slicesOf(sessions, (session) => session.lastReply)) {`,
-        replace: `for (const some of slicesOf(sessions.slice(0, 0), (session) => session.lastReply)) {`,
+        find: `for (const some of slicesOf(sessions, (session) => replySizeBytes(session.lastReply))) {`,
+        replace: `for (const some of slicesOf(sessions.slice(0, 0), (session) => replySizeBytes(session.lastReply))) {`,
       },
     ],
     async kill(load) {

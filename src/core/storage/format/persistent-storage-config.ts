@@ -136,5 +136,6 @@ export function resolveLogOptions(fields: LogOptionFields | undefined): LogOptio
   throw new OmnikvError(
     'OMNIKV_INVALID_CONFIG',
     `segmentBytes is ${segmentBytes}; it must be a multiple of 8 from ${MIN_SEGMENT_BYTES} to ${MAX_SEGMENT_BYTES}`,
+    { suggestions: ['Choose a size in that range, or omit segmentBytes.'] },
   );
 }
