@@ -80,6 +80,7 @@ export default tseslint.config(
       'coverage/',
       'reports/',
       'reference/',
+      'test/compat/releases/',
       '**/node_modules/',
       '**/*.d.ts',
     ],

@@ -10,7 +10,7 @@ import { MUTANTS } from './test/bugbank/mutants.js';
 import { SlowestFirst } from './test/support/slowest-first.js';
 
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
-const E2E = ['test/e2e/**/*.test.ts'];
+const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
 
 /** Real clusters spend much of their time waiting for disks and timers. */

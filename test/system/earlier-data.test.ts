@@ -12,7 +12,9 @@ import { TempCluster } from '../support/temp-cluster.js';
 const cluster = new TempCluster();
 
 beforeAll(() => {
-  cpSync(join(ROOT, 'test/fixtures/cluster-0.1.0'), cluster.directory, { recursive: true });
+  cpSync(join(ROOT, 'test/compat/releases/35b0596/cluster'), cluster.directory, {
+    recursive: true,
+  });
   // Git keeps neither modes nor empty directories.
   for (const pid of [1, 2, 3]) {
     const data = cluster.path('data', `node${pid}`);

@@ -114,7 +114,8 @@ export abstract class BaseCommand extends Command {
   }
 
   #flagNames(): string[] {
-    const own = Object.keys(this.ctor.flags);
+    const { flags } = this.ctor;
+    const own = Object.keys(flags).filter((name) => flags[name]?.hidden !== true);
     return [...own, ...Object.keys(BaseCommand.baseFlags), 'help'];
   }
 }

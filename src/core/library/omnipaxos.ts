@@ -31,7 +31,8 @@ import type { FileSystem } from '../platform/ports/index.js';
 import { copyValue, isPlainData } from '../storage/copy-value.js';
 
 /** Loading a configuration calls only these two methods. */
-type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> & Partial<FileSystem>;
+type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
+  Partial<Record<keyof FileSystem, unknown>>;
 
 type Copy<T> = (entry: T) => T;
 
@@ -149,7 +150,7 @@ export class OmniPaxosConfig extends ProtocolConfig {
   static override withToml(path: string): OmniPaxosConfig;
   /** @deprecated Omit `fileSystem`, or pass the options to the constructor. */
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- Only this signature is deprecated.
-  static override withToml(path: string, fileSystem: ConfigFiles | undefined): OmniPaxosConfig;
+  static override withToml(path: string, fileSystem?: ConfigFiles): OmniPaxosConfig;
   static override withToml(path: string, second?: ConfigFiles): OmniPaxosConfig {
     // In `paths.map(OmniPaxosConfig.withToml)` the second argument is an index.
     const fileSystem = typeof second === 'object' ? (second as FileSystem) : nodeFileSystem;

@@ -19,6 +19,8 @@ export function copyValue<Value>(value: Value): Value {
 
 /** Unlike `Buffer.prototype.slice`, which returns a view, this always copies. A Buffer stays a Buffer. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
+  // For a plain array the constructor is quicker than `slice`, which looks up the class.
+  if (bytes.constructor === Uint8Array) return new Uint8Array(bytes);
   return Uint8Array.prototype.slice.call(bytes);
 }
 
@@ -40,6 +42,7 @@ function copyInner(value: unknown, copies: Copies): unknown {
 
 /** `known` is undefined for the outermost object: most entries are flat, and need no map. */
 function copyObject(value: object, known: Copies | undefined): unknown {
+  if (ArrayBuffer.isView(value) && 'length' in value) return copyBytes(value as Uint8Array);
   if (Array.isArray(value)) return copyFields(value, value.slice(), known);
   if (!isPlainData(value)) return copyBuiltIn(value, known);
   const copy = { ...value };
@@ -66,7 +69,6 @@ function copyFields(value: object, copy: object, known: Copies | undefined): obj
 }
 
 function copyBuiltIn(value: object, known: Copies | undefined): unknown {
-  if (ArrayBuffer.isView(value) && 'length' in value) return copyBytes(value as Uint8Array);
   const Class = value.constructor as new (...parameters: unknown[]) => unknown;
   // The tag excludes a user's class with a built-in's name, and the name excludes subclasses of a built-in.
   if (Object.prototype.toString.call(value) !== `[object ${Class.name}]`) return value;
