@@ -7,7 +7,7 @@ import type {
   FlushOutcome,
   Storage,
   StorageBatch,
-  StoredState,
+  ReportedState,
 } from '../../src/core/omnipaxos/model/storage-port.js';
 
 export class ManualDisk implements Storage<Uint8Array> {
@@ -37,7 +37,7 @@ export class ManualDisk implements Storage<Uint8Array> {
     return this.#flushing.length > 0;
   }
 
-  state(): StoredState {
+  state(): ReportedState {
     return this.#inner.state();
   }
 

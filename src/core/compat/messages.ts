@@ -81,7 +81,7 @@ type OldBody<Body> = Body extends { readonly kind: infer Kind extends keyof Rena
     }
   : Body;
 
-/** @deprecated A message with only the field names of release 35b0596. Use `Message`. */
+/** A message with only the deprecated field names of release 35b0596. New code uses `Message`. */
 export interface LegacyMessage<T> extends Omit<current.Message<T>, 'body'> {
   readonly body: OldBody<current.MessageBody<T>>;
 }

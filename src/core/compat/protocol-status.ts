@@ -19,6 +19,7 @@ export interface OmniPaxosStatus extends current.OmniPaxosStatus {
   })[];
 }
 
+/* eslint-disable @typescript-eslint/no-deprecated -- This function writes the deprecated fields. */
 export function withOldStatusFields(status: current.OmniPaxosStatus): OmniPaxosStatus {
   return {
     ...status,

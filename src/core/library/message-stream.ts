@@ -9,7 +9,7 @@ import { OmnikvError } from '../errors.js';
 import { MAX_PEER_FRAME_BYTES } from '../limits.js';
 import type { Message } from '../compat/messages.js';
 import type { MessageBody } from '../omnipaxos/model/messages.js';
-import { copyBytes } from '../storage/copy-value.js';
+import { copyBytes } from '../storage/format/copy-value.js';
 import type { EntryCodec } from '../storage/index.js';
 import { decodePeerMessage, encodePeerMessage, FRAME_KIND, FrameReader } from '../wire/index.js';
 

@@ -28,7 +28,7 @@ import {
 } from '../omnipaxos/omnipaxos.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import type { FileSystem } from '../platform/ports/index.js';
-import { copyValue, isPlainData } from '../storage/copy-value.js';
+import { copyValue, isPlainData } from '../storage/format/copy-value.js';
 
 /** Loading a configuration calls only these two methods. */
 type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
@@ -149,7 +149,6 @@ export class OmniPaxosConfig extends ProtocolConfig {
   /** Reads a TOML file of either layout. A relative path is resolved against the working directory. */
   static override withToml(path: string): OmniPaxosConfig;
   /** @deprecated Omit `fileSystem`, or pass the options to the constructor. */
-  // eslint-disable-next-line @typescript-eslint/unified-signatures -- Only this signature is deprecated.
   static override withToml(path: string, fileSystem?: ConfigFiles): OmniPaxosConfig;
   static override withToml(path: string, second?: ConfigFiles): OmniPaxosConfig {
     // In `paths.map(OmniPaxosConfig.withToml)` the second argument is an index.

@@ -14,7 +14,7 @@ import type {
   StoredState,
 } from '../omnipaxos/model/storage-port.js';
 import { utf8ByteLength } from '../text.js';
-import { copyValue } from './copy-value.js';
+import { copyValue } from './format/copy-value.js';
 import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
 /** How entries are measured and copied. */

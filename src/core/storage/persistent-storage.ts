@@ -29,7 +29,7 @@ import {
 } from './format/batch-codec.js';
 import { isDataAbsent, logPathOf, withoutTrailingSlash } from './directory/data-directory.js';
 import { DiskReserve, type DiskRoom } from './directory/disk-reserve.js';
-import { copyBytes, copyValue } from './copy-value.js';
+import { copyBytes, copyValue } from './format/copy-value.js';
 import { copyingCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
 import { EntryLog } from './log/entry-log.js';
 import { FlushQueue, type Placed } from './log/flush-queue.js';
@@ -121,9 +121,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#logger = logger;
     this.#state = log.state;
     this.#isCopying = options.isCopying ?? false;
-    const { codec } = options;
-    if (codec === undefined) this.#codec = jsonCodec<T>();
-    else this.#codec = this.#isCopying ? copyingCodec(codec) : codec;
+    this.#codec = codecOf(options);
     this.#preparer = new SegmentPreparer({ fileSystem, logFiles, logPath, segmentBytes, failed });
     this.#writer = new SegmentWriter({
       fileSystem,
@@ -135,11 +133,7 @@ export class PersistentStorage<T> implements Storage<T> {
       offset: log.offset,
       head: log.head,
     });
-    this.#reader = new SegmentReader({
-      fileSystem,
-      seed: recordSeed(identity),
-      pathOf: (seq) => log.paths.get(seq) ?? `segment ${seq}`,
-    });
+    this.#reader = readerOf(fileSystem, data);
     this.#log = new EntryLog({
       index: log.index,
       codec: this.#codec,
@@ -443,6 +437,19 @@ export class PersistentStorage<T> implements Storage<T> {
     }
     return placed;
   }
+}
+
+function codecOf<T>({ codec, isCopying }: PersistentStorageOptions<T>): EntryCodec<T> {
+  if (codec === undefined) return jsonCodec<T>();
+  return isCopying === true ? copyingCodec(codec) : codec;
+}
+
+function readerOf(fileSystem: FileSystem, { identity, log }: OpenedData): SegmentReader {
+  return new SegmentReader({
+    fileSystem,
+    seed: recordSeed(identity),
+    pathOf: (seq) => log.paths.get(seq) ?? `segment ${seq}`,
+  });
 }
 
 /** An append needs no copy: `submit` encodes its entries during the call. */

@@ -7,7 +7,7 @@
 
 import { OmnikvError } from '../../errors.js';
 import { MAX_DECODE_DEPTH } from '../../limits.js';
-import { copyBytes } from '../copy-value.js';
+import { copyBytes } from './copy-value.js';
 
 /** How the entries of a log become bytes and come back, equal. */
 export interface EntryCodec<T> {
