@@ -1,7 +1,4 @@
-/**
- * Runs the dashboard of a cluster until Ctrl-C: `omnikv dashboard` of one that is there, `omnikv demo` of
- * one for a quarter of an hour.
- */
+/** Serves a cluster's dashboard until Ctrl-C, for `omnikv dashboard` and `omnikv demo`. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,20 +17,20 @@ const OPENER_TIMEOUT_MS = 2_000;
 
 export interface ShowOptions {
   readonly cluster: Cluster;
-  /** Where the package lies. */
+  /** The root directory of the omnikv package. */
   readonly root: string;
   readonly port: number | undefined;
   readonly opensBrowser: boolean;
-  /** The page leads through a tour, and writers run from the start. */
+  /** Shows the guided tour, and starts two writers. */
   readonly isDemo: boolean;
-  /** What Ctrl-C does, besides ending it. */
+  /** The end of the note that tells the user what Ctrl-C does. */
   readonly farewell: string;
   readonly output: Output;
-  /** It has begun. */
+  /** The caller must already have called `begin()`. */
   readonly interruption: Interruption;
 }
 
-/** Gives the answer under --json. */
+/** Resolves with the command's `--json` result when the dashboard has stopped. */
 export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   const { cluster, root, output, isDemo } = options;
   const { signal } = options.interruption;
@@ -65,7 +62,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   return { url, port };
 }
 
-/** Every user of the machine can read `url` in the list of processes. */
+/** Opens a browser. `url` appears in the process list, so it must not contain the token. */
 async function open(url: string, output: Output): Promise<void> {
   const openers = browserOpeners();
   for (const opener of openers) {

@@ -1,7 +1,3 @@
-/**
- * omnikv dashboard: the cluster in a browser, where one can break and heal it by hand.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { portFlag } from '../cli/base/flags.js';

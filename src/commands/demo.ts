@@ -1,7 +1,3 @@
-/**
- * omnikv demo: a cluster to break, on a page that leads through four steps. Nothing of it stays.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { portFlag } from '../cli/base/flags.js';
@@ -28,7 +24,7 @@ export default class Demo extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Demo);
     const { output, interruption } = this;
-    // Of a cluster for one test nothing is left either, whatever ends its process.
+    // A test cluster removes its nodes and files even if this process is killed.
     const { startCluster } = await import('../core/testing/index.js');
     interruption.begin();
     const start = async () => await startCluster({ nodes: NODE_COUNT });

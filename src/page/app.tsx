@@ -1,6 +1,6 @@
 /**
- * The page: one scene, the newest or one of the past, drawn by every part. Nothing can be done to the
- * past, or while the command is away.
+ * The root component. All cards draw the same scene, either the latest or a past one. Actions are
+ * disabled while a past scene is shown or the server is unreachable.
  */
 
 import type { JSX } from 'preact';
@@ -135,7 +135,7 @@ function Cluster(props: ClusterProps): JSX.Element {
   );
 }
 
-/** What the columns beside the plot leave (page.css, `.time-line`). */
+/** Subtracts the padding and the columns beside the plot (see `.time-line` in page.css). */
 function plotWidth(cardWidth: number): number {
   return Math.max(cardWidth - (cardWidth < 600 ? 34 : 34 + 88 + 64 + 24), 100);
 }
@@ -179,7 +179,7 @@ function Top({ watched: { contact, directory }, scene, isLive }: TopProps): JSX.
 
 const SAY_EVERY_MS = 3_000;
 
-/** Says the sentence to a screen reader when it has changed, and never faster than one can listen. */
+/** Announces changes of the summary to screen readers, at most once every three seconds. */
 function Announcer({ sentence }: { readonly sentence: string }): JSX.Element {
   const [said, setSaid] = useState({ text: sentence, atMs: 0 });
   useEffect(() => {
@@ -195,7 +195,10 @@ function Announcer({ sentence }: { readonly sentence: string }): JSX.Element {
   );
 }
 
-/** The leader at first; then what a person chose, also when another leads: keys act on it. */
+/**
+ * Selects the leader initially. The selection does not follow a change of leader, because keyboard
+ * shortcuts act on it.
+ */
 function useSelection(picture: ClusterOverview) {
   const pids = [...picture.nodes, ...picture.outsiders].map(({ pid }) => pid);
   const [selected, select] = useState<Selection>(() => {
@@ -225,7 +228,7 @@ function Writers({ server, scene, canAct, fail }: WritersProps): JSX.Element {
     const leader = leaderShown(scene.picture) ?? pids[0];
     return [leader, pids.findLast((pid) => pid !== leader)].filter((pid) => pid !== undefined);
   });
-  // Another page may have started others.
+  // Another page may have started writers at other nodes.
   const running = scene.writers.map(({ node }) => node);
   const areChosen =
     running.length === chosen.length && running.every((pid) => chosen.includes(pid));

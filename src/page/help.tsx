@@ -1,6 +1,4 @@
-/**
- * The keys, in a dialog.
- */
+/** The dialog that lists the keyboard shortcuts. */
 
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';

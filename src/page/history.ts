@@ -1,8 +1,8 @@
 /**
- * The scenes of the last ten minutes, so that looking back asks nobody. Pure.
+ * The page's copy of the last ten minutes of scenes, so that the slider needs no requests.
  *
- * All of the last minute are kept; of the nine before it one a second, and each in which something
- * happened. They outlive the command: when it runs again, its scenes follow the old ones.
+ * Every scene of the last minute is kept. Older scenes are thinned to one per second, plus those
+ * with events. The history survives a restart of the dashboard server.
  */
 
 import type { Scene } from './state/scene.js';
@@ -10,7 +10,7 @@ import type { Scene } from './state/scene.js';
 export const KEPT_MS = 600_000;
 const WHOLE_MS = 60_000;
 
-/** Scenes stand in the order of time, before and after. */
+/** Appends new scenes and thins out old ones. Both inputs and the result are sorted by time. */
 export function remember(scenes: readonly Scene[], incoming: readonly Scene[]): readonly Scene[] {
   const [first] = incoming;
   const last = incoming.at(-1);
@@ -30,7 +30,7 @@ function thin(scenes: readonly Scene[], nowMs: number): readonly Scene[] {
   });
 }
 
-/** What was true at a time: the last scene until then. */
+/** Returns the last scene at or before `atMs`, or the oldest scene if there is none. */
 export function sceneAt(scenes: readonly Scene[], atMs: number): Scene | undefined {
   return scenes.findLast((scene) => scene.atMs <= atMs) ?? scenes[0];
 }

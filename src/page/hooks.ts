@@ -1,7 +1,3 @@
-/**
- * What the parts of the page share: a measured size, deeds with their outcome, and the colours.
- */
-
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Field } from './draw/place-nodes.js';
@@ -15,7 +11,7 @@ export function useWatched(server: Server): Watched {
   return watched;
 }
 
-/** The size of an element in pixels, as it is now. */
+/** Tracks the size in pixels of the element that gets `ref`. */
 export function useSize<Kind extends Element>() {
   const ref = useRef<Kind>(null);
   const [size, setSize] = useState<Field>({ width: 0, height: 0 });
@@ -31,7 +27,7 @@ export function useSize<Kind extends Element>() {
   return { ref, size };
 }
 
-/** The deed that runs or ended last, as one line. */
+/** A one-line status of the most recent action. */
 export interface Notice {
   readonly state: Deed['state'];
   readonly text: string;
@@ -56,7 +52,7 @@ export function useDeeds(server: Server) {
       try {
         const deed = await server.deed({ words });
         const { state, command, answer = command } = deed;
-        // What ran longer than the next one has its line among the deeds.
+        // A newer action owns the notice. This result still appears in the action history.
         if (self === latest.current)
           setNotice({ state, text: state === 'failed' ? answer : command });
         return deed;
@@ -78,7 +74,7 @@ export function useDeeds(server: Server) {
 const THEMES = ['auto', 'light', 'dark'] as const;
 const THEME_KEPT_AS = 'omnikv.theme';
 
-/** `auto` is what the system says. */
+/** The `auto` theme follows the operating system. */
 export function useTheme() {
   const [theme, setTheme] = useState(() => {
     const kept = localStorage.getItem(THEME_KEPT_AS);

@@ -1,6 +1,4 @@
-/**
- * Puts and gets a key at the node that is chosen, and shows what that node answers.
- */
+/** A form that puts or gets a key through the selected node, and shows the response. */
 
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';

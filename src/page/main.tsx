@@ -1,7 +1,3 @@
-/**
- * Begins the page: its token, then the picture.
- */
-
 import { render } from 'preact';
 
 import { App, REFUSED } from './app.js';
@@ -13,5 +9,5 @@ const root = document.getElementById('page')!;
 const token = await takeToken().catch(() => undefined);
 if (token === undefined) render(<Header directory="" health="away" sentence={REFUSED} />, root);
 else render(<App server={new Server(token)} />, root);
-// The address of a running page may get a token: a tab that was open is given the printed address.
+// Pasting the printed URL into an open tab changes only the fragment, so reload to use its token.
 addEventListener('hashchange', () => location.reload());

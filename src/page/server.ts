@@ -1,7 +1,4 @@
-/**
- * The page's side of the wire: each call answers at once, or says in the words of the command line why
- * not.
- */
+/** The page's HTTP client for the dashboard server. */
 
 import type {
   Deed,
@@ -12,7 +9,7 @@ import type {
   WritersRequest,
 } from '../core/dashboard/scene.js';
 
-/** The server answered, and refused. No contact at all is the browser's own `TypeError`. */
+/** An error response from the server. A network failure is the browser's `TypeError` instead. */
 export class RefusedError extends Error {
   readonly status: number;
 
@@ -25,21 +22,21 @@ export class RefusedError extends Error {
 
 export class Server {
   readonly #token: string;
-  /** For this run of the command. */
+  /** The key for the server's current run, derived from the token. */
   #key: Promise<string> | undefined;
 
   constructor(token: string) {
     this.#token = token;
   }
 
-  /** Everything newer than scene `after` of this run of the command. */
+  /** Waits for the scenes that are newer than scene `after` of the given run. */
   async scenes(run: string, after: number): Promise<ScenesAnswer> {
     const query = new URLSearchParams({ run, after: String(after) });
     const response = await this.#ask(`/api/scenes?${query.toString()}`);
     return (await response.json()) as ScenesAnswer;
   }
 
-  /** Ends when the command has ended. */
+  /** Runs a command, and resolves when it has exited. */
   async deed(request: DeedRequest): Promise<Deed> {
     const response = await this.#ask('/api/deeds', request);
     return (await response.json()) as Deed;
@@ -49,7 +46,7 @@ export class Server {
     await this.#ask('/api/writers', request);
   }
 
-  /** A file for `omnikv/testing`. */
+  /** Downloads a test file that replays the actions. */
   async test(): Promise<{ readonly name: string; readonly text: string }> {
     const response = await this.#ask('/api/test');
     const disposition = response.headers.get('content-disposition') ?? '';
@@ -63,7 +60,7 @@ export class Server {
     if (response.ok) return response;
     if (response.status === 403) {
       this.#key = undefined;
-      // The command may run anew.
+      // The server may have restarted, so retry once with a new key.
       if (hadKey) return await this.#ask(path, body);
     }
     const answer = (await response.json().catch(() => undefined)) as ErrorAnswer | undefined;
@@ -85,7 +82,9 @@ export class Server {
   }
 }
 
-/** Whoever answers at this port is not told the token: it may be somebody else by now. */
+/**
+ * Derives the key to send in place of the token, because another process may own the port by now.
+ */
 async function keyOf(token: string): Promise<string> {
   const response = await fetch('/api/run');
   const { run } = (await response.json()) as RunAnswer;

@@ -1,6 +1,6 @@
 /**
- * The picture that one can touch: a click chooses a node or a link, a line that is drawn cuts the
- * links that it crosses. Below it stand the scenarios, heal, and what the last deed answered.
+ * The interactive graph. A click selects a node or link, and a drawn line cuts the links that it
+ * crosses. The bar below has the scenario buttons and the result of the last action.
  */
 
 import type { JSX } from 'preact';
@@ -21,14 +21,14 @@ export interface StageProps extends Omit<ActionsProps, 'actions'> {
   readonly selected: Selection | undefined;
   readonly notice: Notice | undefined;
   readonly onSelect: (selection: Selection) => void;
-  /** By keyboard: on to what can be done to it. */
+  /** Selects an item and moves the keyboard focus to its actions. */
   readonly onOpen: (selection: Selection) => void;
   readonly onHelp: () => void;
 }
 
 type Knife = readonly [Point, Point];
 
-/** A hand that clicks moves a little. */
+/** A pointer that moves at most this far is a click. */
 const DRAWN_PX = 8;
 
 export function Stage(props: StageProps): JSX.Element {
@@ -66,7 +66,7 @@ export function Stage(props: StageProps): JSX.Element {
 }
 
 interface MessageProps extends StageProps {
-  /** Of the line that is being drawn. */
+  /** The links under the line that the user is drawing, or undefined if there is no such line. */
   readonly crossed: readonly string[] | undefined;
 }
 
@@ -95,7 +95,7 @@ function Message({ crossed, notice, onHelp }: MessageProps): JSX.Element {
   );
 }
 
-/** Links that are cut already need no second cut. */
+/** Names the links that the line crosses, except those that are already cut. */
 function namesCrossed(layout: GraphLayout, knife: Knife): readonly string[] {
   const crossed = linksCrossed(...knife, layout.links).map(({ a, b }) => `${a}-${b}`);
   const cut = layout.links.filter(({ look }) => look.kind === 'cut').map(({ a, b }) => `${a}-${b}`);

@@ -1,8 +1,9 @@
 /**
- * How the page proves that it may look: the token from the address that the command printed.
+ * Reads the access token from the URL that `omnikv dashboard` printed.
  *
- * It leaves the address at once, so that nobody reads it off a screen or finds it in a history, and
- * stays in this tab. A browser that the command opened got a code instead, which works once.
+ * The token is removed from the address bar at once, so that it is not left on screen or in the
+ * history, and is kept in this tab's session storage. A browser that the command opened gets a
+ * single-use code instead, and exchanges it for the token.
  */
 
 import type { CodeRequest, TokenAnswer } from '../core/dashboard/scene.js';
@@ -10,7 +11,7 @@ import type { CodeRequest, TokenAnswer } from '../core/dashboard/scene.js';
 const KEPT_AS = 'omnikv.token';
 const CODE = /^code=(.+)$/;
 
-/** Undefined: this tab has never had one. */
+/** Returns undefined if this tab has never had a token. */
 export async function takeToken(): Promise<string | undefined> {
   const given = decodeURIComponent(location.hash.slice(1));
   if (given !== '') history.replaceState(undefined, '', location.pathname);
@@ -26,7 +27,7 @@ async function exchange(request: CodeRequest): Promise<string | undefined> {
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(request),
   });
-  // A reload brings a used code: the tab still has the token.
+  // The code was already used. The tab may still have the token from that time.
   if (!response.ok) return undefined;
   const answer = (await response.json()) as TokenAnswer;
   return answer.token;

@@ -1,4 +1,4 @@
-/** Where a visitor is on the tour of `omnikv demo`, and the card that shows it. */
+/** Tracks the user's progress through the `omnikv demo` tour. */
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
@@ -9,7 +9,7 @@ import type { Scene } from './state/scene.js';
 import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.js';
 
 export interface TourProps {
-  /** The newest, also while the page shows the past. */
+  /** The latest scene, even while the page shows a past one. */
   readonly scene: Scene;
   readonly canAct: boolean;
   readonly act: Act;

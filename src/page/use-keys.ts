@@ -1,6 +1,4 @@
-/**
- * One letter for each thing that can be done to what is chosen; help.tsx lists them.
- */
+/** Handles the keyboard shortcuts that help.tsx lists. */
 
 import { useEffect, useRef } from 'preact/hooks';
 
@@ -13,7 +11,7 @@ export interface KeysProps {
   readonly selected: Selection;
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;
-  /** Of the scene that is shown. */
+  /** The time of the scene that is shown. */
   readonly atMs: number;
   readonly look: (atMs: number | undefined) => void;
   readonly onHelp: () => void;
@@ -59,7 +57,7 @@ function press(key: string, props: KeysProps): void {
   }
 }
 
-/** A letter in a field is a letter; in a dialog it means nothing. */
+/** Shortcuts are disabled in form fields and dialogs. */
 function isTyping(target: EventTarget | null): boolean {
   if (!(target instanceof Element)) return false;
   if (target.closest('dialog, select, textarea') !== null) return true;

@@ -1,6 +1,6 @@
 /**
- * Asks the command for new scenes again and again, and goes on asking when it has ended: the page
- * comes back by itself when it runs again.
+ * Long-polls the server for new scenes. Polling continues after the server has exited, so that the
+ * page reconnects when the dashboard is started again.
  */
 
 import { remember } from './history.js';
@@ -8,10 +8,10 @@ import type { Deed, Scene, ScenesAnswer } from './state/scene.js';
 import { RefusedError, type Server } from './server.js';
 
 export interface Watched {
-  /** `refused`: another token is needed. */
+  /** `refused` means that the server rejects the page's token. */
   readonly contact: 'none yet' | 'here' | 'lost' | 'refused';
   readonly directory: string;
-  /** The cluster is there to be broken: a tour leads through it. */
+  /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;
   readonly scenes: readonly Scene[];
   readonly deeds: readonly Deed[];
@@ -25,12 +25,12 @@ export const NOTHING_YET: Watched = {
   deeds: [],
 };
 
-/** The answer comes with the next look at the cluster. */
+/** The pause can be short, because the server holds each request until it has a new scene. */
 const PAUSE_MS = 50;
 const HIDDEN_PAUSE_MS = 2_000;
 const LOST_PAUSE_MS = 1_000;
 
-/** Gives the function that ends it. */
+/** Starts polling, and returns a function that stops it. */
 export function watch(server: Server, onChange: (watched: Watched) => void): () => void {
   let watched = NOTHING_YET;
   let run = '';

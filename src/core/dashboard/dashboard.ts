@@ -1,7 +1,9 @@
 /**
- * The dashboard of one cluster: it looks five times a second, remembers ten minutes, and does what its
- * pages ask for. It holds nothing that the cluster needs: killed at any moment, it leaves at most the keys
- * of its writers, which the next one removes.
+ * The dashboard server of one cluster. It polls the nodes, keeps ten minutes of history, and runs
+ * the commands that its pages request.
+ *
+ * The cluster does not depend on it. If it is killed, it leaves only its writers' keys behind, and
+ * the next run deletes them.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -34,14 +36,14 @@ import { testFileOf, TEST_FILE_NAME } from './test-file.js';
 import { Timeline } from './timeline.js';
 import { Writers } from './writers.js';
 
-/** While something happens, and for a moment after. */
+/** The poll interval while the cluster is changing, and for a short time afterwards. */
 const LOOK_MS = 200;
-/** Else: each look takes a little from those who use the cluster. */
+/** The poll interval of a quiet cluster. Every poll costs the nodes a little CPU time. */
 const CALM_LOOK_MS = 1_000;
 const CALM_AFTER_MS = 3_000;
-/** How long the end of the command waits for a cluster that takes no writes. */
+/** How long `close` tries to delete the writers' keys. */
 const FAREWELL_MS = 3_000;
-/** What a page is made of, as the build leaves it. */
+/** The files of the built page, with their content types. */
 const PAGE_FILES = {
   'index.html': 'text/html; charset=utf-8',
   'page.js': 'text/javascript; charset=utf-8',
@@ -51,23 +53,23 @@ const PAGE_FILES = {
 
 export interface DashboardOptions {
   readonly cluster: Cluster;
-  /** Default: the one of the last time if it is free, else any. */
+  /** Default: the port of the previous run if it is free, otherwise any free port. */
   readonly port: number | undefined;
-  /** Where the files of the page lie. */
+  /** The directory of the built page. */
   readonly pageDirectory: string;
-  /** `bin/run.js`. */
+  /** The path of `bin/run.js`. */
   readonly entry: string;
-  /** What the nodes have logged so far. */
+  /** Reads the events that the nodes have logged so far. */
   readonly readPast: () => Past;
-  /** See `ScenesAnswer`. Then two writers run from the start. */
+  /** Shows the guided tour, and starts two writers. */
   readonly isDemo: boolean;
 }
 
 export class Dashboard {
-  /** With the token, for whoever is to see and press. */
+  /** Contains the token, so anyone with this URL can control the cluster. */
   readonly url: string;
   readonly port: number;
-  /** Rejects if the cluster cannot be looked at any more; else ends with `close`. */
+  /** Resolves after `close`. Rejects if the cluster can no longer be polled. */
   readonly watched: Promise<unknown>;
   readonly #guard: Guard;
   readonly #server: Server;
@@ -75,7 +77,7 @@ export class Dashboard {
   readonly #end = new AbortController();
   readonly #run = newSecret();
 
-  /** OMNIKV_DASHBOARD_RUNS, OMNIKV_PORT_IN_USE. */
+  /** Throws OMNIKV_DASHBOARD_RUNS if the cluster has a dashboard already, or OMNIKV_PORT_IN_USE. */
   static async open(options: DashboardOptions): Promise<Dashboard> {
     const last = await readLastRun(options.cluster);
     if (last?.isRunning === true) {
@@ -84,7 +86,8 @@ export class Dashboard {
     }
     const server = await listen(options.port, last?.port);
     const port = portOf(server);
-    // An open page comes back by itself. Whoever got its port meanwhile may have been told its token.
+    // Keep the token so that open pages can reconnect. If another process took the port, it may
+    // have read the token from a reloaded page, so create a new one.
     const token = last?.port === port ? last.token : newSecret();
     return new Dashboard(options, { server, token, left: last?.writers ?? [] });
   }
@@ -123,7 +126,7 @@ export class Dashboard {
         timeline.add(scene);
       },
     });
-    // Whoever waits for it may begin to do so later.
+    // The caller may await the promise later; until then a rejection must not crash the process.
     this.watched.catch(() => undefined);
     if (isDemo) void this.#writers.set(cluster.pids.slice(0, 2));
     answerPages(server, this.#guard, {
@@ -132,12 +135,14 @@ export class Dashboard {
     });
   }
 
-  /** For a browser that is opened: its address stands in the list of processes, and works once. */
+  /** A URL with a single-use code in place of the token, safe to pass as a process argument. */
   urlForBrowser(): string {
     return urlOf(this.port, `code=${this.#guard.newCode()}`);
   }
 
-  /** Gives the keys of writers that the cluster could not remove in time. */
+  /**
+   * Stops the server and the writers. Returns the writers' keys that could not be deleted in time.
+   */
   async close(): Promise<readonly string[]> {
     this.#end.abort();
     this.#server.close();
@@ -223,7 +228,7 @@ async function json(body: string): Promise<Answer> {
   return await Promise.resolve({ type: 'application/json', body });
 }
 
-/** `~/islands`. */
+/** Abbreviates the home directory as `~`. */
 function shortName(directory: string): string {
   const home = homedir();
   return directory.startsWith(`${home}/`) ? `~${directory.slice(home.length)}` : directory;

@@ -1,9 +1,9 @@
 /**
- * What can be done from a page: commands, run as if they were typed in the cluster's directory.
+ * Runs the actions that a page requests, as CLI commands in the cluster's directory.
  *
- * So the lock, the checks and the errors are those of the command, and what the page shows can be typed.
- * Only the commands and flags of the table may be run: none of them reads or writes a file that the words
- * could name, and none removes data.
+ * An action therefore has the locking, validation and errors of its command, and the user can type
+ * the line that the page shows. Only the commands and flags in `ALLOWED` can run. None of them
+ * accepts a file name or destroys a node's data.
  */
 
 import { isErrorId, OmnikvError } from '../errors.js';
@@ -13,7 +13,7 @@ import type { Deed } from './scene.js';
 const FOR = '--for';
 const SHAPE = ['--delay', '--jitter', '--drop', '--duplicate', '--reorder', '--rate'];
 
-/** By command, as it is typed: the flags that it may have. */
+/** The flags that each allowed command may have. */
 const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   start: [],
   crash: [],
@@ -30,20 +30,19 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
 };
 
 const KEPT = 50;
-/** Each is a process. */
+/** Every running action is a child process. */
 const MAX_RUNNING = 8;
 const MAX_ANSWER_LENGTH = 1_000;
 
-/** How a command ended. */
 export interface CommandEnd {
-  /** Undefined if a signal ended it. */
+  /** The exit status, or undefined if a signal killed the command. */
   readonly status: number | undefined;
   readonly stdout: string;
   readonly stderr: string;
 }
 
 export interface DeedsOptions {
-  /** Runs `omnikv` with these words in the cluster's directory. Never rejects. */
+  /** Runs `omnikv` with these arguments in the cluster's directory. Never rejects. */
   readonly run: (words: readonly string[]) => Promise<CommandEnd>;
   /** Unix time in milliseconds. */
   readonly nowMs: () => number;
@@ -59,7 +58,7 @@ export class Deeds {
     this.#options = options;
   }
 
-  /** The last 50, oldest first. */
+  /** The last 50 actions, oldest first. */
   get last(): readonly Deed[] {
     return this.#last;
   }
@@ -68,7 +67,10 @@ export class Deeds {
     return this.#runningCount > 0;
   }
 
-  /** Ends when the command has ended. OMNIKV_USAGE, OMNIKV_OVERLOADED: it was not begun. */
+  /**
+   * Resolves when the command has exited. Throws OMNIKV_USAGE or OMNIKV_OVERLOADED without starting
+   * it.
+   */
   async do(words: readonly string[]): Promise<Deed> {
     checkWords(words);
     if (this.#runningCount >= MAX_RUNNING) {
@@ -105,7 +107,7 @@ function checkWords(words: readonly string[]): void {
     if (!flags.includes(flag)) refuse(`${name} ${flag} is not for pages`);
   }
   if (words.some((word) => word.includes('\0'))) refuse('a word of a command has no zero byte');
-  // A command would read it from its standard input, which is empty here.
+  // A lone dash makes a command read standard input, which is empty here.
   if (words.includes('-')) refuse(`${name} - takes what is typed at a terminal`);
 }
 
@@ -119,7 +121,7 @@ function judge({ status, stdout, stderr }: CommandEnd): Pick<Deed, 'state' | 'an
   if (status === 0) return { state: 'done', answer: inOneLine(stdout.split('\n')) };
   const lines = stderr.split('\n');
   const at = lines.findLastIndex((line) => isErrorId(line.split(' ', 1)[0]!));
-  // The command's own form: the id and what happened, then what to do about it.
+  // The CLI prints the error id and the message on one line, and suggestions on the next lines.
   const [problem = '', ...next] = lines.slice(Math.max(at, 0));
   const message = at === -1 ? problem : problem.slice(problem.indexOf(' ') + 1);
   const ended = status === undefined ? 'the command was killed' : `exit status ${status}`;

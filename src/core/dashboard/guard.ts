@@ -1,21 +1,21 @@
 /**
- * Who may look and press: pages that the command itself has opened, and nobody else. Pure but for the
- * random code.
+ * Access control: only a page that has the dashboard's token may read or change anything.
  *
- * Every page of every site that is open in the same browser can send requests to this port, and any user
- * of the machine can. So each request is judged by its head, before anything of its body is read:
+ * Any website in the user's browser, and any other user of the machine, can send requests to the
+ * port. The headers of every request are therefore checked before its body is read:
  *
- * | what must hold                                         | against                                    |
- * |--------------------------------------------------------|--------------------------------------------|
- * | `Host` is a loopback name, with any port               | a site whose name leads here (DNS rebinding) |
- * | `Origin` matches `Host`; a POST must have one          | scripts of another site                    |
- * | a POST is `application/json`                           | forms, which need no script                |
- * | what is under /api/ has the token                      | other users, and all of the above          |
+ * | check                                         | protects against                      |
+ * |-----------------------------------------------|---------------------------------------|
+ * | `Host` is a loopback name, with any port      | DNS rebinding                         |
+ * | `Origin` matches `Host`; a POST must have one | scripts of other sites                |
+ * | a POST is `application/json`                  | cross-site forms                      |
+ * | a path under /api/ needs the token            | other users, and all the cases above  |
  *
- * There are no CORS headers, so nobody else can read an answer either.
+ * Responses have no CORS headers, so other sites cannot read them.
  *
- * An open page goes on asking when the command has ended, and somebody else may have got the port. So it never sends the
- * token, but a key that it makes of it for this run alone.
+ * An open page keeps polling after the dashboard has exited, when another process may own the port.
+ * The page therefore never sends the token itself, but a key derived from it that is valid for one
+ * run of the dashboard.
  */
 
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -23,13 +23,13 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 export interface RequestHead {
   readonly method: string;
   readonly path: string;
-  /** Names and values in turn, as they came: a name that comes twice is no mistake of ours. */
+  /** Alternating names and values, as received, so that duplicate headers can be detected. */
   readonly rawHeaders: readonly string[];
 }
 
-/** A page gets its token here, and has none yet. */
+/** Exchanges a single-use code for the token, and therefore needs no token. */
 export const TOKEN_PATH = '/api/token';
-/** What it needs to make its key. */
+/** Returns the run id from which a page derives its key, and therefore needs no token. */
 export const RUN_PATH = '/api/run';
 const OPEN_PATHS = [TOKEN_PATH, RUN_PATH];
 
@@ -46,7 +46,7 @@ export class Guard {
     this.#key = keyOf(token, run);
   }
 
-  /** Why the request must not be answered; undefined if it may. */
+  /** Returns the reason to reject the request, or undefined if it is allowed. */
   refusalOf({ method, path, rawHeaders }: RequestHead): string | undefined {
     const host = valuesOf(rawHeaders, 'host');
     if (host.length !== 1 || !LOOPBACK_HOST.test(host[0]!)) {
@@ -69,14 +69,14 @@ export class Guard {
     return isKnown ? undefined : 'the page does not have the token of this dashboard';
   }
 
-  /** For the address of a browser that is opened: others can see it in the list of processes. */
+  /** Creates a single-use code for a URL that other users can see in the process list. */
   newCode(): string {
     const code = newSecret();
     this.#codes.add(code);
     return code;
   }
 
-  /** The token for a code, once; undefined if the code was never given out, or is used up. */
+  /** Exchanges a code for the token. Returns undefined if the code is unknown or already used. */
   tokenFor(code: string): string | undefined {
     const known = [...this.#codes].find((candidate) => isSame(candidate, code));
     if (known === undefined) return undefined;
@@ -85,12 +85,12 @@ export class Guard {
   }
 }
 
-/** Of no use for another run, and says nothing of the token. */
+/** Derives a key that is valid for one run and does not reveal the token. */
 export function keyOf(token: string, run: string): string {
   return createHmac('sha256', token).update(run).digest('base64url');
 }
 
-/** 128 bits, as a fragment of an address takes them. */
+/** Returns 128 random bits in a URL-safe encoding. */
 export function newSecret(): string {
   return randomBytes(16).toString('base64url');
 }
@@ -103,7 +103,7 @@ function isJson([type = '', ...more]: readonly string[]): boolean {
   return more.length === 0 && /^application\/json *(;|$)/i.test(type);
 }
 
-/** In a time that says nothing of how much is right: of digests, as it needs equal lengths. */
+/** Compares in constant time. `timingSafeEqual` needs equal lengths, so the strings are hashed. */
 function isSame(a: string, b: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(a), digest(b));

@@ -1,8 +1,8 @@
 /**
- * The dashboard's port: 127.0.0.1 and nothing else, each request answered at once, no streams.
+ * The dashboard's HTTP server. It listens on 127.0.0.1 only.
  *
- * It knows no cluster: `guard.ts` says who may ask, the routes say what there is. Whoever sends slowly,
- * much, or does not read is cut off; a page that asks five times a second is not.
+ * `Guard` decides which requests are allowed, and the caller supplies the routes. Clients that send
+ * too slowly, send too much or do not read are disconnected.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -15,11 +15,11 @@ import type { ErrorAnswer } from './scene.js';
 export interface Answer {
   readonly type: string;
   readonly body: string | Uint8Array;
-  /** Under this name a browser saves it. */
+  /** Makes the browser download the response under this name. */
   readonly fileName?: string;
 }
 
-/** By method and path: `POST /api/deeds`. `body` is what was sent, as JSON gives it. */
+/** Handlers by method and path, such as `POST /api/deeds`. `body` is the parsed JSON body. */
 export type Routes = Readonly<
   Record<
     string,
@@ -28,7 +28,7 @@ export type Routes = Readonly<
 >;
 
 const ADDRESS = '127.0.0.1';
-/** What a page sends is a few words, and a value that fits a command line. */
+/** The largest legitimate body is one command line. */
 const MAX_BODY_BYTES = 64 * 1024;
 const LIMITS = {
   maxHeaderSize: 8 * 1024,
@@ -38,7 +38,7 @@ const LIMITS = {
   keepAliveTimeout: 10_000,
 } as const;
 const MAX_CONNECTIONS = 256;
-/** For what has neither been asked nor read. A command that runs longer answers its page no more. */
+/** Closes a connection without traffic. This is longer than the timeout of an action. */
 const IDLE_MS = 150_000;
 
 const HEADERS = {
@@ -50,7 +50,7 @@ const HEADERS = {
   'Cache-Control': 'no-store',
 } as const;
 
-/** An answer of 400 and above. */
+/** An error with an HTTP status of 400 or above. */
 export class HttpError extends OmnikvError {
   readonly httpStatus: number;
 
@@ -60,7 +60,7 @@ export class HttpError extends OmnikvError {
   }
 }
 
-/** `port` 0: any. Throws what `listen` does: EADDRINUSE, EACCES. */
+/** Port 0 means any free port. Rejects with the error of `listen`, such as EADDRINUSE or EACCES. */
 export async function listenForPages(port: number): Promise<Server> {
   const server = createServer(LIMITS);
   server.maxConnections = MAX_CONNECTIONS;
@@ -68,7 +68,7 @@ export async function listenForPages(port: number): Promise<Server> {
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject).listen(port, ADDRESS, resolve);
   });
-  // A connection that could not be taken, as files have run out: the next one may be.
+  // A failed accept, for example for lack of file descriptors, must not stop the server.
   server.on('error', () => undefined);
   return server;
 }
@@ -82,7 +82,7 @@ export function answerPages(server: Server, guard: Guard, routes: Routes): void 
     void respond(request, response, { guard, routes });
   };
   server.on('request', answer);
-  // Without a listener the body would be asked for before anything is checked.
+  // Without this listener, Node would send "100 Continue" before the guard has run.
   server.on('checkContinue', answer);
 }
 
@@ -91,7 +91,7 @@ async function respond(
   response: ServerResponse,
   { guard, routes }: { readonly guard: Guard; readonly routes: Routes },
 ): Promise<void> {
-  // Whoever goes away while it is answered needs no answer.
+  // A client may disconnect during the response.
   response.on('error', () => undefined);
   try {
     const { method = '', url = '', rawHeaders } = request;
@@ -152,7 +152,7 @@ function refuse(response: ServerResponse, error: unknown): void {
       ...(hint === undefined ? {} : { hint }),
     },
   };
-  // What else was sent is not read.
+  // Close the connection instead of reading the rest of the request.
   const headers = { ...HEADERS, 'Content-Type': 'application/json', Connection: 'close' };
   response.writeHead(status, headers).end(JSON.stringify(answer));
 }

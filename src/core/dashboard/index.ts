@@ -1,3 +1,1 @@
-/** The door of the dashboard. */
-
 export { Dashboard, type DashboardOptions } from './dashboard.js';

@@ -1,9 +1,9 @@
 /**
- * `run/dashboard.json`: the port and the token of the cluster's dashboard, so that an open page comes back
- * when the command runs again, and a second command can say where the first one is.
+ * `run/dashboard.json` stores the dashboard's port and token. With them, an open page reconnects
+ * after a restart, and a second `omnikv dashboard` can print the address of the first.
  *
- * Nobody else may read it (0600). A copy of the cluster's directory has another identity, and so a
- * dashboard of its own.
+ * Only the owner can read the file (mode 0600). It records the identity of the cluster directory,
+ * so a copy of the directory ignores it and gets its own dashboard.
  */
 
 import {
@@ -27,7 +27,7 @@ interface Stored extends LastRun, ProcessIdentity {
   readonly place: string;
 }
 
-/** Undefined if there was none here, or what it left cannot be read. */
+/** Returns undefined if no dashboard has run in this directory, or if the file is invalid. */
 export async function readLastRun(
   cluster: Cluster,
 ): Promise<(LastRun & { readonly osPid: number; readonly isRunning: boolean }) | undefined> {
@@ -37,7 +37,7 @@ export async function readLastRun(
   return { ...stored, isRunning: (await machine.processes.look(stored)) !== undefined };
 }
 
-/** Does nothing if the cluster was removed meanwhile. */
+/** Does nothing if the cluster has been destroyed. */
 export function writeLastRun(cluster: Cluster, run: LastRun): void {
   const { fileSystem, layout } = cluster;
   if (fileSystem.status(layout.clusterFile) === undefined) return;

@@ -1,4 +1,4 @@
-/** What pages send, taken apart. Anything may come: what is not as scene.ts says is refused. */
+/** Validates request bodies, which may contain anything, against the types in scene.ts. */
 
 import { OmnikvError } from '../errors.js';
 
@@ -8,7 +8,7 @@ export function readWords(body: unknown): readonly string[] {
   return isFine ? words : refuse('words', 'a list of texts');
 }
 
-/** Each once. OMNIKV_UNKNOWN_NODE. */
+/** Returns the node ids without duplicates. Throws OMNIKV_UNKNOWN_NODE. */
 export function readNodes(body: unknown, known: readonly number[]): readonly number[] {
   const nodes = fieldOf(body, 'nodes');
   if (!Array.isArray(nodes)) return refuse('nodes', 'a list of numbers');

@@ -1,25 +1,25 @@
 /**
- * Runs the command line as a process of its own.
+ * Runs a CLI command in a child process.
  *
- * In a process group of its own as well: Ctrl-C in the dashboard's terminal must not stop a command half
- * way. Nothing of its environment names another cluster.
+ * The child has its own process group, so that Ctrl-C in the dashboard's terminal does not
+ * interrupt it halfway. OMNIKV_DIR is overridden, so that it cannot act on another cluster.
  */
 
 import { execa } from 'execa';
 
 import type { CommandEnd } from './deeds.js';
 
-/** Longer than any command that a page may run waits by itself. */
+/** Longer than the timeout of any command that a page may run. */
 const TIMEOUT_MS = 120_000;
 
 export interface RunOptions {
-  /** `bin/run.js`. */
+  /** The path of `bin/run.js`. */
   readonly entry: string;
-  /** Of the cluster. */
+  /** The cluster's directory. */
   readonly directory: string;
 }
 
-/** Never rejects: a process that cannot be started says why as one that failed. */
+/** Never rejects. A process that cannot start is reported as a failed command. */
 export async function runOmnikv(
   { entry, directory }: RunOptions,
   words: readonly string[],

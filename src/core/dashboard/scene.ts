@@ -1,28 +1,28 @@
 /**
- * What the dashboard's server and its page say to each other. Types only: the page is compiled for a
- * browser, and takes nothing else from here.
+ * The JSON that the dashboard server and its page exchange. This file contains only types, because
+ * the page is compiled for a browser and must not import server code.
  *
- * `GET /api/test` has no type: it gives a file for vitest that does the deeds again, to be saved.
+ * `GET /api/test` has no type here: it returns a Vitest file that replays the actions.
  */
 
 import type { ClusterEvent } from '../admin/events/cluster-events.js';
 import type { ClusterOverview } from '../admin/status/cluster-overview.js';
 
-/** One look at the cluster, in words and numbers. `status`, `top` and the page show nothing else. */
+/** The result of one poll of the cluster. `omnikv top` and the page are both drawn from scenes. */
 export interface Scene {
-  /** 1, 2, … within one run of the command. */
+  /** Counts from 1 in each run of the dashboard. */
   readonly seq: number;
   /** Unix time in milliseconds. */
   readonly atMs: number;
   readonly picture: ClusterOverview;
-  /** Whether writes go on: `changing` while a node takes over. */
+  /** Whether the cluster accepts writes. `changing` means that an election is under way. */
   readonly health: 'serving' | 'changing' | 'unavailable' | 'stopped';
-  /** What is going on, in one sentence. */
+  /** A one-sentence summary of the cluster's state. */
   readonly sentence: string;
-  /** What happened since the scene before. */
+  /** The events since the previous scene. */
   readonly events: readonly SceneEvent[];
   readonly writesPerSecond: number;
-  /** The writers that run. */
+  /** The running writers. */
   readonly writers: readonly WriterPicture[];
 }
 
@@ -34,58 +34,58 @@ export interface SceneEvent {
 export type WriterOutcome = 'done' | 'refused' | 'unknown';
 
 export interface WriterPicture {
-  /** The node that it asks, and no other. */
+  /** The only node to which this writer sends its writes. */
   readonly node: number;
-  /** Its last answers, the newest last; 30 at most. */
+  /** The last 30 outcomes, oldest first. */
   readonly outcomes: readonly WriterOutcome[];
 }
 
-/** Something that was done from a page: the command that does it, and how it ended. */
+/** A command that a page requested, and its result. */
 export interface Deed {
-  /** 1, 2, … within one run of the command. */
+  /** Counts from 1 in each run of the dashboard. */
   readonly id: number;
   readonly atMs: number;
-  /** As one types it after `omnikv`: `['cut', '1-3']`. */
+  /** The arguments after `omnikv`, such as `['cut', '1-3']`. */
   readonly words: readonly string[];
-  /** The whole line, quoted for a shell: `omnikv cut '2>1'`. */
+  /** The command line, quoted for a shell: `omnikv cut '2>1'`. */
   readonly command: string;
   readonly state: 'running' | 'done' | 'failed';
-  /** What the command answered, in one line; of an error its message and the next step. */
+  /** The command's output on one line. After a failure, the message and the first suggestion. */
   readonly answer: string | undefined;
 }
 
-/** `GET /api/run`: all that a page needs to make its key (guard.ts). */
+/** `GET /api/run`: the run id from which a page derives its key (see guard.ts). */
 export interface RunAnswer {
   readonly run: string;
 }
 
 /**
- * `GET /api/scenes?run=R&after=N`: everything newer than scene N, as soon as there is any; all that is kept where R is
- * over.
+ * `GET /api/scenes?run=R&after=N` waits for a scene newer than N, and returns all such scenes. If R
+ * is not the current run, it returns the whole history.
  */
 export interface ScenesAnswer {
-  /** Names this run of the command: with another one the numbers begin anew. */
+  /** Identifies this run of the dashboard. Scene numbers restart in every run. */
   readonly run: string;
-  /** The cluster's directory, as a person would write it: `~/islands`. */
+  /** The cluster's directory, with the home directory abbreviated as `~`. */
   readonly directory: string;
-  /** The cluster is there to be broken: the page leads through a tour. */
+  /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;
   readonly scenes: readonly Scene[];
-  /** The last 50, oldest first. */
+  /** The last 50 actions, oldest first. */
   readonly deeds: readonly Deed[];
 }
 
-/** `POST /api/deeds`: the words of a command. Answers with the `Deed` when it ended. */
+/** `POST /api/deeds` runs a command, and responds with its `ActionRecord` when it has exited. */
 export interface DeedRequest {
   readonly words: readonly string[];
 }
 
-/** `POST /api/writers`: writers at exactly these nodes; none with an empty list. */
+/** `POST /api/writers` runs writers at exactly these nodes. An empty list stops all writers. */
 export interface WritersRequest {
   readonly nodes: readonly number[];
 }
 
-/** `POST /api/token` with the code that the opened browser got: works once. */
+/** `POST /api/token` exchanges the single-use code in a browser's URL for the token. */
 export interface CodeRequest {
   readonly code: string;
 }
@@ -94,7 +94,7 @@ export interface TokenAnswer {
   readonly token: string;
 }
 
-/** Any answer with a status of 400 and above, in the words of the command line. */
+/** The body of every response with a status of 400 or above. The ids are those of the CLI. */
 export interface ErrorAnswer {
   readonly error: { readonly id: string; readonly message: string; readonly hint?: string };
 }

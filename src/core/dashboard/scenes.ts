@@ -1,8 +1,9 @@
 /**
- * From looks at a cluster to scenes: what is going on in a sentence, what has happened since the look
- * before, how fast entries are decided, and how long nobody could write. Pure: times come with the looks.
+ * Turns samples of the cluster's status into scenes. A scene adds a summary, the events since the
+ * previous sample, the write rate and the length of any outage. Times come from the samples, so
+ * this module reads no clock.
  *
- * `top` and the dashboard draw scenes and nothing else, so that they cannot disagree.
+ * `omnikv top` and the dashboard both draw scenes, so they cannot disagree.
  */
 
 import { decidedPerSecond, eventsBetween } from '../admin/events/cluster-events.js';
@@ -15,26 +16,26 @@ import { diagnose, type Diagnosis } from '../admin/diagnosis/diagnosis.js';
 import type { Scene, WriterPicture } from './scene.js';
 
 export interface ScenesOptions {
-  /** Unix time of the moment from which the looks count. */
+  /** The Unix time to which the samples' `atMs` is relative. */
   readonly startedAtEpochMs: number;
-  /** What the nodes have logged so far. */
+  /** Reads the events that the nodes have logged so far. */
   readonly readPast: () => Past;
 }
 
 export interface Look {
   readonly overview: ClusterOverview;
-  /** From the start of the command. */
+  /** Milliseconds since the command started. */
   readonly atMs: number;
 }
 
-/** An event with all that is known of it. */
+/** An event with its details and its description. */
 export type ToldEvent = ClusterEvent & { readonly text: string };
 
 export interface ToldScene extends Scene {
   readonly events: readonly ToldEvent[];
 }
 
-/** A rate over some looks, and over some time: over less it jumps. */
+/** The write rate is averaged over at least this many samples, and over `RATE_MS`. */
 const RATE_LOOKS = 4;
 const RATE_MS = 1_600;
 
@@ -43,7 +44,7 @@ export class Scenes {
   #seq = 0;
   #before: ClusterOverview | undefined;
   #samples: readonly { readonly atMs: number; readonly decidedIdx: number }[] = [];
-  /** When somebody led for the last time. */
+  /** The time of the last sample in which the cluster had a working leader. */
   #ledAtMs: number | undefined;
 
   constructor(options: ScenesOptions) {
@@ -82,7 +83,10 @@ export class Scenes {
     return decidedPerSecond(this.#samples) ?? 0;
   }
 
-  /** The nodes' logs know it to the millisecond, and know gaps that fell between two looks. */
+  /**
+   * Reports how long writes were unavailable. The nodes' logs are preferred, because they are exact
+   * and include outages that fell between two samples.
+   */
   #gapBefore(
     atMs: number,
     now: { readonly isNew: boolean; readonly wasLed: boolean },
@@ -99,7 +103,9 @@ export class Scenes {
   }
 }
 
-/** Whether writes go on. A node that reaches a quorum takes over by itself. */
+/**
+ * A node that reaches a quorum will take over, so a cluster with such a node is only `changing`.
+ */
 function healthOf(situation: Diagnosis): Scene['health'] {
   switch (situation.kind) {
     case 'leads': {

@@ -1,8 +1,8 @@
 /**
- * "Save as test": what was done on the dashboard as a file for vitest, which does it again to a cluster of
- * its own (`omnikv/testing`), at the same distances, while it writes. Pure.
+ * "Save as test": generates a Vitest file that replays the dashboard's actions, with their original
+ * timing, against a new cluster from `omnikv/testing` under a write load.
  *
- * What `TestCluster` has no method for is the command that it was. What failed is left out.
+ * An action without a `TestCluster` method runs as a CLI command. Failed actions are omitted.
  */
 
 import { parseU64 } from '../client/index.js';
@@ -10,10 +10,10 @@ import type { Deed } from './scene.js';
 
 export const TEST_FILE_NAME = 'omnikv.test.ts';
 
-/** For what is put right at the end, on a slow machine. */
+/** Time for the final heal, recovery and verification on a slow machine. */
 const RECOVERY_TIMEOUT_MS = 120_000;
 
-/** `nodeCount`: of the cluster that the test starts. */
+/** `nodeCount` is the size of the cluster that the test starts. */
 export function testFileOf(deeds: readonly Deed[], nodeCount: number): string {
   const done = deeds.filter(({ state }) => state === 'done');
   const firstMs = done[0]?.atMs ?? 0;
@@ -74,7 +74,7 @@ const END = [
   '});',
 ];
 
-/** The methods that take the words of the command, and nothing else. */
+/** The commands that have a `TestCluster` method with the same name and arguments. */
 const METHODS = ['crash', 'recover', 'pause', 'resume', 'cut', 'heal'];
 
 function stepOf(words: readonly string[]): string {
@@ -88,7 +88,7 @@ function stepOf(words: readonly string[]): string {
   return `await omnikv(${words.map(quoted).join(', ')});`;
 }
 
-/** Which node was asked makes no difference to what must come of it. */
+/** Drops `--node`, because a linearizable result does not depend on the node that is asked. */
 function keyStepOf(command: 'get' | 'put', words: readonly string[]): string {
   const dashes = words.indexOf('--');
   const flagged = dashes === -1 ? words : words.slice(0, dashes);
@@ -106,7 +106,7 @@ function quoted(text: string): string {
   return `'${escaped.replaceAll("'", "\\'")}'`;
 }
 
-/** `12_300`. */
+/** Formats 12300 as `12_300`. */
 function inGroups(count: number): string {
   return String(count).replaceAll(/\B(?=(\d{3})+$)/g, '_');
 }

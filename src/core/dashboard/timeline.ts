@@ -1,8 +1,8 @@
 /**
- * The scenes of the last ten minutes, as the JSON that pages are sent.
+ * The scenes of the last ten minutes, already serialized as JSON.
  *
- * All of the last minute are kept; of the nine before it one a second, and each with an event. They take
- * 16 MiB at most, whatever the size of the cluster: then the oldest go first.
+ * Every scene of the last minute is kept. Older scenes are thinned to one per second, plus those
+ * with events. Above 16 MiB, the oldest scenes are dropped.
  */
 
 import type { Scene } from './scene.js';
@@ -19,11 +19,11 @@ interface KeptScene {
 }
 
 export class Timeline {
-  /** Oldest first, as is `#recent`, which goes on where this ends. */
+  /** Both lists are sorted oldest first, and `#recent` continues where `#older` ends. */
   readonly #older: KeptScene[] = [];
   readonly #recent: KeptScene[] = [];
   readonly #maxLength: number;
-  /** In characters, all of which are Latin-1: names and sentences are ours. */
+  /** The total length of the JSON. Scenes contain no user data, so a character takes one byte. */
   #length = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -42,13 +42,15 @@ export class Timeline {
     for (const go of this.#waiting.splice(0)) go();
   }
 
-  /** Until there is one that is newer: a look comes soon, so whoever waits learns of it at once. */
+  /**
+   * Resolves at once if a scene newer than `seq` exists, otherwise when the next scene is added.
+   */
   async waitBeyond(seq: number): Promise<void> {
     const last = this.#recent.at(-1)?.seq ?? 0;
     if (last <= seq) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  /** JSON of all that are newer than this one, oldest first. */
+  /** Returns the JSON of all scenes newer than `seq`, oldest first. */
   after(seq: number): readonly string[] {
     const isNewer = (scene: KeptScene) => scene.seq > seq;
     const newer = [...this.#older.filter(isNewer), ...this.#recent.filter(isNewer)];

@@ -1,9 +1,10 @@
 /**
- * Writers that show whether one can write at a node: five increments a second of a key of their own, each
- * writer bound to one node and asking no other.
+ * Writers show whether a node accepts writes. Each writer is bound to one node, and increments its
+ * own key five times per second.
  *
- * The client's errors say how each one ended (C4). They write to real data, so their keys go with them: if
- * the cluster cannot remove one now, it is tried again until it can.
+ * The client's error tells whether a write was rejected or has an unknown outcome (C4). The keys
+ * are stored among the user's data, so a stopped writer's key is deleted, with retries until that
+ * succeeds.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +14,7 @@ import { OmnikvError, UnknownOutcomeError } from '../errors.js';
 import type { WriterOutcome, WriterPicture } from './scene.js';
 
 const PERIOD_MS = 200;
-/** No longer than that is a write in flight: so many of a writer's are at once. */
+/** Also limits a writer to `DEADLINE_MS / PERIOD_MS` writes in flight. */
 const DEADLINE_MS = 1_000;
 const KEPT_OUTCOMES = 30;
 const RETRY_MS = 1_000;
@@ -21,11 +22,11 @@ const RETRY_MS = 1_000;
 export type WritingClient = Pick<Client, 'send' | 'close'>;
 
 export interface WritersOptions {
-  /** A client that knows one node alone; of the whole cluster if none is named. */
+  /** Opens a client that uses only `node`, or the whole cluster if `node` is undefined. */
   readonly connect: (node: number | undefined) => WritingClient;
-  /** The nodes whose keys may be in the cluster from now on, before the first is written. */
+  /** Reports the nodes whose keys may exist. It is called before a new key is written. */
   readonly onKeys: (nodes: readonly number[]) => void;
-  /** Whose keys an earlier run has left behind. */
+  /** The nodes whose keys an earlier run did not delete. */
   readonly left: readonly number[];
 }
 
@@ -33,13 +34,13 @@ export function writerKey(node: number): string {
   return `omnikv.dashboard/${node}`;
 }
 
-/** `left`: its writer has stopped, and the key is still there. */
+/** `left` means that the writer has stopped and its key still exists. */
 type KeyState = 'written' | 'left' | 'beingRemoved';
 
 export class Writers {
   readonly #options: WritersOptions;
   readonly #writers = new Map<number, Writer>();
-  /** By node. */
+  /** The state of each writer's key, by node id. */
   readonly #keys: Map<number, KeyState>;
   #cleaning: Promise<void> | undefined;
   #isClosed = false;
@@ -55,7 +56,7 @@ export class Writers {
     return writers.map(([node, { outcomes }]) => ({ node, outcomes }));
   }
 
-  /** From now on there are writers at exactly these nodes. Ends when the others have. */
+  /** Runs writers at exactly these nodes. Resolves when all other writers have stopped. */
   async set(nodes: readonly number[]): Promise<void> {
     if (this.#isClosed) return;
     const started = nodes.filter((node) => !this.#writers.has(node));
@@ -67,13 +68,13 @@ export class Writers {
     }
     for (const [node] of stopped) this.#writers.delete(node);
     await Promise.all(stopped.map(([, writer]) => writer.stop()));
-    // Somebody may have started one there again.
+    // A concurrent call may have restarted one of these writers.
     const ended = stopped.filter(([node]) => !this.#writers.has(node));
     for (const [node] of ended) this.#keys.set(node, 'left');
     this.#clean();
   }
 
-  /** Gives the keys that could not be removed within `patienceMs`. */
+  /** Stops all writers. Returns the keys that could not be deleted within `timeoutMs`. */
   async close(patienceMs: number): Promise<readonly string[]> {
     await this.set([]);
     this.#isClosed = true;
@@ -84,7 +85,10 @@ export class Writers {
     return [...this.#keys.keys()].map(writerKey);
   }
 
-  /** Until nothing is left; it keeps no process alive. */
+  /**
+   * Deletes the keys of stopped writers in the background. Retry timers do not keep the process
+   * alive.
+   */
   #clean(): void {
     if (this.#cleaning !== undefined || this.#keysThatAre('left').length === 0) return;
     this.#cleaning = this.#removeKeys().finally(() => {
@@ -101,7 +105,7 @@ export class Writers {
       const areGone = await isDone(
         client.send({ kind: 'delete', keys: nodes.map(writerKey) }, { deadlineMs: DEADLINE_MS }),
       );
-      // A writer that was started meanwhile has its key again.
+      // A writer that restarted during the delete changed its key's state, and is skipped.
       for (const node of this.#keysThatAre('beingRemoved')) {
         if (areGone) this.#keys.delete(node);
         else this.#keys.set(node, 'left');
@@ -132,7 +136,7 @@ class Writer {
   readonly #key: string;
   readonly #timer: NodeJS.Timeout;
   #outcomes: readonly WriterOutcome[] = [];
-  /** Ends with the last write that was begun. They are told in their order. */
+  /** Resolves when the latest write has finished. The chain records outcomes in send order. */
   #written: Promise<void> = Promise.resolve();
 
   constructor(client: WritingClient, key: string) {

@@ -1,14 +1,10 @@
-/**
- * The buttons of a card: what can be done, each with its key.
- */
-
 import type { JSX } from 'preact';
 
 import type { Action } from '../state/commands.js';
 
 export interface ActionsProps {
   readonly actions: readonly Action[];
-  /** False while the page shows the past, or the command is away. */
+  /** False while the page shows a past scene or the server is unreachable. */
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;
 }

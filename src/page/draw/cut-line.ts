@@ -1,6 +1,6 @@
 /**
- * What a hand on the picture means: which node or link is under a point, and which links a drawn line
- * crosses. Pure geometry, so that thin lines need no wide ones above them that catch the pointer.
+ * Hit testing for the graph: the node or link under a point, and the links that a drawn line
+ * crosses. Using geometry avoids invisible wide SVG shapes for catching the pointer.
  */
 
 import { distance, type Point } from './place-nodes.js';
@@ -16,7 +16,7 @@ export interface PlacedNode {
   readonly at: Point;
 }
 
-/** Half of the smallest target that a finger hits. */
+/** Half the size of the smallest touch target. */
 const NEAR_PX = 17;
 
 export function linksCrossed(
@@ -29,7 +29,7 @@ export function linksCrossed(
   });
 }
 
-/** On which side of the line through `from` and `to` a point lies. */
+/** Tells on which side of the line through `from` and `to` the point `at` is. */
 function side(from: Point, to: Point, at: Point): boolean {
   return (to.x - from.x) * (at.y - from.y) > (to.y - from.y) * (at.x - from.x);
 }
@@ -42,7 +42,7 @@ export function nodeAt(
   return nodes.find((node) => distance(node.at, at) <= Math.max(radius, NEAR_PX) + 4);
 }
 
-/** The nearest link of those that a finger would hit. */
+/** Returns the nearest link within `NEAR_PX` of the point. */
 export function linkAt(at: Point, links: readonly PlacedLink[]): PlacedLink | undefined {
   const near = links.map((link) => ({ link, away: awayFrom(at, link.ends) }));
   const [nearest] = near.sort((a, b) => a.away - b.away);

@@ -1,6 +1,4 @@
-/**
- * What was done, as the commands that do it: the newest on top, each to copy.
- */
+/** The action history, newest first. Each entry is a command line that can be copied. */
 
 import type { JSX } from 'preact';
 
@@ -9,7 +7,7 @@ import { timeText } from './words.js';
 
 export interface DeedsCardProps {
   readonly deeds: readonly Deed[];
-  /** Of the deed whose line was copied last. */
+  /** The id of the action that was copied last. */
   readonly copied: number | undefined;
   readonly canSave: boolean;
   readonly onCopy: (deed: Deed) => void;

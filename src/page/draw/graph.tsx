@@ -1,7 +1,7 @@
 /**
- * The cluster as a picture: a pure function of a scene and of what a hand is doing to it.
+ * Draws the cluster as SVG, as a pure function of a scene and the pointer state.
  *
- * It is for eyes and pointers alone. item-list.tsx says the same to everybody else.
+ * The drawing is hidden from screen readers; item-list.tsx provides the accessible version.
  */
 
 import type { JSX } from 'preact';
@@ -27,19 +27,19 @@ export interface GraphProps {
   readonly field: Field;
   readonly selected: Selection | undefined;
   readonly focused: Selection | undefined;
-  /** The line that is being drawn. */
+  /** The line that the user is drawing to cut links. */
   readonly knife: readonly [Point, Point] | undefined;
 }
 
-/** What stands where: the pointer asks it as well. */
+/** The positions of nodes and links, used for both drawing and hit testing. */
 export interface GraphLayout extends Places {
   readonly nodes: readonly (PlacedNode & { readonly look: NodeLook })[];
   readonly links: readonly (PlacedLink & { readonly look: LinkLook })[];
 }
 
-/** Between the rim of a node and where its links begin. */
+/** The distance in pixels between a node's outline and its links. */
 const GAP = 9;
-/** Of the two lines below a node. */
+/** The height in pixels of the two text lines below a node. */
 const TEXT = 34;
 const HALF_TEXT = 36;
 const ASIDE = 14;
@@ -106,7 +106,7 @@ export function Graph(props: GraphProps): JSX.Element {
   );
 }
 
-/** Where a link comes out from under the text below its node. */
+/** Returns the point where a link emerges from the text below its node. */
 function textEnd(node: Point, other: Point, away: number): Point {
   const down = (other.y - node.y) / distance(node, other);
   const aside = Math.abs(other.x - node.x) / distance(node, other);
@@ -115,7 +115,9 @@ function textEnd(node: Point, other: Point, away: number): Point {
   return towards(node, other, isCovered ? below / down : away);
 }
 
-/** For a number on a link: links of many nodes cross too often. */
+/**
+ * Returns the position of a link's rate label, or undefined if the graph is too crowded for one.
+ */
 function roomOn(from: Point, to: Point, { radius, nodes }: GraphLayout): Point | undefined {
   const [a, b] = [textEnd(from, to, radius + GAP), textEnd(to, from, radius + GAP)];
   return nodes.length <= 5 && distance(a, b) > 80 ? middleOf(a, b) : undefined;
@@ -130,7 +132,7 @@ interface PartProps {
   readonly layout: GraphLayout;
 }
 
-/** One for all nodes: it travels to the next leader. */
+/** The leader's star is a single element, so that CSS can animate its move to a new leader. */
 function Star({ scene, layout }: PartProps): JSX.Element | null {
   const leader = leaderShown(scene.picture);
   const node = layout.nodes.find(({ pid, look }) => pid === leader && look.kind === 'leads');
@@ -143,7 +145,7 @@ function Star({ scene, layout }: PartProps): JSX.Element | null {
   );
 }
 
-/** Entries go from the leader to whoever takes them from it. */
+/** Animates the replication from the leader to each follower with a working link. */
 function Flows({ scene, layout }: PartProps): JSX.Element {
   const { picture, writesPerSecond } = scene;
   const leader = layout.nodes.find(({ pid }) => pid === picture.leader);

@@ -1,13 +1,9 @@
-/**
- * The name, the cluster's directory, whether writes go on, and one sentence that says why.
- */
-
 import type { ComponentChildren, JSX } from 'preact';
 
 import type { Scene } from '../state/scene.js';
 import { asSentence } from './words.js';
 
-/** `away`: the command has ended, or cannot be reached. */
+/** `away` means that the dashboard server is unreachable or rejects this page. */
 export type PageHealth = Scene['health'] | 'away';
 
 export interface HeaderProps {

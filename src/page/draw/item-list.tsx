@@ -1,6 +1,6 @@
 /**
- * The picture for the keyboard and for screen readers: its nodes and links as buttons in a list. Tab
- * enters it, arrows move in it, Enter goes to the card of what is chosen.
+ * The graph for keyboards and screen readers: a hidden list with one button per node and link. Tab
+ * enters the list, the arrow keys move within it, and Enter jumps to the item's actions.
  */
 
 import type { JSX } from 'preact';

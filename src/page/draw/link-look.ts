@@ -1,24 +1,24 @@
 /**
- * How the link between two nodes looks: both directions in one line. Pure.
+ * Combines both directions of a link into the state that is drawn.
  *
- * | look   | drawn as                                                     |
- * |--------|--------------------------------------------------------------|
- * | works  | a line; dots move on it while entries do                     |
- * | cut    | two stubs, ✕ in the gap                                      |
- * | oneWay | the half that works, an arrow head in the middle, a red stub |
- * | faulty | dashes, and a chip: "50 ms", "5 %"                           |
- * | off    | faint dots: an end is down, or there is no connection        |
+ * | kind   | drawn as                                                 |
+ * |--------|----------------------------------------------------------|
+ * | works  | a line, with moving dots while entries are replicated    |
+ * | cut    | two stubs with ✕ in the gap                              |
+ * | oneWay | half a line with an arrowhead, and a red stub            |
+ * | faulty | a dashed line with a label such as "50 ms" or "5 %"      |
+ * | off    | a dotted line: a node is down, or there is no connection |
  */
 
 import type { ClusterOverview, LinkOverview } from '../state/scene.js';
 import { countText } from './words.js';
 
 export interface LinkLook {
-  /** The smaller number of the two. */
+  /** The smaller of the two node ids. */
   readonly a: number;
   readonly b: number;
   readonly kind: 'works' | 'cut' | 'oneWay' | 'faulty' | 'off';
-  /** Of `oneWay`: where what is sent arrives. */
+  /** For a `oneWay` link, the node that still receives messages. */
   readonly arrivesAt: number | undefined;
   readonly chip: string | undefined;
 }
@@ -56,7 +56,7 @@ function chipOf(forth: Fault | undefined, back: Fault | undefined): string | und
   return texts.length === 2 ? text : `${text} one way`;
 }
 
-/** The first thing that is wrong; the card of the link says all. */
+/** Describes the first fault of a link in a few characters. The selection card has the details. */
 export function faultText(fault: Fault): string {
   const { delayMs, jitterMs, dropProbability, duplicateProbability, bytesPerSecond } = fault;
   const percent = (part: number) => `${Number((part * 100).toPrecision(2))} %`;
@@ -68,7 +68,7 @@ export function faultText(fault: Fault): string {
   return duplicateProbability > 0 ? 'twice' : 'out of order';
 }
 
-/** For who does not see the picture. */
+/** Describes a link for screen readers. */
 export function describeLink({ a, b, kind, arrivesAt, chip }: LinkLook): string {
   const link = `link ${a}-${b}`;
   switch (kind) {

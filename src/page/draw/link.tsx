@@ -1,6 +1,4 @@
-/**
- * A link of the picture, as link-look.ts says; and the dots that move on it while entries do.
- */
+/** Draws a link, and the moving dots that show replication on it. */
 
 import type { JSX } from 'preact';
 
@@ -10,11 +8,11 @@ import { countText } from './words.js';
 
 export interface LinkProps {
   readonly look: LinkLook;
-  /** On the rims of both nodes: of `a`, of `b`. */
+  /** The end points at node `a` and at node `b`. */
   readonly ends: readonly [Point, Point];
-  /** Of what no text covers: there stands what is to be seen. */
+  /** The middle of the part that no node label covers. Marks and fault labels are drawn here. */
   readonly middle: Point;
-  /** A line that is being drawn crosses it. */
+  /** The line that the user is drawing crosses this link. */
   readonly isMarked: boolean;
   readonly isSelected: boolean;
   readonly isFocused: boolean;
@@ -85,7 +83,7 @@ export function Line({ from, to, ...rest }: LineProps): JSX.Element {
   return <line {...rest} x1={x1} y1={y1} x2={x2} y2={y2} />;
 }
 
-/** Letters of 12 pixels are about 7 wide. */
+/** The width assumes about 7 pixels per character. */
 function Chip({ at: middle, text }: { readonly at: Point; readonly text: string }): JSX.Element {
   const width = text.length * 7 + 16;
   return (
@@ -100,13 +98,14 @@ interface FlowProps {
   readonly from: Point;
   readonly to: Point;
   readonly writesPerSecond: number;
-  /** Where a number can stand; undefined: other things do. */
+  /** The position of the rate label, or undefined if there is no space for it. */
   readonly room: Point | undefined;
 }
 
 /**
- * Dots that show a rate, not messages: one to four, by its logarithm. Who wants no motion sees the
- * number (page.css). The length is always 60, so that every dot takes as long from end to end.
+ * One to four moving dots show the logarithm of the write rate; they are not single messages. With
+ * reduced motion, page.css shows the rate as a number instead. `pathLength` is fixed so that a dot
+ * takes the same time on every link.
  */
 export function Flow({ from, to, writesPerSecond, room }: FlowProps): JSX.Element | null {
   if (writesPerSecond < 0.5) return null;

@@ -1,15 +1,15 @@
 /**
- * How a node looks and what stands below it. Pure. No state is told by colour alone:
+ * Derives a node's drawn state and its labels. No state is shown by colour alone:
  *
- * | look      | sign | rim                            |                                    |
- * |-----------|------|--------------------------------|------------------------------------|
- * | leads     | ★    | 3 px, gold; dashes: no quorum  | of several, the highest ballot     |
- * | connected | ●    | 2 px, and a second ring        | reaches a quorum                   |
- * | alone     | ○    | dashes                         | does not                           |
- * | paused    | ‖    | grey                           |                                    |
- * | down      | ✕    | dots, grey                     |                                    |
- * | silent    | ?    | dashes, grey                   | starts, or runs and does not answer |
- * | outside   | +    | dots                           | has no vote: it joins, or is out   |
+ * | kind      | sign | outline                       | meaning                            |
+ * |-----------|------|-------------------------------|------------------------------------|
+ * | leads     | ★    | gold; dashed without a quorum | the leader with the highest ballot |
+ * | connected | ●    | solid, with a second ring     | reaches a quorum                   |
+ * | alone     | ○    | dashed                        | does not reach a quorum            |
+ * | paused    | ‖    | grey                          | the process is suspended           |
+ * | down      | ✕    | grey, dotted                  | the process is not running         |
+ * | silent    | ?    | grey, dashed                  | starting, or not responding        |
+ * | outside   | +    | dotted                        | joining or removed; has no vote    |
  */
 
 import type { ClusterOverview, NodeOverview, NonMemberOverview } from '../state/scene.js';
@@ -21,16 +21,16 @@ export interface NodeLook {
   readonly pid: number;
   readonly kind: NodeKind;
   readonly hasQuorum: boolean;
-  /** Below the node, in two or three words. */
+  /** The first text line: the node's role or state, in two or three words. */
   readonly label: string;
-  /** Below that: how far its log is. */
+  /** The second text line: the progress of the node's log. */
   readonly note: string;
 }
 
-/** Under load a follower is always some entries behind. */
+/** Under load a follower is always a little behind, so a smaller lag is not shown. */
 const LAG_TO_SHOW = 1_000;
 
-/** Members first, then who has no vote; each in the order of their numbers. */
+/** Returns the members and then the non-members, each sorted by id. */
 export function nodeLooks(picture: ClusterOverview): readonly NodeLook[] {
   const leader = leaderShown(picture);
   return [
@@ -39,14 +39,14 @@ export function nodeLooks(picture: ClusterOverview): readonly NodeLook[] {
   ];
 }
 
-/** Who wears the star: who serves, or else who says so in the highest ballot. */
+/** Returns the serving leader, or else the self-declared leader with the highest ballot. */
 export function leaderShown(picture: ClusterOverview): number | undefined {
   const claimants = picture.nodes.filter((node) => node.isLeader);
   const [first] = claimants.sort((a, b) => compareBallots(b.ballot, a.ballot));
   return picture.leader ?? first?.pid;
 }
 
-/** With the members the count begins anew. */
+/** Ballot numbers restart in each configuration, so the configuration id is compared first. */
 function compareBallots(a: NodeOverview['ballot'], b: NodeOverview['ballot']): number {
   const configurations = (a?.configurationId ?? 0) - (b?.configurationId ?? 0);
   return configurations || (a?.n ?? 0) - (b?.n ?? 0);
@@ -95,7 +95,7 @@ function followerLabel(picture: ClusterOverview, node: NodeOverview): string {
   return node.follows === undefined ? 'no leader' : `follows ${node.follows}`;
 }
 
-/** One that serves, or is about to. */
+/** Whether a leader reaches a quorum, even if it is not serving yet. */
 function hasLeader(picture: ClusterOverview): boolean {
   const leader = leaderShown(picture);
   return picture.nodes.some(({ pid, isQuorumConnected }) => pid === leader && isQuorumConnected);
@@ -119,7 +119,7 @@ function outsiderLook({ pid, standing, learned, state }: NonMemberOverview): Nod
   };
 }
 
-/** For who does not see the picture. */
+/** Describes a node for screen readers. */
 export function describeNode(picture: ClusterOverview, { pid, label }: NodeLook): string {
   const node = picture.nodes.find((candidate) => candidate.pid === pid);
   if (node?.isAnswering !== true) return `node ${pid}, ${label}`;

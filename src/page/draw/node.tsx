@@ -1,6 +1,4 @@
-/**
- * A node of the picture: its rim, the sign above its number, and two lines of text.
- */
+/** Draws a node: its outline, state sign, id and two text lines. */
 
 import type { JSX } from 'preact';
 
@@ -12,17 +10,17 @@ export interface NodeProps {
   readonly at: Point;
   readonly radius: number;
   readonly isDense: boolean;
-  /** Of the field: text does not leave it. */
+  /** The width of the graph. Labels are moved to stay inside it. */
   readonly width: number;
-  /** The topmost node has its text above it, away from the links. */
+  /** The top node has its labels above it, away from the links. */
   readonly isTop: boolean;
-  /** How far outwards its text stands, where links leave it downwards. */
+  /** Pixels by which the labels move outwards, to clear links that run downwards. */
   readonly aside: number;
   readonly isSelected: boolean;
   readonly isFocused: boolean;
 }
 
-/** The sign and a number of full size would touch. */
+/** Below this radius the id uses a smaller font, so that it does not touch the sign. */
 const SMALL = 26;
 
 export function NodeDrawing(props: NodeProps): JSX.Element {
@@ -47,7 +45,7 @@ export function NodeDrawing(props: NodeProps): JSX.Element {
   );
 }
 
-/** Bold letters of 14 pixels are about 8 wide, those of the note 7. */
+/** The widths assume about 8 pixels per character for the label, and 7 for the note. */
 function NodeText({ look, at, radius, isDense, isTop, width, aside }: NodeProps): JSX.Element {
   const lines = isDense || look.note === '' ? 1 : 2;
   const half = Math.max(look.label.length * 4, lines === 2 ? look.note.length * 3.5 : 0) + 6;
@@ -68,7 +66,7 @@ function NodeText({ look, at, radius, isDense, isTop, width, aside }: NodeProps)
   );
 }
 
-/** Ten pixels wide around its middle. */
+/** Draws a state sign, about ten pixels wide and centred on the origin. */
 export function Sign({ kind, y = 0 }: { readonly kind: NodeKind; readonly y?: number }) {
   const transform = `translate(0 ${y.toFixed(1)})`;
   switch (kind) {

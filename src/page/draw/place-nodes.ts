@@ -1,7 +1,7 @@
 /**
- * Where the nodes stand: on an ellipse, the first one on top, with room for their labels. Pure.
+ * Places the nodes on an ellipse, with the first at the top and space for their labels.
  *
- * The field is measured in pixels of the screen, so that text has its size at any width.
+ * Coordinates are screen pixels instead of a scaled view box, so that text keeps its size.
  */
 
 export interface Point {
@@ -16,23 +16,23 @@ export interface Field {
 
 export interface Places {
   readonly points: readonly Point[];
-  /** Of the nodes. */
+  /** The radius of each node. */
   readonly radius: number;
-  /** Too many for two lines below each. */
+  /** The nodes are too close for two text lines each. */
   readonly isDense: boolean;
 }
 
 const RADIUS = 34;
 const SMALLEST_RADIUS = 18;
-/** A narrow screen needs its room for the links. */
+/** Nodes shrink on a narrow screen, to leave space for the links. */
 const RADIUS_OF_WIDTH = 1 / 13;
-/** Two lines of text, and what keeps them from the node and from the edge. */
+/** The height of two text lines, including their margins. */
 const LABEL = 62;
 const TEXT = 52;
 const HALF_TEXT = 36;
-/** Beside the outermost nodes. */
+/** The margin to the left and right of the outermost nodes. */
 const ASIDE = 20;
-/** The most that an ellipse is wider than high. */
+/** The maximum ratio of the ellipse's width to its height. */
 const STRETCH = 1.3;
 const HIGHEST = 230;
 
@@ -41,7 +41,7 @@ export function placeNodes(count: number, field: Field): Places {
   const largest = Math.min(RADIUS, Math.max(field.width * RADIUS_OF_WIDTH, SMALLEST_RADIUS));
   if (count <= 1) return { points: count === 0 ? [] : [middle], radius: largest, isDense: false };
   const units = Array.from({ length: count }, (_, index) => {
-    // Two nodes stand side by side.
+    // Two nodes are placed side by side.
     const angle = (2 * Math.PI * index) / count - (count === 2 ? Math.PI / 2 : 0);
     return { x: Math.sin(angle), y: -Math.cos(angle) };
   });
@@ -58,7 +58,7 @@ export function placeNodes(count: number, field: Field): Places {
   return { points, radius, isDense: isCrowded(points, radius) };
 }
 
-/** Two lines of text below a node would reach the next one. */
+/** Whether two text lines below any node would overlap another node. */
 function isCrowded(points: readonly Point[], radius: number): boolean {
   return points.some((node) => {
     return points.some(({ x, y }) => {
@@ -72,7 +72,7 @@ export function distance(a: Point, b: Point): number {
   return Math.hypot(a.x - b.x, a.y - b.y);
 }
 
-/** On the way from one point to another, so many pixels from the first. */
+/** Returns the point `pixels` away from `from` in the direction of `to`. */
 export function towards(from: Point, to: Point, pixels: number): Point {
   const part = pixels / Math.max(distance(from, to), 1);
   return { x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part };

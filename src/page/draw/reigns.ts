@@ -1,12 +1,9 @@
-/**
- * The time line's facts: who led from when to when, how many writes there were, and what happened.
- * Pure.
- */
+/** Derives the timeline's data from scenes: leadership periods, events and the write rate. */
 
 import type { Scene } from '../state/scene.js';
 
 export interface Reign {
-  /** Undefined: nobody led. */
+  /** Undefined for a period without a leader. */
   readonly leader: number | undefined;
   readonly fromMs: number;
   readonly toMs: number;
@@ -17,9 +14,9 @@ export interface Happening {
   readonly text: string;
 }
 
-/** Longer than this without a scene: the command was away, and nothing is known. */
+/** A longer gap between two scenes means that the dashboard was not running. */
 const AWAY_MS = 4_000;
-/** A page that has just been opened shows a minute, most of it empty. */
+/** The timeline spans at least a minute, even if there is less history. */
 const SHORTEST_MS = 60_000;
 
 export interface Span {
@@ -54,7 +51,10 @@ export function happeningsOf(scenes: readonly Scene[]): readonly Happening[] {
   });
 }
 
-/** Writes a second as points between 0 and 1, in runs that know no gap; `count` points at most. */
+/**
+ * Returns the write rate as about `count` points with coordinates from 0 to 1. A gap in the history
+ * starts a new run of points.
+ */
 export function curveOf(
   scenes: readonly Scene[],
   span: Span,
@@ -71,7 +71,7 @@ export function curveOf(
       y: writesPerSecond / most,
     };
     if (run === undefined || atMs - lastMs > AWAY_MS) runs.push([point]);
-    // A scene inside of a step that is drawn adds nothing but work, unless writes stopped in it.
+    // Skip a scene that is too close to the previous point, unless writes stopped in it.
     else if (atMs - lastMs < stepMs && (writesPerSecond > 0 || run.at(-1)?.y === 0)) continue;
     else run.push(point);
     lastMs = atMs;

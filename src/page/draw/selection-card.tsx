@@ -1,6 +1,4 @@
-/**
- * The card of the node or the link that is chosen: its facts, and what can be done to it.
- */
+/** The details and actions of the selected node or link. */
 
 import type { ComponentChildren, JSX } from 'preact';
 
@@ -20,7 +18,7 @@ import { bytesText, countText } from './words.js';
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
   readonly picture: ClusterOverview;
   readonly selected: Selection;
-  /** Below the buttons: a key can be put and got at a node. */
+  /** Shown below the buttons if a node is selected. */
   readonly children?: ComponentChildren;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Writes a second, who led when and why that changed; and a slider that leads back.
+ * Plots the write rate, the leaders and the events, with a slider that selects a past scene.
  *
- * Its width is measured, so that text in the bands is not stretched.
+ * The plot is drawn at its measured width, so that text is not stretched.
  */
 
 import type { JSX } from 'preact';
@@ -12,17 +12,17 @@ import { asSentence, countText, timeText } from './words.js';
 
 export interface TimeLineProps {
   readonly scenes: readonly Scene[];
-  /** The one that the page shows. */
+  /** The scene that the page shows. */
   readonly shown: Scene;
   readonly isLive: boolean;
-  /** In pixels, of the plot. */
+  /** The width of the plot in pixels. */
   readonly width: number;
-  /** Undefined: back to now. */
+  /** Shows the scene at this time. Undefined returns to the live view. */
   readonly onLook: (atMs: number | undefined) => void;
 }
 
 const HEIGHT = 52;
-/** The middle of the slider's thumb never reaches the ends. */
+/** The centre of the slider's thumb stops this many pixels before each end. */
 const INSET = 8;
 
 export function TimeLine(props: TimeLineProps): JSX.Element {
@@ -117,11 +117,11 @@ interface BandProps {
   readonly reign: Reign;
   readonly from: number;
   readonly to: number;
-  /** Its node leads in what the page shows. */
+  /** The band's node is the leader in the scene that the page shows. */
   readonly isShown: boolean;
 }
 
-/** Bold letters of 12 pixels are about 7 wide. */
+/** Uses the longest label that fits, assuming about 7 pixels per character. */
 function Band({ reign: { leader }, from, to, isShown }: BandProps): JSX.Element {
   const width = Math.max(to - from - 2, 1);
   const texts = leader === undefined ? ['no leader'] : [`node ${leader} leads`, String(leader)];

@@ -1,6 +1,4 @@
-/**
- * One step of the tour: what to do, a button that does it, and then what has happened.
- */
+/** Shows one step of the tour: an instruction with its button, and then the result. */
 
 import type { JSX } from 'preact';
 
@@ -11,7 +9,7 @@ export interface TourCardProps {
   readonly step: TourStep;
   readonly canAct: boolean;
   readonly onAct: (commands: TourStep['commands']) => void;
-  /** After the last step the card goes. */
+  /** Advances to the next step, or closes the tour after the last one. */
   readonly onNext: () => void;
 }
 

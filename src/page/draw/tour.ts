@@ -1,8 +1,8 @@
 /**
- * The tour of `omnikv demo`: four things to do, and what to watch. Pure.
+ * The four steps of the `omnikv demo` tour.
  *
- * A step is done when the picture shows what it is about, whoever has done it and wherever: a person who
- * types the command is not asked to press the button as well.
+ * A step is done when the cluster reaches the step's goal, so a user who types the command in a
+ * terminal does not have to press the button too.
  */
 
 import { leaderShown } from './node-look.js';
@@ -10,17 +10,17 @@ import type { ClusterOverview, Scene } from '../state/scene.js';
 
 export interface TourStep {
   readonly title: string;
-  /** What to do and what to watch; once it is done, what has happened. */
+  /** The instruction, or the result once the step is done. */
   readonly text: string;
   readonly isDone: boolean;
   readonly label: string;
-  /** One after the other, as typed after `omnikv`. */
+  /** The arguments of the commands that the button runs, in order. */
   readonly commands: readonly (readonly string[])[];
 }
 
 export const STEP_COUNT = 4;
 
-/** `before`: the picture when the step began. */
+/** `number` counts from 1. `before` is the cluster's state when the step began. */
 export function tourStep(number: number, before: ClusterOverview, scene: Scene): TourStep {
   return [crash, cut, loseQuorum, heal][number - 1]!(before, scene);
 }

@@ -1,15 +1,13 @@
-/**
- * Numbers, times and sentences as the page writes them. Pure.
- */
+/** Formats numbers, times and sentences for the page. */
 
 const COUNT = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 
-/** `12,400`. */
+/** Formats 12400 as `12,400`. */
 export function countText(count: number): string {
   return COUNT.format(count);
 }
 
-/** `16:04:23`, of the clock on the wall. */
+/** Formats a Unix time as local time, such as `16:04:23`. */
 export function timeText(atMs: number): string {
   const at = new Date(atMs);
   return [at.getHours(), at.getMinutes(), at.getSeconds()]
@@ -17,13 +15,13 @@ export function timeText(atMs: number): string {
     .join(':');
 }
 
-/** The command line begins with a small letter and ends without a full stop; a page does not. */
+/** Turns a CLI message into a sentence, with a capital letter and a full stop. */
 export function asSentence(text: string): string {
   const whole = /[.!?]$/.test(text) ? text : `${text}.`;
   return whole.charAt(0).toUpperCase() + whole.slice(1);
 }
 
-/** `1.2 GB`. */
+/** Formats a size in decimal units, such as `1.2 GB`. */
 export function bytesText(bytes: number): string {
   return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 }

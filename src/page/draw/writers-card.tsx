@@ -1,7 +1,7 @@
 /**
- * The writers: each asks one node and no other, and its last answers stand in a row.
+ * Shows the recent outcomes of each writer. A writer sends all its writes to one node.
  *
- * "Unknown" is the honest third answer: the change may have happened, or may yet happen.
+ * An unknown outcome means that the write may have been applied, or may still be.
  */
 
 import type { JSX } from 'preact';
@@ -10,11 +10,11 @@ import type { WriterOutcome, WriterPicture } from '../state/scene.js';
 
 export interface WritersCardProps {
   readonly writers: readonly WriterPicture[];
-  /** Where writers are, or would be: two, or one in a cluster of one. */
+  /** The nodes chosen for the writers, running or not: two, or one in a single-node cluster. */
   readonly places: readonly number[];
   readonly pids: readonly number[];
   readonly canAct: boolean;
-  /** The nodes that shall have a writer; none: stop. */
+  /** Runs writers at exactly these nodes. An empty list stops them. */
   readonly onWrite: (nodes: readonly number[]) => void;
   readonly onPlace: (places: readonly number[]) => void;
 }
@@ -60,7 +60,7 @@ export function WritersCard(props: WritersCardProps): JSX.Element {
 
 function PlaceChoice(props: WritersCardProps & { readonly index: number }): JSX.Element {
   const { places, pids, writers, canAct, index, onPlace, onWrite } = props;
-  // Who asks for the other writer's node gets it, and the other one goes where this was.
+  // If the other writer already uses the chosen node, the two writers swap nodes.
   const choose = (pid: number) => {
     const next = places.map((place, at) => {
       if (at === index) return pid;

@@ -1,23 +1,24 @@
 /**
- * What can be done to a node, to a link and to the whole, each as the words that one types after
- * `omnikv`. Buttons and keys take it from here. Pure.
+ * The actions on a node, a link or the whole cluster, as CLI arguments. Buttons and keyboard
+ * shortcuts both use these lists.
  *
- * A button stays in its place when it changes its meaning, so that nothing moves under a finger.
+ * An action keeps its position when it changes, for example from Crash to Recover, so that buttons
+ * do not move under the pointer.
  */
 
 import type { ClusterOverview, NodeOverview } from './scene.js';
 import type { Selection } from './selection.js';
 
 export interface Action {
-  /** One letter does the same for what is chosen. */
+  /** The keyboard shortcut. */
   readonly key: string | undefined;
   readonly label: string;
-  /** Undefined: not as the node is now. */
+  /** The arguments after `omnikv`, or undefined if the action is not possible now. */
   readonly words: readonly string[] | undefined;
   readonly tone: 'plain' | 'danger' | 'primary';
 }
 
-/** Always in sight; it stands out if there is something to heal. */
+/** The Heal button is always shown, and is highlighted while a link has a fault. */
 export function healing(picture: ClusterOverview): Action {
   const isBroken = picture.links.some(({ fault }) => fault !== undefined);
   const tone = isBroken ? 'primary' : 'plain';
@@ -30,10 +31,10 @@ const SCENARIOS = [
   { label: 'Chained', name: 'chained' },
 ];
 
-/** Of a cluster that stands still: first of all it runs. */
+/** Replaces the scenario buttons while all nodes are down. */
 const START: Action = { key: undefined, label: 'Start', words: ['start'], tone: 'primary' };
 
-/** Fewer than three nodes have no partial partition. */
+/** A partial partition needs at least three nodes. */
 export function scenarios(picture: ClusterOverview): readonly Action[] {
   if (picture.nodes.every(({ state }) => state === 'down')) return [START];
   const isPossible = picture.nodes.length >= 3;
@@ -110,7 +111,7 @@ export function getWords(pid: number, key: string): readonly string[] {
   return atNode(pid, 'get', [key]);
 }
 
-/** A word that begins with a dash must follow `--`. */
+/** An argument that starts with a dash must follow `--`, or it would be parsed as a flag. */
 function atNode(pid: number, verb: string, words: readonly string[]): readonly string[] {
   const flags = ['--node', String(pid)];
   const hasDash = words.some((word) => word.startsWith('-'));

@@ -1,7 +1,4 @@
-/**
- * What the page knows of a cluster: the types of the server's answers. There is no code behind them,
- * as the page takes in none of the server's.
- */
+/** The types of the server's responses. The page imports no code from the server. */
 
 import type { Scene } from '../../core/dashboard/scene.js';
 

@@ -1,13 +1,11 @@
-/**
- * What is chosen in the picture: its card shows it, and the keys act on it. Pure.
- */
+/** The selected node or link. The selection card shows it, and keyboard shortcuts act on it. */
 
 export type Selection =
   | { readonly kind: 'node'; readonly pid: number }
-  /** `a` is the smaller one. */
+  /** `a` is the smaller node id. */
   | { readonly kind: 'link'; readonly a: number; readonly b: number };
 
-/** One text for each: `4`, `1-3`. */
+/** Returns a unique name, such as `4` for a node or `1-3` for a link. */
 export function nameOf(selection: Selection): string {
   return selection.kind === 'node' ? String(selection.pid) : `${selection.a}-${selection.b}`;
 }
