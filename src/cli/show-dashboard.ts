@@ -24,7 +24,7 @@ export interface ShowOptions {
   /** Shows the guided tour, and starts two writers. */
   readonly isDemo: boolean;
   /** The end of the note that tells the user what Ctrl-C does. */
-  readonly farewell: string;
+  readonly exitNote: string;
   readonly output: Output;
   /** The caller must already have called `begin()`. */
   readonly interruption: Interruption;
@@ -47,7 +47,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   output.line(url);
   output.streamItem({ url, port });
   if (options.opensBrowser) await open(dashboard.urlForBrowser(), output);
-  output.note(`Ctrl-C ends it; ${options.farewell}`);
+  output.note(`Ctrl-C ends it; ${options.exitNote}`);
   try {
     if (!signal.aborted) await Promise.race([dashboard.watched, once(signal, 'abort')]);
   } finally {

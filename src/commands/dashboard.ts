@@ -32,7 +32,7 @@ export default class Dashboard extends ClusterCommand {
         opensBrowser: !flags['no-open'],
         root: this.config.root,
         isDemo: false,
-        farewell: 'the cluster goes on',
+        exitNote: 'the cluster goes on',
       });
       output.success(answer);
     } finally {

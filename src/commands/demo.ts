@@ -39,7 +39,7 @@ export default class Demo extends BaseCommand {
         cluster: findCluster({ directory: lab.dir }),
         root: this.config.root,
         isDemo: true,
-        farewell: 'all of it is removed then',
+        exitNote: 'all of it is removed then',
       });
     } finally {
       await lab.close();

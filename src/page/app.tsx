@@ -6,23 +6,23 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 
-import { DeedsCard } from './draw/deeds-card.js';
+import { ActionsCard } from './draw/actions-card.js';
 import { Header, type PageHealth } from './draw/header.js';
-import { leaderShown } from './draw/node-look.js';
+import { leaderShown } from './draw/node-view.js';
 import { SelectionCard } from './draw/selection-card.js';
 import { TimeLine } from './draw/time-line.js';
-import { asSentence, timeText } from './draw/words.js';
+import { asSentence, timeText } from './draw/format.js';
 import { WritersCard } from './draw/writers-card.js';
 import { Help } from './help.js';
 import { sceneAt } from './history.js';
-import { useDeeds, useSize, useTheme, useWatched, type Notice } from './hooks.js';
+import { useActions, useSize, useTheme, useWatched, type Notice } from './hooks.js';
 import { KeyForm } from './key-form.js';
-import type { ClusterOverview, Deed, Scene } from './state/scene.js';
+import type { ClusterOverview, ActionRecord, Scene } from './state/scene.js';
 import { isSame, type Selection } from './state/selection.js';
 import type { Server } from './server.js';
 import { Stage } from './stage.js';
 import { Tour } from './tour-guide.js';
-import { useKeys } from './use-keys.js';
+import { useShortcuts } from './use-shortcuts.js';
 import type { Watched } from './watch.js';
 
 export const AWAY = 'The command has ended; run `omnikv dashboard` again, this page comes back';
@@ -31,12 +31,12 @@ export const REFUSED =
 
 export function App({ server }: { readonly server: Server }): JSX.Element {
   const watched = useWatched(server);
-  const { notice, act, fail } = useDeeds(server);
+  const { notice, act, fail } = useActions(server);
   const [pastMs, setPastMs] = useState<number | undefined>(undefined);
   const latest = watched.scenes.at(-1);
   const scene = pastMs === undefined ? latest : sceneAt(watched.scenes, pastMs);
   if (scene === undefined || latest === undefined) return <Waiting watched={watched} />;
-  const look = (atMs: number | undefined) => {
+  const seek = (atMs: number | undefined) => {
     setPastMs(atMs === undefined || atMs >= latest.atMs ? undefined : atMs);
   };
   const isLive = pastMs === undefined;
@@ -46,7 +46,7 @@ export function App({ server }: { readonly server: Server }): JSX.Element {
       watched={watched}
       scene={scene}
       isLive={isLive}
-      look={look}
+      seek={seek}
       notice={notice}
       act={act}
       fail={fail}
@@ -71,22 +71,22 @@ interface ClusterProps {
   readonly watched: Watched;
   readonly scene: Scene;
   readonly isLive: boolean;
-  readonly look: (atMs: number | undefined) => void;
+  readonly seek: (atMs: number | undefined) => void;
   readonly notice: Notice | undefined;
-  readonly act: ReturnType<typeof useDeeds>['act'];
+  readonly act: ReturnType<typeof useActions>['act'];
   readonly fail: (error: unknown) => void;
 }
 
 function Cluster(props: ClusterProps): JSX.Element {
-  const { server, watched, scene, isLive, look, notice, act, fail } = props;
-  const { picture } = scene;
-  const { selected, select } = useSelection(picture);
+  const { server, watched, scene, isLive, seek, notice, act, fail } = props;
+  const { picture: overview } = scene;
+  const { selected, select } = useSelection(overview);
   const [isHelpOpen, setHelpOpen] = useState(false);
   const { ref, size } = useSize<HTMLDivElement>();
   const canAct = isLive && watched.contact === 'here';
   const onAct = (words: readonly string[]) => void act(words);
   const help = () => setHelpOpen(true);
-  useKeys({ picture, selected, canAct, onAct, look, atMs: scene.atMs, onHelp: help });
+  useShortcuts({ overview, selected, canAct, onAct, seek, atMs: scene.atMs, onHelp: help });
   const open = (item: Selection) => {
     select(item);
     document.querySelector<HTMLElement>('.selection button:not(:disabled)')?.focus();
@@ -109,14 +109,14 @@ function Cluster(props: ClusterProps): JSX.Element {
           onHelp={help}
         />
         <aside>
-          <SelectionCard picture={picture} selected={selected} canAct={canAct} onAct={onAct}>
+          <SelectionCard overview={overview} selected={selected} canAct={canAct} onAct={onAct}>
             {selected.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
           </SelectionCard>
           <Writers server={server} scene={scene} canAct={canAct} fail={fail} />
-          <Deeds
+          <ActionHistory
             server={server}
             fail={fail}
-            deeds={watched.deeds}
+            actions={watched.actions}
             canSave={watched.contact === 'here'}
           />
         </aside>
@@ -125,7 +125,7 @@ function Cluster(props: ClusterProps): JSX.Element {
             scenes={watched.scenes}
             shown={scene}
             isLive={isLive}
-            onLook={look}
+            onSeek={seek}
             width={plotWidth(size.width)}
           />
         </div>
@@ -199,10 +199,10 @@ function Announcer({ sentence }: { readonly sentence: string }): JSX.Element {
  * Selects the leader initially. The selection does not follow a change of leader, because keyboard
  * shortcuts act on it.
  */
-function useSelection(picture: ClusterOverview) {
-  const pids = [...picture.nodes, ...picture.outsiders].map(({ pid }) => pid);
+function useSelection(overview: ClusterOverview) {
+  const pids = [...overview.nodes, ...overview.outsiders].map(({ pid }) => pid);
   const [selected, select] = useState<Selection>(() => {
-    return { kind: 'node', pid: leaderShown(picture) ?? pids[0] ?? 1 };
+    return { kind: 'node', pid: leaderShown(overview) ?? pids[0] ?? 1 };
   });
   const ends = selected.kind === 'node' ? [selected.pid] : [selected.a, selected.b];
   const isThere = ends.every((pid) => pids.includes(pid));
@@ -244,16 +244,16 @@ function Writers({ server, scene, canAct, fail }: WritersProps): JSX.Element {
   );
 }
 
-interface DeedsProps {
+interface ActionHistoryProps {
   readonly server: Server;
-  readonly deeds: readonly Deed[];
+  readonly actions: readonly ActionRecord[];
   readonly canSave: boolean;
   readonly fail: (error: unknown) => void;
 }
 
-function Deeds({ server, deeds, canSave, fail }: DeedsProps): JSX.Element {
+function ActionHistory({ server, actions, canSave, fail }: ActionHistoryProps): JSX.Element {
   const [copied, setCopied] = useState<number | undefined>(undefined);
-  const copy = async ({ id, command }: Deed) => {
+  const copy = async ({ id, command }: ActionRecord) => {
     await navigator.clipboard.writeText(command);
     setCopied(id);
   };
@@ -266,11 +266,11 @@ function Deeds({ server, deeds, canSave, fail }: DeedsProps): JSX.Element {
     URL.revokeObjectURL(link.href);
   };
   return (
-    <DeedsCard
-      deeds={deeds}
+    <ActionsCard
+      actions={actions}
       copied={copied}
       canSave={canSave}
-      onCopy={(deed) => void copy(deed).catch(fail)}
+      onCopy={(action) => void copy(action).catch(fail)}
       onSave={() => void save().catch(fail)}
     />
   );

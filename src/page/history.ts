@@ -8,7 +8,7 @@
 import type { Scene } from './state/scene.js';
 
 export const KEPT_MS = 600_000;
-const WHOLE_MS = 60_000;
+const FULL_DETAIL_MS = 60_000;
 
 /** Appends new scenes and thins out old ones. Both inputs and the result are sorted by time. */
 export function remember(scenes: readonly Scene[], incoming: readonly Scene[]): readonly Scene[] {
@@ -23,7 +23,7 @@ function thin(scenes: readonly Scene[], nowMs: number): readonly Scene[] {
   let second = Number.NaN;
   return scenes.filter(({ atMs, events }) => {
     if (atMs < nowMs - KEPT_MS) return false;
-    if (atMs >= nowMs - WHOLE_MS) return true;
+    if (atMs >= nowMs - FULL_DETAIL_MS) return true;
     const isNew = Math.floor(atMs / 1_000) !== second;
     second = Math.floor(atMs / 1_000);
     return isNew || events.length > 0;

@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Field } from './draw/place-nodes.js';
-import type { Deed } from './state/scene.js';
+import type { ActionRecord } from './state/scene.js';
 import type { Server } from './server.js';
 import { NOTHING_YET, watch, type Watched } from './watch.js';
 
@@ -29,15 +29,15 @@ export function useSize<Kind extends Element>() {
 
 /** A one-line status of the most recent action. */
 export interface Notice {
-  readonly state: Deed['state'];
+  readonly state: ActionRecord['state'];
   readonly text: string;
 }
 
-export type Act = (words: readonly string[]) => Promise<Deed | undefined>;
+export type Act = (words: readonly string[]) => Promise<ActionRecord | undefined>;
 
 const NOTICE_MS = 8_000;
 
-export function useDeeds(server: Server) {
+export function useActions(server: Server) {
   const [notice, setNotice] = useState<Notice | undefined>(undefined);
   const fail = useCallback((error: unknown) => {
     const text = error instanceof Error ? error.message : String(error);
@@ -50,12 +50,12 @@ export function useDeeds(server: Server) {
       const self = latest.current;
       setNotice({ state: 'running', text: `omnikv ${words.join(' ')}` });
       try {
-        const deed = await server.deed({ words });
-        const { state, command, answer = command } = deed;
+        const action = await server.action({ words });
+        const { state, command, answer = command } = action;
         // A newer action owns the notice. This result still appears in the action history.
         if (self === latest.current)
           setNotice({ state, text: state === 'failed' ? answer : command });
-        return deed;
+        return action;
       } catch (error) {
         fail(error);
         return undefined;

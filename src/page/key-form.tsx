@@ -20,11 +20,11 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
   const run = async (words: readonly string[]) => {
     setAnswer('…');
     latest.current = words;
-    const deed = await act(words);
+    const action = await act(words);
     if (latest.current !== words) return;
-    const said = deed?.answer ?? '';
-    if (deed === undefined) setAnswer('');
-    else setAnswer(deed.state === 'failed' ? `✕ ${said}` : said || '✓ done');
+    const said = action?.answer ?? '';
+    if (action === undefined) setAnswer('');
+    else setAnswer(action.state === 'failed' ? `✕ ${said}` : said || '✓ done');
   };
   const isReady = canAct && key !== '';
   return (

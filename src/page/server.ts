@@ -1,21 +1,21 @@
 /** The page's HTTP client for the dashboard server. */
 
 import type {
-  Deed,
-  DeedRequest,
-  ErrorAnswer,
-  RunAnswer,
+  ActionRecord,
+  ActionRequest,
+  ErrorResponse,
+  RunResponse,
   ScenesAnswer,
   WritersRequest,
 } from '../core/dashboard/scene.js';
 
 /** An error response from the server. A network failure is the browser's `TypeError` instead. */
-export class RefusedError extends Error {
+export class ResponseError extends Error {
   readonly status: number;
 
-  constructor(status: number, { message, hint }: ErrorAnswer['error']) {
+  constructor(status: number, { message, hint }: ErrorResponse['error']) {
     super(hint === undefined ? message : `${message}; ${hint}`);
-    this.name = 'RefusedError';
+    this.name = 'ResponseError';
     this.status = status;
   }
 }
@@ -37,9 +37,9 @@ export class Server {
   }
 
   /** Runs a command, and resolves when it has exited. */
-  async deed(request: DeedRequest): Promise<Deed> {
+  async action(request: ActionRequest): Promise<ActionRecord> {
     const response = await this.#ask('/api/deeds', request);
-    return (await response.json()) as Deed;
+    return (await response.json()) as ActionRecord;
   }
 
   async writers(request: WritersRequest): Promise<void> {
@@ -63,9 +63,9 @@ export class Server {
       // The server may have restarted, so retry once with a new key.
       if (hadKey) return await this.#ask(path, body);
     }
-    const answer = (await response.json().catch(() => undefined)) as ErrorAnswer | undefined;
+    const answer = (await response.json().catch(() => undefined)) as ErrorResponse | undefined;
     const unknown = { id: '', message: `the command answered with status ${response.status}` };
-    throw new RefusedError(response.status, answer?.error ?? unknown);
+    throw new ResponseError(response.status, answer?.error ?? unknown);
   }
 
   async #send(path: string, body: object | undefined): Promise<Response> {
@@ -87,7 +87,7 @@ export class Server {
  */
 async function keyOf(token: string): Promise<string> {
   const response = await fetch('/api/run');
-  const { run } = (await response.json()) as RunAnswer;
+  const { run } = (await response.json()) as RunResponse;
   const encode = (text: string) => new TextEncoder().encode(text);
   const algorithm = { name: 'HMAC', hash: 'SHA-256' };
   const secret = await crypto.subtle.importKey('raw', encode(token), algorithm, false, ['sign']);

@@ -26,7 +26,7 @@ export interface StageProps extends Omit<ActionsProps, 'actions'> {
   readonly onHelp: () => void;
 }
 
-type Knife = readonly [Point, Point];
+type CutLine = readonly [Point, Point];
 
 /** A pointer that moves at most this far is a click. */
 const DRAWN_PX = 8;
@@ -36,7 +36,7 @@ export function Stage(props: StageProps): JSX.Element {
   const { ref, size } = useSize<HTMLDivElement>();
   const [focused, setFocused] = useState<Selection | undefined>(undefined);
   const layout = layOut(scene, size);
-  const { knife, ...hand } = useHand({ layout, canAct, onAct, onSelect });
+  const { cutLine, ...pointer } = usePointer({ layout, canAct, onAct, onSelect });
   const focus = useCallback(
     (item: Selection | undefined) => {
       setFocused(item);
@@ -47,14 +47,20 @@ export function Stage(props: StageProps): JSX.Element {
   const isLarge = scene.picture.nodes.length + scene.picture.outsiders.length > 5;
   return (
     <section class="card stage" aria-label="Cluster">
-      <div class={isLarge ? 'field large' : 'field'} ref={ref} {...hand}>
+      <div class={isLarge ? 'field large' : 'field'} ref={ref} {...pointer}>
         {size.width > 0 && (
-          <Graph scene={scene} field={size} selected={selected} focused={focused} knife={knife} />
+          <Graph
+            scene={scene}
+            field={size}
+            selected={selected}
+            focused={focused}
+            cutLine={cutLine}
+          />
         )}
       </div>
-      <ItemList picture={scene.picture} selected={selected} onFocus={focus} onOpen={onOpen} />
+      <ItemList overview={scene.picture} selected={selected} onFocus={focus} onOpen={onOpen} />
       <div class="bar">
-        <Message {...props} crossed={knife && namesCrossed(layout, knife)} />
+        <Message {...props} crossed={cutLine && namesCrossed(layout, cutLine)} />
         <ActionButtons
           actions={[...scenarios(scene.picture), healing(scene.picture)]}
           canAct={canAct}
@@ -96,22 +102,22 @@ function Message({ crossed, notice, onHelp }: MessageProps): JSX.Element {
 }
 
 /** Names the links that the line crosses, except those that are already cut. */
-function namesCrossed(layout: GraphLayout, knife: Knife): readonly string[] {
-  const crossed = linksCrossed(...knife, layout.links).map(({ a, b }) => `${a}-${b}`);
-  const cut = layout.links.filter(({ look }) => look.kind === 'cut').map(({ a, b }) => `${a}-${b}`);
+function namesCrossed(layout: GraphLayout, cutLine: CutLine): readonly string[] {
+  const crossed = linksCrossed(...cutLine, layout.links).map(({ a, b }) => `${a}-${b}`);
+  const cut = layout.links.filter(({ view }) => view.kind === 'cut').map(({ a, b }) => `${a}-${b}`);
   return crossed.filter((name) => !cut.includes(name));
 }
 
-interface Hand extends Pick<StageProps, 'canAct' | 'onAct' | 'onSelect'> {
+interface PointerOptions extends Pick<StageProps, 'canAct' | 'onAct' | 'onSelect'> {
   readonly layout: GraphLayout;
 }
 
-function useHand({ layout, canAct, onAct, onSelect }: Hand) {
-  const [knife, setKnife] = useState<Knife | undefined>(undefined);
+function usePointer({ layout, canAct, onAct, onSelect }: PointerOptions) {
+  const [cutLine, setCutLine] = useState<CutLine | undefined>(undefined);
   const from = useRef<Point | undefined>(undefined);
   const stop = useCallback(() => {
     from.current = undefined;
-    setKnife(undefined);
+    setCutLine(undefined);
   }, []);
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => {
@@ -122,7 +128,7 @@ function useHand({ layout, canAct, onAct, onSelect }: Hand) {
   }, [stop]);
   const isOnNode = (at: Point) => nodeAt(at, layout.nodes, layout.radius) !== undefined;
   return {
-    knife,
+    cutLine,
     onPointerDown(event: PointerEvent) {
       if (event.button !== 0) return;
       from.current = pointOf(event);
@@ -134,7 +140,7 @@ function useHand({ layout, canAct, onAct, onSelect }: Hand) {
       const start = from.current;
       if (start === undefined || !canAct || isOnNode(start)) return;
       const to = pointOf(event);
-      if (knife !== undefined || distance(start, to) > DRAWN_PX) setKnife([start, to]);
+      if (cutLine !== undefined || distance(start, to) > DRAWN_PX) setCutLine([start, to]);
     },
     onPointerUp(event: PointerEvent) {
       const start = from.current;

@@ -6,7 +6,7 @@
  * single-use code instead, and exchanges it for the token.
  */
 
-import type { CodeRequest, TokenAnswer } from '../core/dashboard/scene.js';
+import type { CodeRequest, TokenResponse } from '../core/dashboard/scene.js';
 
 const KEPT_AS = 'omnikv.token';
 const CODE = /^code=(.+)$/;
@@ -29,6 +29,6 @@ async function exchange(request: CodeRequest): Promise<string | undefined> {
   });
   // The code was already used. The tab may still have the token from that time.
   if (!response.ok) return undefined;
-  const answer = (await response.json()) as TokenAnswer;
+  const answer = (await response.json()) as TokenResponse;
   return answer.token;
 }

@@ -4,8 +4,8 @@
  */
 
 import { remember } from './history.js';
-import type { Deed, Scene, ScenesAnswer } from './state/scene.js';
-import { RefusedError, type Server } from './server.js';
+import type { ActionRecord, Scene, ScenesAnswer } from './state/scene.js';
+import { ResponseError, type Server } from './server.js';
 
 export interface Watched {
   /** `refused` means that the server rejects the page's token. */
@@ -14,7 +14,7 @@ export interface Watched {
   /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;
   readonly scenes: readonly Scene[];
-  readonly deeds: readonly Deed[];
+  readonly actions: readonly ActionRecord[];
 }
 
 export const NOTHING_YET: Watched = {
@@ -22,7 +22,7 @@ export const NOTHING_YET: Watched = {
   directory: '',
   isDemo: false,
   scenes: [],
-  deeds: [],
+  actions: [],
 };
 
 /** The pause can be short, because the server holds each request until it has a new scene. */
@@ -51,7 +51,7 @@ export function watch(server: Server, onChange: (watched: Watched) => void): () 
       after = answer.scenes.at(-1)?.seq ?? (isNewRun ? 0 : after);
       watched = withAnswer(watched, answer);
     } catch (error) {
-      const isRefused = error instanceof RefusedError && error.status === 403;
+      const isRefused = error instanceof ResponseError && error.status === 403;
       watched = { ...watched, contact: isRefused ? 'refused' : 'lost' };
     }
     isAsking = false;
@@ -74,5 +74,11 @@ export function watch(server: Server, onChange: (watched: Watched) => void): () 
 
 function withAnswer(watched: Watched, answer: ScenesAnswer): Watched {
   const { directory, isDemo, scenes, deeds } = answer;
-  return { contact: 'here', directory, isDemo, deeds, scenes: remember(watched.scenes, scenes) };
+  return {
+    contact: 'here',
+    directory,
+    isDemo,
+    actions: deeds,
+    scenes: remember(watched.scenes, scenes),
+  };
 }

@@ -7,7 +7,7 @@ import type { Server } from 'node:http';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Guard, keyOf, newSecret, TOKEN_PATH } from '../../src/core/dashboard/guard.js';
-import { answerPages, listenForPages, portOf } from '../../src/core/dashboard/http.js';
+import { serveRoutes, listenForPages, portOf } from '../../src/core/dashboard/http.js';
 import { readCode } from '../../src/core/dashboard/requests.js';
 
 const TOKEN = newSecret();
@@ -22,7 +22,7 @@ beforeAll(async () => {
   port = portOf(server);
   guard = new Guard({ token: TOKEN, run: 'this run' });
   const text = async (body: string) => await Promise.resolve({ type: 'text/plain', body });
-  answerPages(server, guard, {
+  serveRoutes(server, guard, {
     'GET /': async () => await text('WELCOME'),
     'GET /api/scenes': async ({ query }) => await text(`after ${query.get('after')}`),
     'POST /api/deeds': async ({ body }) => {

@@ -3,14 +3,14 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { Scenes, type ToldScene } from '../../src/core/dashboard/scenes.js';
+import { Scenes, type DetailedScene } from '../../src/core/dashboard/scenes.js';
 import type { PastEvent } from '../../src/core/admin/events/past-events.js';
 import { labPicture, type Lab } from '../support/lab-status.js';
 
 const WHOLE: Lab = { nodes: 3, leader: 1 };
 
 /** One look each half a second. */
-function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readonly ToldScene[] {
+function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readonly DetailedScene[] {
   const scenes = new Scenes({
     startedAtEpochMs: 90_000,
     readPast: () => ({ nowEpochMs: 91_000, events: past }),
@@ -19,7 +19,7 @@ function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readon
 }
 
 const healthOf = (lab: Lab) => scenesOf([lab])[0]?.health;
-const texts = (scene: ToldScene | undefined) => scene?.events.map(({ text }) => text);
+const texts = (scene: DetailedScene | undefined) => scene?.events.map(({ text }) => text);
 
 describe('a scene', () => {
   it('has a number, the time of the day, and the sentence of status', () => {

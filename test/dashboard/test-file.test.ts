@@ -1,22 +1,22 @@
 /** What was done on the dashboard, as a test that does it again. */
 
 import { expect, it } from 'vitest';
-import type { Deed } from '../../src/core/dashboard/scene.js';
+import type { ActionRecord } from '../../src/core/dashboard/scene.js';
 import { testFileOf } from '../../src/core/dashboard/test-file.js';
 
-function deed(atMs: number, line: string, state: Deed['state'] = 'done'): Deed {
+function action(atMs: number, line: string, state: ActionRecord['state'] = 'done'): ActionRecord {
   return { id: atMs, atMs, words: line.split(' '), command: line, state, answer: undefined };
 }
 
 /** The lines between the writer and the end. */
-function stepsOf(...deeds: readonly Deed[]): readonly string[] {
-  const lines = testFileOf(deeds, 5).split('\n');
+function stepsOf(...actions: readonly ActionRecord[]): readonly string[] {
+  const lines = testFileOf(actions, 5).split('\n');
   const steps = lines.slice(lines.indexOf('  })();') + 1, lines.indexOf('  await cluster.heal();'));
   return steps.filter((line) => line !== '').map((line) => line.trim());
 }
 
-it('each deed comes as long after the first one as it did', () => {
-  const steps = stepsOf(deed(1_000, 'crash leader'), deed(13_500, 'recover'));
+it('each action comes as long after the first one as it did', () => {
+  const steps = stepsOf(action(1_000, 'crash leader'), action(13_500, 'recover'));
   expect(steps).toEqual([
     'await at(0);',
     "await cluster.crash('leader');",
@@ -37,10 +37,10 @@ it.each([
   [`put it's "so"\\`, `kv.put('it\\'s', '"so"\\\\')`],
   ['get key --node 2', "kv.get('key')"],
 ])('omnikv %s is %s', (line, call) => {
-  expect(stepsOf(deed(1, line))).toEqual(['await at(0);', `await ${call};`]);
+  expect(stepsOf(action(1, line))).toEqual(['await at(0);', `await ${call};`]);
 });
 
 it('what failed or still runs is left out', () => {
-  expect(stepsOf(deed(1, 'crash 9', 'failed'), deed(2, 'heal', 'running'))).toEqual([]);
+  expect(stepsOf(action(1, 'crash 9', 'failed'), action(2, 'heal', 'running'))).toEqual([]);
   expect(testFileOf([], 3)).toContain('startCluster({ nodes: 3, record: true })');
 });

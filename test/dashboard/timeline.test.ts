@@ -5,13 +5,13 @@ import type { Scene } from '../../src/core/dashboard/scene.js';
 import { Timeline } from '../../src/core/dashboard/timeline.js';
 import { labPicture } from '../support/lab-status.js';
 
-const LOOK_MS = 200;
+const POLL_MS = 200;
 const PICTURE = labPicture({ nodes: 3, leader: 1 });
 
 function sceneAt(seq: number, events: Scene['events'] = []): Scene {
   return {
     seq,
-    atMs: seq * LOOK_MS,
+    atMs: seq * POLL_MS,
     picture: PICTURE,
     health: 'serving',
     sentence: '',

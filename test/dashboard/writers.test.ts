@@ -60,9 +60,9 @@ it('each writes five times a second at its node, and says done, refused or unkno
   store.problem = new UnknownOutcomeError('lost');
   await pass(200);
   const outcomes = [...Array.from({ length: 5 }, () => 'done'), 'refused', 'unknown'];
-  expect(writers.pictures).toEqual([{ node: 2, outcomes }]);
+  expect(writers.statuses).toEqual([{ node: 2, outcomes }]);
   await pass(60_000);
-  expect(writers.pictures[0]?.outcomes).toHaveLength(30);
+  expect(writers.statuses[0]?.outcomes).toHaveLength(30);
   store.problem = undefined;
   await writers.close(1);
 });
@@ -81,7 +81,7 @@ it('their keys go when they stop, and no client stays', async () => {
   expect([store.keys.size, store.open, store.told.at(-1)]).toEqual([0, 0, []]);
   expect([...store.asked]).toEqual([1, 3, undefined]);
   await writers.set([1]);
-  expect(writers.pictures).toEqual([]);
+  expect(writers.statuses).toEqual([]);
 });
 
 it('a key that the cluster cannot remove now goes later, also in the next run', async () => {

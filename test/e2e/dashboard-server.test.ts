@@ -6,7 +6,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Deed, Scene, ScenesAnswer } from '../../src/core/dashboard/scene.js';
+import type { ActionRecord, Scene, ScenesAnswer } from '../../src/core/dashboard/scene.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -68,7 +68,7 @@ class Run {
     return (await response.json()) as Answer;
   }
 
-  async do(...words: string[]): Promise<Deed> {
+  async do(...words: string[]): Promise<ActionRecord> {
     return await this.ask('POST', '/api/deeds', { words });
   }
 

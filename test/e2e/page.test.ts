@@ -13,7 +13,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
 import type { Lab } from '../support/lab-status.js';
-import { deedOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
+import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
 import { PageServer } from '../support/page-server.js';
 
 const KEPT = process.env.OMNIKV_SCREENSHOTS;
@@ -52,12 +52,12 @@ const STATES: Readonly<Record<string, readonly Chapter[]>> = {
 
 const SIZES = { desk: { width: 1440, height: 900 }, phone: { width: 390, height: 844 } };
 
-const DEEDS = [
-  deedOf(1, ['scenario', 'quorum-loss']),
-  deedOf(2, ['pause', '3']),
-  deedOf(3, ['cut', '2>1']),
-  deedOf(4, ['crash', '5']),
-  deedOf(5, ['leader', 'move', '3'], { state: 'failed', answer: 'node 3 is paused' }),
+const ACTIONS = [
+  actionOf(1, ['scenario', 'quorum-loss']),
+  actionOf(2, ['pause', '3']),
+  actionOf(3, ['cut', '2>1']),
+  actionOf(4, ['crash', '5']),
+  actionOf(5, ['leader', 'move', '3'], { state: 'failed', answer: 'node 3 is paused' }),
 ];
 
 /** Of text that stands on other text or on another node, and what sticks out. */
@@ -132,7 +132,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
 
   it.each(Object.entries(STATES))('looks right: %s', async (name, chapters) => {
     server.scenes = tell(chapters);
-    server.deeds = name === 'stopped' ? [] : DEEDS;
+    server.deeds = name === 'stopped' ? [] : ACTIONS;
     const page = await open();
     for (const size of ['desk', 'phone'] as const) {
       await page.setViewportSize(SIZES[size]);
@@ -183,7 +183,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.mouse.up();
     await page.getByRole('button', { name: 'Heal', exact: true }).click();
     await soon(() => server.done).toEqual(['crash 4', 'cut 4>3', 'cut 1-3 1-4 1-5', 'heal']);
-    expect(await page.locator('.deeds code').allTextContents()).toContain("omnikv cut '4>3'");
+    expect(await page.locator('.actions code').allTextContents()).toContain("omnikv cut '4>3'");
     expect(complaints).toEqual([]);
     await page.close();
   });

@@ -4,7 +4,12 @@
  */
 
 import { Scenes } from '../../src/core/dashboard/scenes.js';
-import type { Deed, Scene, WriterOutcome, WriterPicture } from '../../src/core/dashboard/scene.js';
+import type {
+  ActionRecord,
+  Scene,
+  WriterOutcome,
+  WriterStatus,
+} from '../../src/core/dashboard/scene.js';
 import { labPicture, type Lab } from './lab-status.js';
 
 /** So long it was like this. */
@@ -18,20 +23,20 @@ export interface Chapter {
 
 /** 16:04:30 in UTC. */
 const END_MS = Date.UTC(2026, 11, 20, 16, 4, 30);
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /** Five scenes a second; the last one is at half past four minutes past four. */
 export function tell(chapters: readonly Chapter[]): readonly Scene[] {
   const looks = chapters.flatMap((chapter) => {
-    const count = Math.max(Math.round((chapter.seconds * 1_000) / LOOK_MS), 1);
+    const count = Math.max(Math.round((chapter.seconds * 1_000) / POLL_MS), 1);
     const picture = labPicture(chapter.lab);
     return Array.from({ length: count }, () => ({ ...chapter, picture }));
   });
-  const startedAtEpochMs = END_MS - (looks.length - 1) * LOOK_MS;
+  const startedAtEpochMs = END_MS - (looks.length - 1) * POLL_MS;
   const scenes = new Scenes({ startedAtEpochMs, readPast: () => ({ nowEpochMs: 0, events: [] }) });
   return looks.map(({ picture, writesPerSecond = 0, writers = {} }, index) => {
     const made = Object.entries(writers).map(([node, text]) => writerOf(Number(node), text));
-    const scene = scenes.next({ overview: picture, atMs: index * LOOK_MS }, made);
+    const scene = scenes.next({ overview: picture, atMs: index * POLL_MS }, made);
     // A wave, for real rates are never flat.
     const wave = 1 + Math.sin(index / 9) * 0.12 + Math.sin(index / 23) * 0.08;
     return { ...scene, writesPerSecond: writesPerSecond * wave };
@@ -42,7 +47,7 @@ export function sceneOf(lab: Lab, more: Omit<Chapter, 'lab' | 'seconds'> = {}): 
   return tell([{ lab, seconds: 0, ...more }])[0]!;
 }
 
-function writerOf(node: number, text: string): WriterPicture {
+function writerOf(node: number, text: string): WriterStatus {
   const outcomes = text.split(' ').flatMap((part) => {
     const [outcome = '', count = '1'] = part.split('*');
     return Array.from({ length: Number(count) }, () => outcome as WriterOutcome);
@@ -50,7 +55,11 @@ function writerOf(node: number, text: string): WriterPicture {
   return { node, outcomes };
 }
 
-export function deedOf(id: number, words: readonly string[], rest: Partial<Deed> = {}): Deed {
+export function actionOf(
+  id: number,
+  words: readonly string[],
+  rest: Partial<ActionRecord> = {},
+): ActionRecord {
   const quoted = words.map((word) => (word.includes('>') ? `'${word}'` : word));
   const command = ['omnikv', ...quoted].join(' ');
   const atMs = END_MS - 60_000 + id * 4_000;

@@ -8,8 +8,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 
 import { keyOf, RUN_PATH } from '../../src/core/dashboard/guard.js';
-import type { Deed, Scene } from '../../src/core/dashboard/scene.js';
-import { deedOf } from './made-up-scenes.js';
+import type { ActionRecord, Scene } from '../../src/core/dashboard/scene.js';
+import { actionOf } from './made-up-scenes.js';
 
 const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '/': ['index.html', 'text/html; charset=utf-8'],
@@ -23,7 +23,7 @@ const POLICY =
 
 export class PageServer {
   scenes: readonly Scene[] = [];
-  deeds: readonly Deed[] = [];
+  deeds: readonly ActionRecord[] = [];
   /** What the page asked for, in words. */
   readonly done: string[] = [];
   readonly #server = createServer((request, response) => void this.#answer(request, response));
@@ -76,9 +76,9 @@ export class PageServer {
       case '/api/deeds': {
         const { words } = JSON.parse(body) as { readonly words: readonly string[] };
         this.done.push(words.join(' '));
-        const deed = deedOf(this.deeds.length + 1, words);
-        this.deeds = [...this.deeds, deed];
-        return deed;
+        const action = actionOf(this.deeds.length + 1, words);
+        this.deeds = [...this.deeds, action];
+        return action;
       }
       default:
         this.done.push(`${url.pathname} ${body}`);

@@ -11,7 +11,7 @@ import { describePastEvent } from '../../core/admin/events/describe-events.js';
 import { refusedWrites } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { Past } from '../../core/admin/events/past-events.js';
 import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
-import { Scenes, type ToldEvent, type ToldScene } from '../../core/dashboard/scenes.js';
+import { Scenes, type DescribedEvent, type DetailedScene } from '../../core/dashboard/scenes.js';
 import { drawTop, type Sample } from './draw-top.js';
 import { timedLine, type TimedLine } from './event-lines.js';
 import type { StatusWatch } from './status-watch.js';
@@ -34,7 +34,7 @@ export class TopRun {
   #samples: readonly Sample[] = [];
   #events: readonly TimedLine[] = [];
   #eventCount = 0;
-  #scene: ToldScene | undefined;
+  #scene: DetailedScene | undefined;
 
   /** `readPast` gives what the nodes have logged so far. */
   constructor(output: Output, readPast: () => Past = () => NO_PAST, statusWatch?: StatusWatch) {
@@ -89,7 +89,7 @@ export class TopRun {
     });
   }
 
-  #add(atMs: number, event: ToldEvent): void {
+  #add(atMs: number, event: DescribedEvent): void {
     const line = { atMs, text: event.text };
     if (!isShownElsewhere(event)) this.#events = [...this.#events, line].slice(-KEPT);
     this.#eventCount += 1;
@@ -102,7 +102,7 @@ export class TopRun {
     this.#output.streamItem(this.#statusWatch?.extend(line) ?? line);
   }
 
-  #draw({ picture, writesPerSecond }: ToldScene, elapsedMs: number): void {
+  #draw({ picture, writesPerSecond }: DetailedScene, elapsedMs: number): void {
     const samples = this.#samples;
     const view = { elapsedMs, samples, writesPerSecond, picture, events: this.#events };
     this.#screen.show(drawTop(view, this.#output.drawing));
@@ -110,7 +110,7 @@ export class TopRun {
 }
 
 /** The table of nodes shows it, or another event does: its line would push out what caused it. */
-function isShownElsewhere(event: ToldEvent): boolean {
+function isShownElsewhere(event: DescribedEvent): boolean {
   if (event.kind === 'relay') return true;
   return event.kind === 'leaderLost' && event.reason.kind === 'notRunning';
 }

@@ -17,10 +17,10 @@ import { manage, type Cluster } from '../cluster/index.js';
 import { watchCluster } from '../admin/index.js';
 import type { Past } from '../admin/events/past-events.js';
 import { OmnikvError } from '../errors.js';
-import { Deeds } from './deeds.js';
+import { ActionRunner } from './actions.js';
 import { Guard, newSecret, RUN_PATH, TOKEN_PATH } from './guard.js';
 import {
-  answerPages,
+  serveRoutes,
   HttpError,
   listenForPages,
   portOf,
@@ -30,19 +30,19 @@ import {
 import { readLastRun, writeLastRun } from './last-run.js';
 import { readCode, readNodes, readWords } from './requests.js';
 import { runOmnikv } from './run-omnikv.js';
-import type { Deed, TokenAnswer } from './scene.js';
+import type { ActionRecord, TokenResponse } from './scene.js';
 import { Scenes } from './scenes.js';
 import { testFileOf, TEST_FILE_NAME } from './test-file.js';
 import { Timeline } from './timeline.js';
 import { Writers } from './writers.js';
 
 /** The poll interval while the cluster is changing, and for a short time afterwards. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** The poll interval of a quiet cluster. Every poll costs the nodes a little CPU time. */
-const CALM_LOOK_MS = 1_000;
-const CALM_AFTER_MS = 3_000;
+const IDLE_POLL_MS = 1_000;
+const IDLE_AFTER_MS = 3_000;
 /** How long `close` tries to delete the writers' keys. */
-const FAREWELL_MS = 3_000;
+const CLEANUP_TIMEOUT_MS = 3_000;
 /** The files of the built page, with their content types. */
 const PAGE_FILES = {
   'index.html': 'text/html; charset=utf-8',
@@ -107,31 +107,31 @@ export class Dashboard {
     };
     remember(left);
     this.#writers = new Writers({ connect: connector(cluster), onKeys: remember, left });
-    const deeds = new Deeds({
+    const actions = new ActionRunner({
       run: async (words) => await runOmnikv({ entry, directory }, words),
       nowMs: Date.now,
     });
     const timeline = new Timeline();
     const scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });
-    let calmAtMs = 0;
+    let idleAtMs = 0;
     this.watched = watchCluster(manage(cluster), {
-      intervalMs: () => (performance.now() < calmAtMs ? LOOK_MS : CALM_LOOK_MS),
+      intervalMs: () => (performance.now() < idleAtMs ? POLL_MS : IDLE_POLL_MS),
       durationMs: undefined,
       signal: this.#end.signal,
-      onSample: (look) => {
-        const scene = scenes.next(look, this.#writers.pictures);
+      onSample: (sample) => {
+        const scene = scenes.next(sample, this.#writers.statuses);
         const { health, events, writers } = scene;
-        const isCalm = health === 'serving' && events.length + writers.length === 0;
-        if (!isCalm || deeds.isRunning) calmAtMs = performance.now() + CALM_AFTER_MS;
+        const isIdle = health === 'serving' && events.length + writers.length === 0;
+        if (!isIdle || actions.isRunning) idleAtMs = performance.now() + IDLE_AFTER_MS;
         timeline.add(scene);
       },
     });
     // The caller may await the promise later; until then a rejection must not crash the process.
     this.watched.catch(() => undefined);
     if (isDemo) void this.#writers.set(cluster.pids.slice(0, 2));
-    answerPages(server, this.#guard, {
+    serveRoutes(server, this.#guard, {
       ...pageRoutes(options.pageDirectory),
-      ...this.#routes(options, { deeds, timeline }),
+      ...this.#routes(options, { actions, timeline }),
     });
   }
 
@@ -147,12 +147,12 @@ export class Dashboard {
     this.#end.abort();
     this.#server.close();
     this.#server.closeAllConnections();
-    return await this.#writers.close(FAREWELL_MS);
+    return await this.#writers.close(CLEANUP_TIMEOUT_MS);
   }
 
   #routes(
     { cluster, isDemo }: DashboardOptions,
-    { deeds, timeline }: { readonly deeds: Deeds; readonly timeline: Timeline },
+    { actions, timeline }: { readonly actions: ActionRunner; readonly timeline: Timeline },
   ): Routes {
     const run = this.#run;
     const directory = shortName(cluster.layout.directory);
@@ -163,17 +163,17 @@ export class Dashboard {
         const last = isOfThisRun ? Number(query.get('after')) : 0;
         await timeline.waitBeyond(last);
         const scenes = timeline.after(last);
-        const head = JSON.stringify({ run, directory, isDemo, deeds: deeds.last }).slice(0, -1);
+        const head = JSON.stringify({ run, directory, isDemo, deeds: actions.last }).slice(0, -1);
         return await json(`${head},"scenes":[${scenes.join(',')}]}`);
       },
       'GET /api/test': async () => {
-        const body = testFileOf(deeds.last, cluster.pids.length);
+        const body = testFileOf(actions.last, cluster.pids.length);
         const type = 'text/plain; charset=utf-8';
         return await Promise.resolve({ type, body, fileName: TEST_FILE_NAME });
       },
       'POST /api/deeds': async ({ body }) => {
-        const deed: Deed = await deeds.do(readWords(body));
-        return await json(JSON.stringify(deed));
+        const action: ActionRecord = await actions.do(readWords(body));
+        return await json(JSON.stringify(action));
       },
       'POST /api/writers': async ({ body }) => {
         const nodes = readNodes(body, cluster.pids);
@@ -185,7 +185,7 @@ export class Dashboard {
         if (token === undefined) {
           throw new HttpError(403, 'OMNIKV_FORBIDDEN', 'the address was used before');
         }
-        const answer: TokenAnswer = { token };
+        const answer: TokenResponse = { token };
         return await json(JSON.stringify(answer));
       },
     };

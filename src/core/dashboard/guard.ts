@@ -47,7 +47,7 @@ export class Guard {
   }
 
   /** Returns the reason to reject the request, or undefined if it is allowed. */
-  refusalOf({ method, path, rawHeaders }: RequestHead): string | undefined {
+  rejectionOf({ method, path, rawHeaders }: RequestHead): string | undefined {
     const host = valuesOf(rawHeaders, 'host');
     if (host.length !== 1 || !LOOPBACK_HOST.test(host[0]!)) {
       return 'the dashboard answers only at localhost, 127.0.0.1 or [::1]';

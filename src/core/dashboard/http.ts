@@ -10,7 +10,7 @@ import type { AddressInfo } from 'node:net';
 
 import { OmnikvError, reasonOf } from '../errors.js';
 import type { Guard } from './guard.js';
-import type { ErrorAnswer } from './scene.js';
+import type { ErrorResponse } from './scene.js';
 
 export interface Answer {
   readonly type: string;
@@ -77,7 +77,7 @@ export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-export function answerPages(server: Server, guard: Guard, routes: Routes): void {
+export function serveRoutes(server: Server, guard: Guard, routes: Routes): void {
   const answer = (request: IncomingMessage, response: ServerResponse) => {
     void respond(request, response, { guard, routes });
   };
@@ -96,8 +96,8 @@ async function respond(
   try {
     const { method = '', url = '', rawHeaders } = request;
     const [path = '', query = ''] = url.split('?', 2);
-    const refusal = guard.refusalOf({ method, path, rawHeaders });
-    if (refusal !== undefined) throw new HttpError(403, 'OMNIKV_FORBIDDEN', refusal);
+    const rejection = guard.rejectionOf({ method, path, rawHeaders });
+    if (rejection !== undefined) throw new HttpError(403, 'OMNIKV_FORBIDDEN', rejection);
     const route = routeOf(routes, method, path);
     const body = method === 'POST' ? await readJson(request, response) : undefined;
     const found = await route({ query: new URLSearchParams(query), body });
@@ -110,7 +110,7 @@ async function respond(
     });
     response.end(found.body);
   } catch (error) {
-    refuse(response, error);
+    reject(response, error);
   }
 }
 
@@ -140,12 +140,12 @@ async function readJson(request: IncomingMessage, response: ServerResponse): Pro
   }
 }
 
-function refuse(response: ServerResponse, error: unknown): void {
+function reject(response: ServerResponse, error: unknown): void {
   if (response.headersSent || response.destroyed) return;
   const known = error instanceof OmnikvError ? error : undefined;
   const status = error instanceof HttpError ? error.httpStatus : known === undefined ? 500 : 400;
   const hint = known?.suggestions[0];
-  const answer: ErrorAnswer = {
+  const answer: ErrorResponse = {
     error: {
       id: known?.code ?? 'OMNIKV_INTERNAL',
       message: reasonOf(error),

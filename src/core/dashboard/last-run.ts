@@ -55,13 +55,13 @@ export function writeLastRun(cluster: Cluster, run: LastRun): void {
 function parse(bytes: Uint8Array): Stored | undefined {
   try {
     const value = JSON.parse(Buffer.from(bytes).toString()) as Partial<Stored> | null;
-    return isWhole(value) ? value : undefined;
+    return isValid(value) ? value : undefined;
   } catch {
     return undefined;
   }
 }
 
-function isWhole(value: Partial<Stored> | null): value is Stored {
+function isValid(value: Partial<Stored> | null): value is Stored {
   const numbers = [value?.port, value?.osPid, value?.startTime];
   const texts = [value?.token, value?.bootId, value?.place];
   return (

@@ -5,13 +5,13 @@ import { OmnikvError } from '../errors.js';
 export function readWords(body: unknown): readonly string[] {
   const words = fieldOf(body, 'words');
   const isFine = Array.isArray(words) && words.every((word) => typeof word === 'string');
-  return isFine ? words : refuse('words', 'a list of texts');
+  return isFine ? words : reject('words', 'a list of texts');
 }
 
 /** Returns the node ids without duplicates. Throws OMNIKV_UNKNOWN_NODE. */
 export function readNodes(body: unknown, known: readonly number[]): readonly number[] {
   const nodes = fieldOf(body, 'nodes');
-  if (!Array.isArray(nodes)) return refuse('nodes', 'a list of numbers');
+  if (!Array.isArray(nodes)) return reject('nodes', 'a list of numbers');
   const unknown: unknown = nodes.find((node: unknown) => !known.some((pid) => pid === node));
   if (unknown === undefined) return [...new Set(nodes as readonly number[])];
   throw new OmnikvError('OMNIKV_UNKNOWN_NODE', `there is no node ${JSON.stringify(unknown)}`);
@@ -19,7 +19,7 @@ export function readNodes(body: unknown, known: readonly number[]): readonly num
 
 export function readCode(body: unknown): string {
   const code = fieldOf(body, 'code');
-  return typeof code === 'string' ? code : refuse('code', 'a text');
+  return typeof code === 'string' ? code : reject('code', 'a text');
 }
 
 function fieldOf(body: unknown, name: string): unknown {
@@ -27,6 +27,6 @@ function fieldOf(body: unknown, name: string): unknown {
   return (body as Readonly<Record<string, unknown>>)[name];
 }
 
-function refuse(name: string, kind: string): never {
+function reject(name: string, kind: string): never {
   throw new OmnikvError('OMNIKV_USAGE', `"${name}" of the request is ${kind}`);
 }

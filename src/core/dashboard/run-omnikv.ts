@@ -7,7 +7,7 @@
 
 import { execa } from 'execa';
 
-import type { CommandEnd } from './deeds.js';
+import type { CommandResult } from './actions.js';
 
 /** Longer than the timeout of any command that a page may run. */
 const TIMEOUT_MS = 120_000;
@@ -23,7 +23,7 @@ export interface RunOptions {
 export async function runOmnikv(
   { entry, directory }: RunOptions,
   words: readonly string[],
-): Promise<CommandEnd> {
+): Promise<CommandResult> {
   const result = await execa(process.execPath, [entry, ...words], {
     cwd: directory,
     env: { NO_COLOR: '1', OMNIKV_DIR: directory },

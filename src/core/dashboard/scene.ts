@@ -23,7 +23,7 @@ export interface Scene {
   readonly events: readonly SceneEvent[];
   readonly writesPerSecond: number;
   /** The running writers. */
-  readonly writers: readonly WriterPicture[];
+  readonly writers: readonly WriterStatus[];
 }
 
 export interface SceneEvent {
@@ -33,7 +33,7 @@ export interface SceneEvent {
 
 export type WriterOutcome = 'done' | 'refused' | 'unknown';
 
-export interface WriterPicture {
+export interface WriterStatus {
   /** The only node to which this writer sends its writes. */
   readonly node: number;
   /** The last 30 outcomes, oldest first. */
@@ -41,7 +41,7 @@ export interface WriterPicture {
 }
 
 /** A command that a page requested, and its result. */
-export interface Deed {
+export interface ActionRecord {
   /** Counts from 1 in each run of the dashboard. */
   readonly id: number;
   readonly atMs: number;
@@ -55,7 +55,7 @@ export interface Deed {
 }
 
 /** `GET /api/run`: the run id from which a page derives its key (see guard.ts). */
-export interface RunAnswer {
+export interface RunResponse {
   readonly run: string;
 }
 
@@ -72,11 +72,11 @@ export interface ScenesAnswer {
   readonly isDemo: boolean;
   readonly scenes: readonly Scene[];
   /** The last 50 actions, oldest first. */
-  readonly deeds: readonly Deed[];
+  readonly deeds: readonly ActionRecord[];
 }
 
 /** `POST /api/deeds` runs a command, and responds with its `ActionRecord` when it has exited. */
-export interface DeedRequest {
+export interface ActionRequest {
   readonly words: readonly string[];
 }
 
@@ -90,11 +90,11 @@ export interface CodeRequest {
   readonly code: string;
 }
 
-export interface TokenAnswer {
+export interface TokenResponse {
   readonly token: string;
 }
 
 /** The body of every response with a status of 400 or above. The ids are those of the CLI. */
-export interface ErrorAnswer {
+export interface ErrorResponse {
   readonly error: { readonly id: string; readonly message: string; readonly hint?: string };
 }

@@ -13,7 +13,7 @@ import { describeEvent } from '../admin/events/describe-events.js';
 import { describeDiagnosis } from '../admin/diagnosis/describe-diagnosis.js';
 import type { Past } from '../admin/events/past-events.js';
 import { diagnose, type Diagnosis } from '../admin/diagnosis/diagnosis.js';
-import type { Scene, WriterPicture } from './scene.js';
+import type { Scene, WriterStatus } from './scene.js';
 
 export interface ScenesOptions {
   /** The Unix time to which the samples' `atMs` is relative. */
@@ -22,21 +22,21 @@ export interface ScenesOptions {
   readonly readPast: () => Past;
 }
 
-export interface Look {
+export interface Sample {
   readonly overview: ClusterOverview;
   /** Milliseconds since the command started. */
   readonly atMs: number;
 }
 
 /** An event with its details and its description. */
-export type ToldEvent = ClusterEvent & { readonly text: string };
+export type DescribedEvent = ClusterEvent & { readonly text: string };
 
-export interface ToldScene extends Scene {
-  readonly events: readonly ToldEvent[];
+export interface DetailedScene extends Scene {
+  readonly events: readonly DescribedEvent[];
 }
 
 /** The write rate is averaged over at least this many samples, and over `RATE_MS`. */
-const RATE_LOOKS = 4;
+const RATE_SAMPLES = 4;
 const RATE_MS = 1_600;
 
 export class Scenes {
@@ -51,13 +51,13 @@ export class Scenes {
     this.#options = options;
   }
 
-  next({ overview: picture, atMs }: Look, writers: readonly WriterPicture[] = []): ToldScene {
+  next({ overview, atMs }: Sample, writers: readonly WriterStatus[] = []): DetailedScene {
     const before = this.#before;
-    this.#before = picture;
+    this.#before = overview;
     this.#seq += 1;
-    const situation = diagnose(picture);
-    const events = before === undefined ? [] : eventsBetween(before, picture);
-    if (situation.kind === 'leads') {
+    const diagnosis = diagnose(overview);
+    const events = before === undefined ? [] : eventsBetween(before, overview);
+    if (diagnosis.kind === 'leads') {
       const isNew = events.some(({ kind }) => kind === 'leaderCame');
       const wasLed = before === undefined || diagnose(before).kind === 'leads';
       events.push(...this.#gapBefore(atMs, { isNew, wasLed }));
@@ -66,11 +66,11 @@ export class Scenes {
     return {
       seq: this.#seq,
       atMs: Math.round(this.#options.startedAtEpochMs + atMs),
-      picture,
-      health: healthOf(situation),
-      sentence: describeDiagnosis(situation),
+      picture: overview,
+      health: healthOf(diagnosis),
+      sentence: describeDiagnosis(diagnosis),
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
-      writesPerSecond: this.#rateWith({ atMs, decidedIdx: picture.decidedIdx }),
+      writesPerSecond: this.#rateWith({ atMs, decidedIdx: overview.decidedIdx }),
       writers,
     };
   }
@@ -78,7 +78,7 @@ export class Scenes {
   #rateWith(sample: { readonly atMs: number; readonly decidedIdx: number }): number {
     const samples = [...this.#samples, sample];
     this.#samples = samples.filter(({ atMs }, at) => {
-      return at >= samples.length - RATE_LOOKS || sample.atMs - atMs <= RATE_MS;
+      return at >= samples.length - RATE_SAMPLES || sample.atMs - atMs <= RATE_MS;
     });
     return decidedPerSecond(this.#samples) ?? 0;
   }
@@ -106,17 +106,17 @@ export class Scenes {
 /**
  * A node that reaches a quorum will take over, so a cluster with such a node is only `changing`.
  */
-function healthOf(situation: Diagnosis): Scene['health'] {
-  switch (situation.kind) {
+function healthOf(diagnosis: Diagnosis): Scene['health'] {
+  switch (diagnosis.kind) {
     case 'leads': {
-      const areRefused = situation.remarks.some(({ kind }) => kind === 'writesRefused');
+      const areRefused = diagnosis.remarks.some(({ kind }) => kind === 'writesRefused');
       return areRefused ? 'unavailable' : 'serving';
     }
     case 'takingOver':
       return 'changing';
     case 'leaderWithoutQuorum':
     case 'noLeader':
-      return situation.candidates.length > 0 ? 'changing' : 'unavailable';
+      return diagnosis.candidates.length > 0 ? 'changing' : 'unavailable';
     case 'tooFewRun':
       return 'unavailable';
     case 'stopped':

@@ -6,7 +6,7 @@
  */
 
 import { parseU64 } from '../client/index.js';
-import type { Deed } from './scene.js';
+import type { ActionRecord } from './scene.js';
 
 export const TEST_FILE_NAME = 'omnikv.test.ts';
 
@@ -14,13 +14,13 @@ export const TEST_FILE_NAME = 'omnikv.test.ts';
 const RECOVERY_TIMEOUT_MS = 120_000;
 
 /** `nodeCount` is the size of the cluster that the test starts. */
-export function testFileOf(deeds: readonly Deed[], nodeCount: number): string {
-  const done = deeds.filter(({ state }) => state === 'done');
+export function testFileOf(actions: readonly ActionRecord[], nodeCount: number): string {
+  const done = actions.filter(({ state }) => state === 'done');
   const firstMs = done[0]?.atMs ?? 0;
-  const steps = done.flatMap((deed) => [
+  const steps = done.flatMap((action) => [
     '',
-    `  await at(${inGroups(deed.atMs - firstMs)});`,
-    `  ${stepOf(deed.words)}`,
+    `  await at(${inGroups(action.atMs - firstMs)});`,
+    `  ${stepOf(action.words)}`,
   ]);
   const lastMs = (done.at(-1)?.atMs ?? 0) - firstMs;
   const needsCommands = steps.some((line) => line.includes('await omnikv('));

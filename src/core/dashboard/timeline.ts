@@ -7,7 +7,7 @@
 
 import type { Scene } from './scene.js';
 
-const WHOLE_MS = 60_000;
+const FULL_DETAIL_MS = 60_000;
 const KEPT_MS = 600_000;
 const MAX_LENGTH = 16 * 1024 * 1024;
 
@@ -36,7 +36,7 @@ export class Timeline {
     const json = JSON.stringify(scene);
     this.#recent.push({ seq, atMs, hasEvent: events.length > 0, json });
     this.#length += json.length;
-    while (isBefore(this.#recent[0], atMs - WHOLE_MS)) this.#thinOut();
+    while (isBefore(this.#recent[0], atMs - FULL_DETAIL_MS)) this.#thinOut();
     while (isBefore(this.#older[0], atMs - KEPT_MS)) this.#forgetOldest();
     while (this.#length > this.#maxLength && this.#recent.length > 1) this.#forgetOldest();
     for (const go of this.#waiting.splice(0)) go();

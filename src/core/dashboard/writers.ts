@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { expectReply, type Client } from '../client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../errors.js';
-import type { WriterOutcome, WriterPicture } from './scene.js';
+import type { WriterOutcome, WriterStatus } from './scene.js';
 
 const PERIOD_MS = 200;
 /** Also limits a writer to `DEADLINE_MS / PERIOD_MS` writes in flight. */
@@ -51,7 +51,7 @@ export class Writers {
     this.#clean();
   }
 
-  get pictures(): readonly WriterPicture[] {
+  get statuses(): readonly WriterStatus[] {
     const writers = [...this.#writers].sort(([a], [b]) => a - b);
     return writers.map(([node, { outcomes }]) => ({ node, outcomes }));
   }
@@ -75,12 +75,12 @@ export class Writers {
   }
 
   /** Stops all writers. Returns the keys that could not be deleted within `timeoutMs`. */
-  async close(patienceMs: number): Promise<readonly string[]> {
+  async close(timeoutMs: number): Promise<readonly string[]> {
     await this.set([]);
     this.#isClosed = true;
     const waited = new AbortController();
-    const patience = sleep(patienceMs, undefined, waited).catch(() => undefined);
-    await Promise.race([this.#cleaning, patience]);
+    const timeout = sleep(timeoutMs, undefined, waited).catch(() => undefined);
+    await Promise.race([this.#cleaning, timeout]);
     waited.abort();
     return [...this.#keys.keys()].map(writerKey);
   }

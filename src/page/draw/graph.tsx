@@ -9,9 +9,9 @@ import type { JSX } from 'preact';
 import type { Scene } from '../state/scene.js';
 import { isSame, type Selection } from '../state/selection.js';
 import { linksCrossed, type PlacedLink, type PlacedNode } from './cut-line.js';
-import { linkLooks, type LinkLook } from './link-look.js';
+import { linkViews, type LinkView } from './link-view.js';
 import { Flow, Line, LinkDrawing } from './link.js';
-import { leaderShown, nodeLooks, type NodeLook } from './node-look.js';
+import { leaderShown, nodeViews, type NodeView } from './node-view.js';
 import { NodeDrawing, Sign } from './node.js';
 import {
   distance,
@@ -28,13 +28,13 @@ export interface GraphProps {
   readonly selected: Selection | undefined;
   readonly focused: Selection | undefined;
   /** The line that the user is drawing to cut links. */
-  readonly knife: readonly [Point, Point] | undefined;
+  readonly cutLine: readonly [Point, Point] | undefined;
 }
 
 /** The positions of nodes and links, used for both drawing and hit testing. */
 export interface GraphLayout extends Places {
-  readonly nodes: readonly (PlacedNode & { readonly look: NodeLook })[];
-  readonly links: readonly (PlacedLink & { readonly look: LinkLook })[];
+  readonly nodes: readonly (PlacedNode & { readonly view: NodeView })[];
+  readonly links: readonly (PlacedLink & { readonly view: LinkView })[];
 }
 
 /** The distance in pixels between a node's outline and its links. */
@@ -45,21 +45,21 @@ const HALF_TEXT = 36;
 const ASIDE = 14;
 
 export function layOut(scene: Scene, field: Field): GraphLayout {
-  const looks = nodeLooks(scene.picture);
-  const places = placeNodes(looks.length, field);
-  const nodes = looks.map((look, at) => ({ pid: look.pid, look, at: places.points[at]! }));
+  const views = nodeViews(scene.picture);
+  const places = placeNodes(views.length, field);
+  const nodes = views.map((view, at) => ({ pid: view.pid, view, at: places.points[at]! }));
   const pointOf = (pid: number) => nodes.find((node) => node.pid === pid)!.at;
-  const links = linkLooks(scene.picture).map((look) => {
-    const { a, b } = look;
-    return { a, b, look, ends: [pointOf(a), pointOf(b)] as const };
+  const links = linkViews(scene.picture).map((view) => {
+    const { a, b } = view;
+    return { a, b, view, ends: [pointOf(a), pointOf(b)] as const };
   });
   return { ...places, nodes, links };
 }
 
 export function Graph(props: GraphProps): JSX.Element {
-  const { scene, field, selected, focused, knife } = props;
+  const { scene, field, selected, focused, cutLine } = props;
   const layout = layOut(scene, field);
-  const marked = knife === undefined ? [] : linksCrossed(...knife, layout.links);
+  const marked = cutLine === undefined ? [] : linksCrossed(...cutLine, layout.links);
   const away = layout.radius + GAP;
   const lowest = Math.max(...layout.nodes.map(({ at }) => at.y));
   return (
@@ -76,7 +76,7 @@ export function Graph(props: GraphProps): JSX.Element {
         return (
           <LinkDrawing
             key={`${link.a}-${link.b}`}
-            look={link.look}
+            view={link.view}
             ends={[towards(a, b, away), towards(b, a, away)]}
             middle={middleOf(textEnd(a, b, away), textEnd(b, a, away))}
             isMarked={marked.includes(link)}
@@ -86,10 +86,10 @@ export function Graph(props: GraphProps): JSX.Element {
         );
       })}
       <Flows scene={scene} layout={layout} />
-      {layout.nodes.map(({ pid, look, at }, index) => (
+      {layout.nodes.map(({ pid, view, at }, index) => (
         <NodeDrawing
           key={pid}
-          look={look}
+          view={view}
           at={at}
           radius={layout.radius}
           isDense={layout.isDense}
@@ -101,7 +101,7 @@ export function Graph(props: GraphProps): JSX.Element {
         />
       ))}
       <Star scene={scene} layout={layout} />
-      {knife !== undefined && <Line class="knife" from={knife[0]} to={knife[1]} />}
+      {cutLine !== undefined && <Line class="cut-line" from={cutLine[0]} to={cutLine[1]} />}
     </svg>
   );
 }
@@ -118,7 +118,7 @@ function textEnd(node: Point, other: Point, away: number): Point {
 /**
  * Returns the position of a link's rate label, or undefined if the graph is too crowded for one.
  */
-function roomOn(from: Point, to: Point, { radius, nodes }: GraphLayout): Point | undefined {
+function rateLabelPoint(from: Point, to: Point, { radius, nodes }: GraphLayout): Point | undefined {
   const [a, b] = [textEnd(from, to, radius + GAP), textEnd(to, from, radius + GAP)];
   return nodes.length <= 5 && distance(a, b) > 80 ? middleOf(a, b) : undefined;
 }
@@ -135,7 +135,7 @@ interface PartProps {
 /** The leader's star is a single element, so that CSS can animate its move to a new leader. */
 function Star({ scene, layout }: PartProps): JSX.Element | null {
   const leader = leaderShown(scene.picture);
-  const node = layout.nodes.find(({ pid, look }) => pid === leader && look.kind === 'leads');
+  const node = layout.nodes.find(({ pid, view }) => pid === leader && view.kind === 'leads');
   if (node === undefined) return null;
   const [x, y] = [node.at.x, node.at.y - layout.radius * 0.48].map((value) => value.toFixed(1));
   return (
@@ -147,23 +147,23 @@ function Star({ scene, layout }: PartProps): JSX.Element | null {
 
 /** Animates the replication from the leader to each follower with a working link. */
 function Flows({ scene, layout }: PartProps): JSX.Element {
-  const { picture, writesPerSecond } = scene;
-  const leader = layout.nodes.find(({ pid }) => pid === picture.leader);
-  const takers = layout.nodes.flatMap(({ pid, at }) => {
-    const link = picture.links.find(({ from, to }) => from === picture.leader && to === pid);
+  const { picture: overview, writesPerSecond } = scene;
+  const leader = layout.nodes.find(({ pid }) => pid === overview.leader);
+  const followers = layout.nodes.flatMap(({ pid, at }) => {
+    const link = overview.links.find(({ from, to }) => from === overview.leader && to === pid);
     if (link?.state !== 'works' && link?.state !== 'faulty') return [];
     return [{ pid, at, isPlain: link.state === 'works' }];
   });
   return (
     <>
       {leader !== undefined &&
-        takers.map(({ pid, at, isPlain }) => (
+        followers.map(({ pid, at, isPlain }) => (
           <Flow
             key={`flow-${pid}`}
             from={towards(leader.at, at, layout.radius + GAP)}
             to={towards(at, leader.at, layout.radius + GAP)}
             writesPerSecond={writesPerSecond}
-            room={isPlain ? roomOn(leader.at, at, layout) : undefined}
+            labelAt={isPlain ? rateLabelPoint(leader.at, at, layout) : undefined}
           />
         ))}
     </>

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 
 import type { Scene } from '../state/scene.js';
-import { asSentence } from './words.js';
+import { asSentence } from './format.js';
 
 /** `away` means that the dashboard server is unreachable or rejects this page. */
 export type PageHealth = Scene['health'] | 'away';

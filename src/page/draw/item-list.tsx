@@ -7,11 +7,11 @@ import type { JSX } from 'preact';
 
 import type { ClusterOverview } from '../state/scene.js';
 import { isSame, nameOf, type Selection } from '../state/selection.js';
-import { describeLink, linkLooks } from './link-look.js';
-import { describeNode, nodeLooks } from './node-look.js';
+import { describeLink, linkViews } from './link-view.js';
+import { describeNode, nodeViews } from './node-view.js';
 
 export interface ItemListProps {
-  readonly picture: ClusterOverview;
+  readonly overview: ClusterOverview;
   readonly selected: Selection | undefined;
   readonly onFocus: (item: Selection | undefined) => void;
   readonly onOpen: (item: Selection) => void;
@@ -22,14 +22,17 @@ interface Item {
   readonly label: string;
 }
 
-export function itemsOf(picture: ClusterOverview): readonly Item[] {
+export function itemsOf(overview: ClusterOverview): readonly Item[] {
   return [
-    ...nodeLooks(picture).map((look) => {
-      return { self: { kind: 'node', pid: look.pid }, label: describeNode(picture, look) } as const;
+    ...nodeViews(overview).map((view) => {
+      return {
+        self: { kind: 'node', pid: view.pid },
+        label: describeNode(overview, view),
+      } as const;
     }),
-    ...linkLooks(picture).map((look) => {
-      const { a, b } = look;
-      return { self: { kind: 'link', a, b }, label: describeLink(look) } as const;
+    ...linkViews(overview).map((view) => {
+      const { a, b } = view;
+      return { self: { kind: 'link', a, b }, label: describeLink(view) } as const;
     }),
   ];
 }
@@ -43,8 +46,8 @@ const STEPS: Readonly<Record<string, number>> = {
   End: Number.POSITIVE_INFINITY,
 };
 
-export function ItemList({ picture, selected, onFocus, onOpen }: ItemListProps): JSX.Element {
-  const items = itemsOf(picture);
+export function ItemList({ overview, selected, onFocus, onOpen }: ItemListProps): JSX.Element {
+  const items = itemsOf(overview);
   const current = Math.max(
     items.findIndex(({ self }) => isSame(self, selected)),
     0,

@@ -2,12 +2,12 @@
 
 import type { JSX } from 'preact';
 
-import type { LinkLook } from './link-look.js';
+import type { LinkView } from './link-view.js';
 import { towards, type Point } from './place-nodes.js';
-import { countText } from './words.js';
+import { countText } from './format.js';
 
 export interface LinkProps {
-  readonly look: LinkLook;
+  readonly view: LinkView;
   /** The end points at node `a` and at node `b`. */
   readonly ends: readonly [Point, Point];
   /** The middle of the part that no node label covers. Marks and fault labels are drawn here. */
@@ -19,10 +19,10 @@ export interface LinkProps {
 }
 
 export function LinkDrawing(props: LinkProps): JSX.Element {
-  const { look, ends, isMarked, isSelected, isFocused } = props;
-  const classes = ['link', look.kind, isMarked ? 'marked' : ''].filter((name) => name !== '');
+  const { view, ends, isMarked, isSelected, isFocused } = props;
+  const classes = ['link', view.kind, isMarked ? 'marked' : ''].filter((name) => name !== '');
   return (
-    <g class={classes.join(' ')} data-link={`${look.a}-${look.b}`}>
+    <g class={classes.join(' ')} data-link={`${view.a}-${view.b}`}>
       {(isSelected || isFocused) && (
         <Line class={isFocused ? 'glow focus' : 'glow'} from={ends[0]} to={ends[1]} />
       )}
@@ -31,8 +31,8 @@ export function LinkDrawing(props: LinkProps): JSX.Element {
   );
 }
 
-function LinkBody({ look, ends: [a, b], middle }: LinkProps): JSX.Element {
-  switch (look.kind) {
+function LinkBody({ view, ends: [a, b], middle }: LinkProps): JSX.Element {
+  switch (view.kind) {
     case 'works':
     case 'off':
       return <Line from={a} to={b} />;
@@ -40,7 +40,7 @@ function LinkBody({ look, ends: [a, b], middle }: LinkProps): JSX.Element {
       return (
         <>
           <Line from={a} to={b} />
-          <Chip at={middle} text={look.chip ?? ''} />
+          <Chip at={middle} text={view.chip ?? ''} />
         </>
       );
     case 'cut':
@@ -52,7 +52,7 @@ function LinkBody({ look, ends: [a, b], middle }: LinkProps): JSX.Element {
         </>
       );
     case 'oneWay': {
-      const [from, to] = look.arrivesAt === look.a ? [b, a] : [a, b];
+      const [from, to] = view.arrivesAt === view.a ? [b, a] : [a, b];
       const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI;
       return (
         <>
@@ -99,7 +99,7 @@ interface FlowProps {
   readonly to: Point;
   readonly writesPerSecond: number;
   /** The position of the rate label, or undefined if there is no space for it. */
-  readonly room: Point | undefined;
+  readonly labelAt: Point | undefined;
 }
 
 /**
@@ -107,14 +107,14 @@ interface FlowProps {
  * reduced motion, page.css shows the rate as a number instead. `pathLength` is fixed so that a dot
  * takes the same time on every link.
  */
-export function Flow({ from, to, writesPerSecond, room }: FlowProps): JSX.Element | null {
+export function Flow({ from, to, writesPerSecond, labelAt }: FlowProps): JSX.Element | null {
   if (writesPerSecond < 0.5) return null;
   const dots = Math.min(Math.max(1 + Math.floor(Math.log10(writesPerSecond)), 1), 4);
   return (
     <>
       <Line class={`flow dots-${dots}`} from={from} to={to} pathLength={60} />
-      {room !== undefined && (
-        <text class="rate" transform={at(room)} y="4">
+      {labelAt !== undefined && (
+        <text class="rate" transform={at(labelAt)} y="4">
           {`${countText(writesPerSecond)}/s`}
         </text>
       )}

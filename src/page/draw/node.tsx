@@ -2,11 +2,11 @@
 
 import type { JSX } from 'preact';
 
-import type { NodeKind, NodeLook } from './node-look.js';
+import type { NodeKind, NodeView } from './node-view.js';
 import type { Point } from './place-nodes.js';
 
 export interface NodeProps {
-  readonly look: NodeLook;
+  readonly view: NodeView;
   readonly at: Point;
   readonly radius: number;
   readonly isDense: boolean;
@@ -24,21 +24,21 @@ export interface NodeProps {
 const SMALL = 26;
 
 export function NodeDrawing(props: NodeProps): JSX.Element {
-  const { look, at, radius, isSelected, isFocused } = props;
-  const classes = ['node', look.kind, look.hasQuorum ? 'quorate' : '', isSelected ? 'chosen' : ''];
+  const { view, at, radius, isSelected, isFocused } = props;
+  const classes = ['node', view.kind, view.hasQuorum ? 'quorate' : '', isSelected ? 'chosen' : ''];
   return (
     <g
       class={classes.filter((name) => name !== '').join(' ')}
-      data-node={look.pid}
+      data-node={view.pid}
       transform={`translate(${at.x.toFixed(1)} ${at.y.toFixed(1)})`}
     >
       {isSelected && <circle class="glow" r={radius + 12} />}
-      {look.kind === 'connected' && <circle class="halo" r={radius + 6} />}
+      {view.kind === 'connected' && <circle class="halo" r={radius + 6} />}
       <circle class="body" r={radius} />
-      {isFocused && <circle class="focus" r={radius + (look.kind === 'connected' ? 10 : 5)} />}
-      {look.kind !== 'leads' && <Sign kind={look.kind} y={-radius * 0.48} />}
+      {isFocused && <circle class="focus" r={radius + (view.kind === 'connected' ? 10 : 5)} />}
+      {view.kind !== 'leads' && <Sign kind={view.kind} y={-radius * 0.48} />}
       <text class={radius < SMALL ? 'pid small' : 'pid'} y={radius * 0.42}>
-        {look.pid}
+        {view.pid}
       </text>
       <NodeText {...props} />
     </g>
@@ -46,20 +46,20 @@ export function NodeDrawing(props: NodeProps): JSX.Element {
 }
 
 /** The widths assume about 8 pixels per character for the label, and 7 for the note. */
-function NodeText({ look, at, radius, isDense, isTop, width, aside }: NodeProps): JSX.Element {
-  const lines = isDense || look.note === '' ? 1 : 2;
-  const half = Math.max(look.label.length * 4, lines === 2 ? look.note.length * 3.5 : 0) + 6;
+function NodeText({ view, at, radius, isDense, isTop, width, aside }: NodeProps): JSX.Element {
+  const lines = isDense || view.note === '' ? 1 : 2;
+  const half = Math.max(view.label.length * 4, lines === 2 ? view.note.length * 3.5 : 0) + 6;
   const away = Math.sign(at.x - width / 2) * aside;
   const x = Math.round(Math.max(Math.min(at.x + away, width - half), half) - at.x);
   const first = isTop ? -radius - 16 - (lines - 1) * 17 : radius + 25;
   return (
     <>
       <text class="what" x={x} y={first}>
-        {look.label}
+        {view.label}
       </text>
       {lines === 2 && (
         <text class="note" x={x} y={first + 17}>
-          {look.note}
+          {view.note}
         </text>
       )}
     </>

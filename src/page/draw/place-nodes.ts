@@ -48,8 +48,8 @@ export function placeNodes(count: number, field: Field): Places {
   const top = Math.min(...units.map(({ y }) => y));
   const height = Math.max(...units.map(({ y }) => y)) - top;
   const reach = Math.max(...units.map(({ x }) => x));
-  const roomY = (field.height - 2 * (largest + LABEL)) / Math.max(height, 0.1);
-  const radiusY = Math.max(Math.min(roomY, HIGHEST), 40);
+  const maxRadiusY = (field.height - 2 * (largest + LABEL)) / Math.max(height, 0.1);
+  const radiusY = Math.max(Math.min(maxRadiusY, HIGHEST), 40);
   const radiusX = Math.max(Math.min(radiusY * STRETCH, (middle.x - largest - ASIDE) / reach), 40);
   const centre = middle.y - radiusY * (top + height / 2);
   const points = units.map(({ x, y }) => ({ x: middle.x + x * radiusX, y: centre + y * radiusY }));

@@ -11,12 +11,12 @@ import type {
 } from '../state/scene.js';
 import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
-import { faultText } from './link-look.js';
-import { nodeLooks } from './node-look.js';
-import { bytesText, countText } from './words.js';
+import { faultText } from './link-view.js';
+import { nodeViews } from './node-view.js';
+import { bytesText, countText } from './format.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
-  readonly picture: ClusterOverview;
+  readonly overview: ClusterOverview;
   readonly selected: Selection;
   /** Shown below the buttons if a node is selected. */
   readonly children?: ComponentChildren;
@@ -25,35 +25,35 @@ export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
 type Fact = readonly [name: string, value: string];
 
 export function SelectionCard(props: SelectionCardProps): JSX.Element {
-  const { picture, selected, canAct, onAct, children } = props;
+  const { overview, selected, canAct, onAct, children } = props;
   const isNode = selected.kind === 'node';
   return (
     <section class="card selection" aria-labelledby="chosen">
       <h2 id="chosen">{isNode ? `Node ${selected.pid}` : `Link ${selected.a}-${selected.b}`}</h2>
       <dl>
-        {factsOf(picture, selected).map(([name, value]) => (
+        {factsOf(overview, selected).map(([name, value]) => (
           <div key={name}>
             <dt>{name}</dt>
             <dd>{value}</dd>
           </div>
         ))}
       </dl>
-      <ActionButtons actions={actionsOn(picture, selected)} canAct={canAct} onAct={onAct} />
+      <ActionButtons actions={actionsOn(overview, selected)} canAct={canAct} onAct={onAct} />
       {isNode && children}
     </section>
   );
 }
 
-function factsOf(picture: ClusterOverview, selected: Selection): readonly Fact[] {
+function factsOf(overview: ClusterOverview, selected: Selection): readonly Fact[] {
   if (selected.kind === 'link') {
-    return picture.links
+    return overview.links
       .filter(({ from, to }) => [from, to].every((pid) => pid === selected.a || pid === selected.b))
       .map((link) => [`${link.from} → ${link.to}`, linkState(link)]);
   }
-  const node = picture.nodes.find(({ pid }) => pid === selected.pid);
-  if (node !== undefined) return nodeFacts(picture, node);
-  const outsider = picture.outsiders.find(({ pid }) => pid === selected.pid);
-  return outsider === undefined ? [] : outsiderFacts(outsider);
+  const node = overview.nodes.find(({ pid }) => pid === selected.pid);
+  if (node !== undefined) return nodeFacts(overview, node);
+  const nonMember = overview.outsiders.find(({ pid }) => pid === selected.pid);
+  return nonMember === undefined ? [] : nonMemberFacts(nonMember);
 }
 
 function linkState({ state, fault, areEndsUp }: LinkOverview): string {
@@ -76,19 +76,19 @@ function allFaults(fault: NonNullable<LinkOverview['fault']>): readonly string[]
   return parts.length > 0 ? parts : [faultText(fault)];
 }
 
-function nodeFacts(picture: ClusterOverview, node: NodeOverview): readonly Fact[] {
+function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact[] {
   const { pid, state, reaches, ballot, decidedIdx, lag = 0, disk } = node;
-  const look = nodeLooks(picture).find((candidate) => candidate.pid === pid);
-  const reach = `reaches ${reaches.length + 1} of ${picture.nodes.length}`;
+  const view = nodeViews(overview).find((candidate) => candidate.pid === pid);
+  const reach = `reaches ${reaches.length + 1} of ${overview.nodes.length}`;
   const behind = lag > 0 ? `, ${countText(lag)} behind` : '';
   const unknown = 'not known';
   return [
-    ['state', node.isAnswering ? `${state}, ${reach}` : (look?.label ?? state)],
+    ['state', node.isAnswering ? `${state}, ${reach}` : (view?.label ?? state)],
     [
       'role',
       ballot === undefined
         ? unknown
-        : `${look?.label.replace(', no quorum', '') ?? ''} in ballot ${ballot.n}`,
+        : `${view?.label.replace(', no quorum', '') ?? ''} in ballot ${ballot.n}`,
     ],
     ['decided', decidedIdx === undefined ? unknown : `${countText(decidedIdx)}${behind}`],
     ['disk', disk === undefined ? unknown : diskText(node.isDiskFull, disk.freeBytes)],
@@ -99,7 +99,7 @@ function diskText(isFull: boolean, freeBytes: number): string {
   return isFull ? `nearly full, ${bytesText(freeBytes)} free` : `${bytesText(freeBytes)} free`;
 }
 
-function outsiderFacts({ state, standing, decidedIdx, lag }: NonMemberOverview): readonly Fact[] {
+function nonMemberFacts({ state, standing, decidedIdx, lag }: NonMemberOverview): readonly Fact[] {
   return [
     ['state', state],
     ['role', standing === 'joining' ? 'learns, has no vote yet' : 'removed, has no vote'],

@@ -7,8 +7,14 @@
 import type { JSX } from 'preact';
 
 import type { Scene } from '../state/scene.js';
-import { curveOf, happeningsOf, reignsOf, spanOf, type Reign } from './reigns.js';
-import { asSentence, countText, timeText } from './words.js';
+import {
+  curveOf,
+  eventsOf,
+  leadershipPeriodsOf,
+  spanOf,
+  type LeadershipPeriod,
+} from './timeline-data.js';
+import { asSentence, countText, timeText } from './format.js';
 
 export interface TimeLineProps {
   readonly scenes: readonly Scene[];
@@ -18,7 +24,7 @@ export interface TimeLineProps {
   /** The width of the plot in pixels. */
   readonly width: number;
   /** Shows the scene at this time. Undefined returns to the live view. */
-  readonly onLook: (atMs: number | undefined) => void;
+  readonly onSeek: (atMs: number | undefined) => void;
 }
 
 const HEIGHT = 52;
@@ -26,11 +32,11 @@ const HEIGHT = 52;
 const INSET = 8;
 
 export function TimeLine(props: TimeLineProps): JSX.Element {
-  const { scenes, shown, isLive, onLook } = props;
+  const { scenes, shown, isLive, onSeek } = props;
   const { fromMs, toMs } = spanOf(scenes);
-  const reason = happeningsOf(scenes).findLast(({ atMs }) => atMs <= shown.atMs);
+  const reason = eventsOf(scenes).findLast(({ atMs }) => atMs <= shown.atMs);
   const seconds = Math.round((toMs - fromMs) / 1_000);
-  const look = (value: number) => onLook(value >= seconds ? undefined : fromMs + value * 1_000);
+  const seek = (value: number) => onSeek(value >= seconds ? undefined : fromMs + value * 1_000);
   return (
     <section class="card time-line" aria-label="Time line">
       <p class="reason">
@@ -54,14 +60,14 @@ export function TimeLine(props: TimeLineProps): JSX.Element {
           value={isLive ? seconds : Math.round((shown.atMs - fromMs) / 1_000)}
           aria-label="Look back"
           aria-valuetext={isLive ? 'now' : timeText(shown.atMs)}
-          onInput={(event) => look(Number(event.currentTarget.value))}
+          onInput={(event) => seek(Number(event.currentTarget.value))}
         />
       </div>
       <button
         type="button"
         class={isLive ? 'live' : 'live primary'}
         disabled={isLive}
-        onClick={() => onLook(undefined)}
+        onClick={() => onSeek(undefined)}
       >
         Live
       </button>
@@ -94,18 +100,18 @@ function Plot({ scenes, shown, isLive, width }: TimeLineProps): JSX.Element {
           </g>
         );
       })}
-      {happeningsOf(scenes).map(({ atMs, text }) => (
+      {eventsOf(scenes).map(({ atMs, text }) => (
         <path key={atMs} class="mark" d={`M${tenth(xOf(atMs))} 0v6`}>
           <title>{`${timeText(atMs)} ${text}`}</title>
         </path>
       ))}
-      {reignsOf(scenes).map((reign) => (
+      {leadershipPeriodsOf(scenes).map((period) => (
         <Band
-          key={reign.fromMs}
-          reign={reign}
-          from={xOf(reign.fromMs)}
-          to={xOf(reign.toMs)}
-          isShown={reign.leader === shown.picture.leader}
+          key={period.fromMs}
+          period={period}
+          from={xOf(period.fromMs)}
+          to={xOf(period.toMs)}
+          isShown={period.leader === shown.picture.leader}
         />
       ))}
       {!isLive && <path class="now" d={`M${now} 0V${HEIGHT + 24}`} />}
@@ -114,7 +120,7 @@ function Plot({ scenes, shown, isLive, width }: TimeLineProps): JSX.Element {
 }
 
 interface BandProps {
-  readonly reign: Reign;
+  readonly period: LeadershipPeriod;
   readonly from: number;
   readonly to: number;
   /** The band's node is the leader in the scene that the page shows. */
@@ -122,7 +128,7 @@ interface BandProps {
 }
 
 /** Uses the longest label that fits, assuming about 7 pixels per character. */
-function Band({ reign: { leader }, from, to, isShown }: BandProps): JSX.Element {
+function Band({ period: { leader }, from, to, isShown }: BandProps): JSX.Element {
   const width = Math.max(to - from - 2, 1);
   const texts = leader === undefined ? ['no leader'] : [`node ${leader} leads`, String(leader)];
   const text = texts.find((candidate) => candidate.length * 7 + 14 <= width);

@@ -5,7 +5,7 @@
  * terminal does not have to press the button too.
  */
 
-import { leaderShown } from './node-look.js';
+import { leaderShown } from './node-view.js';
 import type { ClusterOverview, Scene } from '../state/scene.js';
 
 export interface TourStep {
@@ -25,13 +25,13 @@ export function tourStep(number: number, before: ClusterOverview, scene: Scene):
   return [crash, cut, loseQuorum, heal][number - 1]!(before, scene);
 }
 
-function crash(before: ClusterOverview, { picture, health }: Scene): TourStep {
+function crash(before: ClusterOverview, { picture: overview, health }: Scene): TourStep {
   const old = leaderShown(before) ?? 1;
-  const isDone = health === 'serving' && picture.leader !== old;
+  const isDone = health === 'serving' && overview.leader !== old;
   return {
     title: 'Kill the leader',
     text: isDone
-      ? `Node ${picture.leader} leads now. Nothing that was acknowledged is lost, and the writers go on.`
+      ? `Node ${overview.leader} leads now. Nothing that was acknowledged is lost, and the writers go on.`
       : `Five processes keep the same data, and all writes go through node ${old}, the one with the star. Kill it, and watch the others choose.`,
     isDone,
     label: `Crash node ${old}`,
@@ -39,13 +39,13 @@ function crash(before: ClusterOverview, { picture, health }: Scene): TourStep {
   };
 }
 
-function cut(before: ClusterOverview, { picture, writers, health }: Scene): TourStep {
+function cut(before: ClusterOverview, { picture: overview, writers, health }: Scene): TourStep {
   const leader = leaderShown(before) ?? 1;
   const followers = before.nodes.filter(({ pid, state }) => pid !== leader && state === 'running');
   const written = followers.find(({ pid }) => writers.some(({ node }) => node === pid));
   const far = (written ?? followers[0])?.pid ?? leader;
   const link = `${Math.min(leader, far)}-${Math.max(leader, far)}`;
-  const isCut = picture.links.some(({ fault }) => fault?.isCut === true);
+  const isCut = overview.links.some(({ fault }) => fault?.isCut === true);
   const isDone = isCut && health === 'serving';
   return {
     title: 'Cut a cable',
@@ -58,13 +58,13 @@ function cut(before: ClusterOverview, { picture, writers, health }: Scene): Tour
   };
 }
 
-function loseQuorum(before: ClusterOverview, { picture, health }: Scene): TourStep {
+function loseQuorum(before: ClusterOverview, { picture: overview, health }: Scene): TourStep {
   const old = leaderShown(before);
-  const isDone = health === 'serving' && picture.leader !== old;
+  const isDone = health === 'serving' && overview.leader !== old;
   return {
     title: 'Take away the majority',
     text: isDone
-      ? `Node ${picture.leader} is the only one that still reaches a majority, so it leads. One such node is enough.`
+      ? `Node ${overview.leader} is the only one that still reaches a majority, so it leads. One such node is enough.`
       : 'The killed node comes back, and then nearly all links go: only one node still hears a majority, and it is not the leader. Watch it take over.',
     isDone,
     label: 'Lose the quorum',
@@ -72,10 +72,10 @@ function loseQuorum(before: ClusterOverview, { picture, health }: Scene): TourSt
   };
 }
 
-function heal(_before: ClusterOverview, { picture, health }: Scene): TourStep {
+function heal(_before: ClusterOverview, { picture: overview, health }: Scene): TourStep {
   const isWhole =
-    picture.nodes.every(({ state }) => state === 'running') &&
-    picture.links.every(({ fault }) => fault === undefined);
+    overview.nodes.every(({ state }) => state === 'running') &&
+    overview.links.every(({ fault }) => fault === undefined);
   const isDone = isWhole && health === 'serving';
   return {
     title: 'Put it right',

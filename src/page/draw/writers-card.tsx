@@ -6,10 +6,10 @@
 
 import type { JSX } from 'preact';
 
-import type { WriterOutcome, WriterPicture } from '../state/scene.js';
+import type { WriterOutcome, WriterStatus } from '../state/scene.js';
 
 export interface WritersCardProps {
-  readonly writers: readonly WriterPicture[];
+  readonly writers: readonly WriterStatus[];
   /** The nodes chosen for the writers, running or not: two, or one in a single-node cluster. */
   readonly places: readonly number[];
   readonly pids: readonly number[];

@@ -19,8 +19,8 @@ export interface Action {
 }
 
 /** The Heal button is always shown, and is highlighted while a link has a fault. */
-export function healing(picture: ClusterOverview): Action {
-  const isBroken = picture.links.some(({ fault }) => fault !== undefined);
+export function healing(overview: ClusterOverview): Action {
+  const isBroken = overview.links.some(({ fault }) => fault !== undefined);
   const tone = isBroken ? 'primary' : 'plain';
   return { key: 'h', label: 'Heal', words: ['heal'], tone };
 }
@@ -35,22 +35,22 @@ const SCENARIOS = [
 const START: Action = { key: undefined, label: 'Start', words: ['start'], tone: 'primary' };
 
 /** A partial partition needs at least three nodes. */
-export function scenarios(picture: ClusterOverview): readonly Action[] {
-  if (picture.nodes.every(({ state }) => state === 'down')) return [START];
-  const isPossible = picture.nodes.length >= 3;
+export function scenarios(overview: ClusterOverview): readonly Action[] {
+  if (overview.nodes.every(({ state }) => state === 'down')) return [START];
+  const isPossible = overview.nodes.length >= 3;
   return SCENARIOS.map(({ label, name }) => {
     const words = isPossible ? ['scenario', name] : undefined;
     return { key: undefined, label, words, tone: 'plain' };
   });
 }
 
-export function actionsOn(picture: ClusterOverview, selection: Selection): readonly Action[] {
+export function actionsOn(overview: ClusterOverview, selection: Selection): readonly Action[] {
   if (selection.kind === 'link') return linkActions(selection);
   const { pid } = selection;
-  const node = picture.nodes.find((candidate) => candidate.pid === pid);
-  const outsider = picture.outsiders.find((candidate) => candidate.pid === pid);
-  const state = node?.state ?? outsider?.state ?? 'down';
-  return [...processActions(pid, state), ...memberActions(pid, node, picture.nodes.length)];
+  const node = overview.nodes.find((candidate) => candidate.pid === pid);
+  const nonMember = overview.outsiders.find((candidate) => candidate.pid === pid);
+  const state = node?.state ?? nonMember?.state ?? 'down';
+  return [...processActions(pid, state), ...memberActions(pid, node, overview.nodes.length)];
 }
 
 function processActions(pid: number, state: NodeOverview['state']): readonly Action[] {

@@ -3,13 +3,13 @@
 import type { Scene } from '../../core/dashboard/scene.js';
 
 export type {
-  Deed,
-  ErrorAnswer,
+  ActionRecord,
+  ErrorResponse,
   Scene,
   SceneEvent,
   ScenesAnswer,
   WriterOutcome,
-  WriterPicture,
+  WriterStatus,
 } from '../../core/dashboard/scene.js';
 
 export type ClusterOverview = Scene['picture'];

@@ -5,7 +5,7 @@
 import { h } from 'preact';
 import { describe, expect, it } from 'vitest';
 
-import { describeLink, linkLooks } from '../../../src/page/draw/link-look.js';
+import { describeLink, linkViews } from '../../../src/page/draw/link-view.js';
 import { LinkDrawing } from '../../../src/page/draw/link.js';
 import type { Lab } from '../../support/lab-status.js';
 import { sceneOf } from '../../support/made-up-scenes.js';
@@ -13,8 +13,8 @@ import { markupOf, textOf } from '../../support/markup.js';
 
 const THREE: Lab = { nodes: 3, leader: 1 };
 
-function lookOf(lab: Lab) {
-  return linkLooks(sceneOf(lab).picture).find(({ a, b }) => a === 1 && b === 3)!;
+function viewOf(lab: Lab) {
+  return linkViews(sceneOf(lab).picture).find(({ a, b }) => a === 1 && b === 3)!;
 }
 
 /** What stands on it from node 1 at the left to node 3 at the right. */
@@ -24,7 +24,7 @@ function drawn(lab: Lab): readonly string[] {
     { x: 0, y: 0 },
     { x: 100, y: 0 },
   ] as const;
-  const link = h(LinkDrawing, { look: lookOf(lab), ends, middle: { x: 50, y: 0 }, ...props });
+  const link = h(LinkDrawing, { view: viewOf(lab), ends, middle: { x: 50, y: 0 }, ...props });
   const parts = markupOf(link).matchAll(
     /<line (?:class="(\w+)" )?x1="([\d.]+)" y1="0.0" x2="([\d.]+)"|class="(cross|arrow|chip)"(?: transform="[^"]*(rotate\([\d.]+\)))?/g,
   );
@@ -78,15 +78,15 @@ describe('a link', () => {
     ],
   ])('%s', (_, lab, expected, said) => {
     expect(drawn(lab)).toEqual(expected);
-    expect(describeLink(lookOf(lab))).toBe(said);
+    expect(describeLink(viewOf(lab))).toBe(said);
   });
 
   it('without a connection is faint, and does not look as if it worked', () => {
-    expect(lookOf({ ...THREE, down: [3] }).kind).toBe('off');
-    expect(lookOf(THREE).kind).toBe('works');
+    expect(viewOf({ ...THREE, down: [3] }).kind).toBe('off');
+    expect(viewOf(THREE).kind).toBe('works');
   });
 
   it('of a paused node still shows that it is cut: it will be when the node runs again', () => {
-    expect(lookOf({ ...THREE, paused: [3], cut: ['1-3'] }).kind).toBe('cut');
+    expect(viewOf({ ...THREE, paused: [3], cut: ['1-3'] }).kind).toBe('cut');
   });
 });

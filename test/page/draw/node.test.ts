@@ -6,7 +6,7 @@ import { h } from 'preact';
 import { describe, expect, it, test } from 'vitest';
 
 import { Graph } from '../../../src/page/draw/graph.js';
-import { describeNode, leaderShown, nodeLooks } from '../../../src/page/draw/node-look.js';
+import { describeNode, leaderShown, nodeViews } from '../../../src/page/draw/node-view.js';
 import type { Lab } from '../../support/lab-status.js';
 import { sceneOf } from '../../support/made-up-scenes.js';
 import { markupOf, textOf } from '../../support/markup.js';
@@ -16,7 +16,7 @@ const FIVE: Lab = { nodes: 5, leader: 1 };
 
 function drawn(lab: Lab, pid: number): string {
   const scene = sceneOf(lab);
-  const nothing = { selected: undefined, focused: undefined, knife: undefined };
+  const nothing = { selected: undefined, focused: undefined, cutLine: undefined };
   const markup = markupOf(h(Graph, { scene, field: FIELD, ...nothing }));
   const [, node = ''] = markup.split(`data-node="${pid}"`);
   const before = markup.slice(0, markup.indexOf(`data-node="${pid}"`));
@@ -95,8 +95,8 @@ describe('a node', () => {
       learned: 0.415,
     } as const;
     const removed = { ...joining, pid: 7, state: 'down', standing: 'removed' } as const;
-    const looks = nodeLooks({ ...picture, outsiders: [joining, removed] }).slice(5);
-    expect(looks.map(({ pid, kind, label, note }) => [pid, kind, label, note])).toEqual([
+    const views = nodeViews({ ...picture, outsiders: [joining, removed] }).slice(5);
+    expect(views.map(({ pid, kind, label, note }) => [pid, kind, label, note])).toEqual([
       [6, 'outside', 'joins', 'has 41 %'],
       [7, 'outside', 'removed', 'down'],
     ]);
@@ -104,7 +104,7 @@ describe('a node', () => {
 
   it('is told to who does not see it', () => {
     const { picture } = sceneOf({ ...FIVE, down: [5], cut: ['3-4'] });
-    expect(nodeLooks(picture).map((look) => describeNode(picture, look))).toEqual([
+    expect(nodeViews(picture).map((view) => describeNode(picture, view))).toEqual([
       'node 1, leads, reaches 4 of 5',
       'node 2, follows 1, reaches 4 of 5',
       'node 3, follows 1, reaches 3 of 5',
@@ -116,7 +116,7 @@ describe('a node', () => {
 
 it('nobody wears the star in a cluster that does not run', () => {
   const scene = sceneOf({ nodes: 3, down: [1, 2, 3] });
-  const props = { selected: undefined, focused: undefined, knife: undefined };
+  const props = { selected: undefined, focused: undefined, cutLine: undefined };
   const graph = h(Graph, { scene, field: FIELD, ...props });
   expect(markupOf(graph)).not.toContain('star');
   expect(textOf(graph)).toEqual(['1', 'down', '2', 'down', '3', 'down']);

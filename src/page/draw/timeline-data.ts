@@ -2,14 +2,14 @@
 
 import type { Scene } from '../state/scene.js';
 
-export interface Reign {
+export interface LeadershipPeriod {
   /** Undefined for a period without a leader. */
   readonly leader: number | undefined;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-export interface Happening {
+export interface TimelineEvent {
   readonly atMs: number;
   readonly text: string;
 }
@@ -29,23 +29,23 @@ export function spanOf(scenes: readonly Scene[]): Span {
   return { fromMs: Math.min(scenes[0]?.atMs ?? toMs, toMs - SHORTEST_MS), toMs };
 }
 
-export function reignsOf(scenes: readonly Scene[]): readonly Reign[] {
-  const reigns: Reign[] = [];
+export function leadershipPeriodsOf(scenes: readonly Scene[]): readonly LeadershipPeriod[] {
+  const periods: LeadershipPeriod[] = [];
   let before: Scene | undefined;
   for (const scene of scenes) {
-    const { atMs, picture } = scene;
-    const last = reigns.at(-1);
+    const { atMs, picture: overview } = scene;
+    const last = periods.at(-1);
     const isAway = before !== undefined && atMs - before.atMs > AWAY_MS;
-    if (last !== undefined && !isAway) reigns[reigns.length - 1] = { ...last, toMs: atMs };
-    if (last === undefined || isAway || last.leader !== picture.leader) {
-      reigns.push({ leader: picture.leader, fromMs: atMs, toMs: atMs });
+    if (last !== undefined && !isAway) periods[periods.length - 1] = { ...last, toMs: atMs };
+    if (last === undefined || isAway || last.leader !== overview.leader) {
+      periods.push({ leader: overview.leader, fromMs: atMs, toMs: atMs });
     }
     before = scene;
   }
-  return reigns;
+  return periods;
 }
 
-export function happeningsOf(scenes: readonly Scene[]): readonly Happening[] {
+export function eventsOf(scenes: readonly Scene[]): readonly TimelineEvent[] {
   return scenes.flatMap(({ atMs, events }) => {
     return events.length === 0 ? [] : [{ atMs, text: events.map(({ text }) => text).join('; ') }];
   });

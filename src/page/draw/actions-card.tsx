@@ -2,53 +2,64 @@
 
 import type { JSX } from 'preact';
 
-import type { Deed } from '../state/scene.js';
-import { timeText } from './words.js';
+import type { ActionRecord } from '../state/scene.js';
+import { timeText } from './format.js';
 
-export interface DeedsCardProps {
-  readonly deeds: readonly Deed[];
+export interface ActionsCardProps {
+  readonly actions: readonly ActionRecord[];
   /** The id of the action that was copied last. */
   readonly copied: number | undefined;
   readonly canSave: boolean;
-  readonly onCopy: (deed: Deed) => void;
+  readonly onCopy: (action: ActionRecord) => void;
   readonly onSave: () => void;
 }
 
-export function DeedsCard({ deeds, copied, canSave, onCopy, onSave }: DeedsCardProps): JSX.Element {
+export function ActionsCard({
+  actions,
+  copied,
+  canSave,
+  onCopy,
+  onSave,
+}: ActionsCardProps): JSX.Element {
   return (
-    <section class="card deeds" aria-labelledby="deeds">
-      <h2 id="deeds">
+    <section class="card actions" aria-labelledby="actions">
+      <h2 id="actions">
         What was done
         <button
           type="button"
           class="small"
-          disabled={!canSave || deeds.length === 0}
+          disabled={!canSave || actions.length === 0}
           title="A test for omnikv/testing that does the same again"
           onClick={onSave}
         >
           Save as test
         </button>
       </h2>
-      {deeds.length === 0 && (
+      {actions.length === 0 && (
         <p class="empty">Nothing yet. Each thing you do here stands here as its command.</p>
       )}
       <ol>
-        {[...deeds].reverse().map((deed) => (
-          <DeedLine key={deed.id} deed={deed} isCopied={copied === deed.id} onCopy={onCopy} />
+        {[...actions].reverse().map((action) => (
+          <ActionLine
+            key={action.id}
+            action={action}
+            isCopied={copied === action.id}
+            onCopy={onCopy}
+          />
         ))}
       </ol>
     </section>
   );
 }
 
-interface DeedLineProps {
-  readonly deed: Deed;
+interface ActionLineProps {
+  readonly action: ActionRecord;
   readonly isCopied: boolean;
-  readonly onCopy: (deed: Deed) => void;
+  readonly onCopy: (action: ActionRecord) => void;
 }
 
-function DeedLine({ deed, isCopied, onCopy }: DeedLineProps): JSX.Element {
-  const { atMs, words, command, state, answer } = deed;
+function ActionLine({ action, isCopied, onCopy }: ActionLineProps): JSX.Element {
+  const { atMs, words, command, state, answer } = action;
   return (
     <li class={state}>
       <time>{timeText(atMs)}</time>
@@ -58,7 +69,7 @@ function DeedLine({ deed, isCopied, onCopy }: DeedLineProps): JSX.Element {
         class="copy"
         aria-label={`Copy ${command}`}
         title="Copy"
-        onClick={() => onCopy(deed)}
+        onClick={() => onCopy(action)}
       >
         <svg viewBox="0 0 16 16" aria-hidden="true">
           <path d={isCopied ? 'M 3 8.5 6.5 12 13 4.5' : 'M 6 5.5h7.5v8H6zM 3.5 10.5h-1v-8H10v1'} />

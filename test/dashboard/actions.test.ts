@@ -1,28 +1,28 @@
 /** What can be done from a page, and how it is told. */
 
 import { describe, expect, it } from 'vitest';
-import { Deeds, type CommandEnd } from '../../src/core/dashboard/deeds.js';
+import { ActionRunner, type CommandResult } from '../../src/core/dashboard/actions.js';
 
-const DONE: CommandEnd = { status: 0, stdout: '', stderr: '' };
+const DONE: CommandResult = { status: 0, stdout: '', stderr: '' };
 
-function deedsThat(end: Partial<CommandEnd> = {}) {
+function runnerThat(end: Partial<CommandResult> = {}) {
   const run: (readonly string[])[] = [];
-  const deeds = new Deeds({
+  const runner = new ActionRunner({
     run: async (words) => {
       run.push(words);
       return await Promise.resolve({ ...DONE, ...end });
     },
     nowMs: () => 5,
   });
-  return { deeds, run };
+  return { runner, run };
 }
 
-describe('a deed', () => {
+describe('an action', () => {
   it('is the command that does it, as one types it', async () => {
-    const { deeds, run } = deedsThat({ stdout: 'node 2 > node 1: cut\n' });
-    const deed = await deeds.do(['cut', '2>1']);
+    const { runner, run } = runnerThat({ stdout: 'node 2 > node 1: cut\n' });
+    const action = await runner.do(['cut', '2>1']);
     expect(run).toEqual([['cut', '2>1']]);
-    expect(deed).toEqual({
+    expect(action).toEqual({
       id: 1,
       atMs: 5,
       words: ['cut', '2>1'],
@@ -30,43 +30,43 @@ describe('a deed', () => {
       state: 'done',
       answer: 'node 2 > node 1: cut',
     });
-    expect(deeds.last).toEqual([deed]);
+    expect(runner.last).toEqual([action]);
   });
 
   it('that failed says what happened and what to do, in one line', async () => {
     const stderr =
       'killing node 9 …\nOMNIKV_UNKNOWN_NODE there is no node 9\n  try: omnikv status\n  try: more\n';
-    const { deeds } = deedsThat({ status: 64, stderr });
-    expect(await deeds.do(['crash', '9'])).toMatchObject({
+    const { runner } = runnerThat({ status: 64, stderr });
+    expect(await runner.do(['crash', '9'])).toMatchObject({
       state: 'failed',
       answer: 'there is no node 9; try: omnikv status',
     });
-    const killed = deedsThat({ status: undefined });
-    expect(await killed.deeds.do(['heal'])).toMatchObject({ answer: 'the command was killed' });
+    const killed = runnerThat({ status: undefined });
+    expect(await killed.runner.do(['heal'])).toMatchObject({ answer: 'the command was killed' });
   });
 
   it('is shown while it runs, and the last fifty are remembered', async () => {
-    let end = (_: CommandEnd): void => undefined;
-    const deeds = new Deeds({
+    let end = (_: CommandResult): void => undefined;
+    const runner = new ActionRunner({
       run: async () => await new Promise((resolve) => (end = resolve)),
       nowMs: () => 5,
     });
     for (let count = 1; count <= 51; count++) {
-      const done = deeds.do(['heal']);
-      expect(deeds.last.at(-1)).toMatchObject({ id: count, state: 'running' });
+      const done = runner.do(['heal']);
+      expect(runner.last.at(-1)).toMatchObject({ id: count, state: 'running' });
       end(DONE);
       await done;
     }
-    expect(deeds.last.map(({ id }) => id)).toEqual(Array.from({ length: 50 }, (_, at) => at + 2));
+    expect(runner.last.map(({ id }) => id)).toEqual(Array.from({ length: 50 }, (_, at) => at + 2));
   });
 
   it('is not begun while eight others run', async () => {
-    const deeds = new Deeds({
+    const runner = new ActionRunner({
       run: async () => await new Promise(() => undefined),
       nowMs: () => 5,
     });
-    for (let count = 1; count <= 8; count++) void deeds.do(['heal']);
-    await expect(deeds.do(['heal'])).rejects.toMatchObject({ code: 'OMNIKV_OVERLOADED' });
+    for (let count = 1; count <= 8; count++) void runner.do(['heal']);
+    await expect(runner.do(['heal'])).rejects.toMatchObject({ code: 'OMNIKV_OVERLOADED' });
   });
 
   const allowed = [
@@ -85,8 +85,8 @@ describe('a deed', () => {
     'get key --node 2 --consistency local',
   ];
   it.each(allowed)('may be omnikv %s', async (line) => {
-    const { deeds, run } = deedsThat();
-    await deeds.do(line.split(' '));
+    const { runner, run } = runnerThat();
+    await runner.do(line.split(' '));
     expect(run).toEqual([line.split(' ')]);
   });
 
@@ -108,10 +108,10 @@ describe('a deed', () => {
     'get key\0',
   ];
   it.each(refused)('is never omnikv %j', async (line) => {
-    const { deeds, run } = deedsThat();
+    const { runner, run } = runnerThat();
     const words = line === '' ? [] : line.split(' ');
-    await expect(deeds.do(words)).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
+    await expect(runner.do(words)).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
     expect(run).toEqual([]);
-    expect(deeds.last).toEqual([]);
+    expect(runner.last).toEqual([]);
   });
 });

@@ -11,9 +11,9 @@
  */
 
 import type { ClusterOverview, LinkOverview } from '../state/scene.js';
-import { countText } from './words.js';
+import { countText } from './format.js';
 
-export interface LinkLook {
+export interface LinkView {
   /** The smaller of the two node ids. */
   readonly a: number;
   readonly b: number;
@@ -25,19 +25,19 @@ export interface LinkLook {
 
 type Fault = NonNullable<LinkOverview['fault']>;
 
-export function linkLooks(picture: ClusterOverview): readonly LinkLook[] {
-  return picture.links
+export function linkViews(overview: ClusterOverview): readonly LinkView[] {
+  return overview.links
     .filter(({ from, to }) => from < to)
     .flatMap((forth) => {
-      const back = picture.links.find(({ from, to }) => from === forth.to && to === forth.from);
-      return back === undefined ? [] : [lookOf(picture, forth, back)];
+      const back = overview.links.find(({ from, to }) => from === forth.to && to === forth.from);
+      return back === undefined ? [] : [viewOf(overview, forth, back)];
     });
 }
 
-function lookOf(picture: ClusterOverview, forth: LinkOverview, back: LinkOverview): LinkLook {
+function viewOf(overview: ClusterOverview, forth: LinkOverview, back: LinkOverview): LinkView {
   const { from: a, to: b } = forth;
   const plain = { a, b, arrivesAt: undefined, chip: undefined };
-  const isDown = (pid: number) => picture.nodes.find((node) => node.pid === pid)?.state === 'down';
+  const isDown = (pid: number) => overview.nodes.find((node) => node.pid === pid)?.state === 'down';
   if (isDown(a) || isDown(b)) return { ...plain, kind: 'off' };
   const [isForthCut, isBackCut] = [forth, back].map(({ fault }) => fault?.isCut === true);
   if (isForthCut && isBackCut) return { ...plain, kind: 'cut' };
@@ -69,7 +69,7 @@ export function faultText(fault: Fault): string {
 }
 
 /** Describes a link for screen readers. */
-export function describeLink({ a, b, kind, arrivesAt, chip }: LinkLook): string {
+export function describeLink({ a, b, kind, arrivesAt, chip }: LinkView): string {
   const link = `link ${a}-${b}`;
   switch (kind) {
     case 'works':

@@ -13,11 +13,11 @@
  */
 
 import type { ClusterOverview, NodeOverview, NonMemberOverview } from '../state/scene.js';
-import { countText } from './words.js';
+import { countText } from './format.js';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';
 
-export interface NodeLook {
+export interface NodeView {
   readonly pid: number;
   readonly kind: NodeKind;
   readonly hasQuorum: boolean;
@@ -31,19 +31,19 @@ export interface NodeLook {
 const LAG_TO_SHOW = 1_000;
 
 /** Returns the members and then the non-members, each sorted by id. */
-export function nodeLooks(picture: ClusterOverview): readonly NodeLook[] {
-  const leader = leaderShown(picture);
+export function nodeViews(overview: ClusterOverview): readonly NodeView[] {
+  const leader = leaderShown(overview);
   return [
-    ...picture.nodes.map((node) => lookOf(picture, node, leader)),
-    ...picture.outsiders.map(outsiderLook),
+    ...overview.nodes.map((node) => viewOf(overview, node, leader)),
+    ...overview.outsiders.map(nonMemberView),
   ];
 }
 
 /** Returns the serving leader, or else the self-declared leader with the highest ballot. */
-export function leaderShown(picture: ClusterOverview): number | undefined {
-  const claimants = picture.nodes.filter((node) => node.isLeader);
+export function leaderShown(overview: ClusterOverview): number | undefined {
+  const claimants = overview.nodes.filter((node) => node.isLeader);
   const [first] = claimants.sort((a, b) => compareBallots(b.ballot, a.ballot));
-  return picture.leader ?? first?.pid;
+  return overview.leader ?? first?.pid;
 }
 
 /** Ballot numbers restart in each configuration, so the configuration id is compared first. */
@@ -52,14 +52,14 @@ function compareBallots(a: NodeOverview['ballot'], b: NodeOverview['ballot']): n
   return configurations || (a?.n ?? 0) - (b?.n ?? 0);
 }
 
-function lookOf(
-  picture: ClusterOverview,
+function viewOf(
+  overview: ClusterOverview,
   node: NodeOverview,
   leader: number | undefined,
-): NodeLook {
+): NodeView {
   const kind = kindOf(node, leader);
   const { pid, isQuorumConnected: hasQuorum } = node;
-  return { pid, kind, hasQuorum, label: labelOf(picture, node, kind), note: noteOf(node) };
+  return { pid, kind, hasQuorum, label: labelOf(overview, node, kind), note: noteOf(node) };
 }
 
 function kindOf(node: NodeOverview, leader: number | undefined): NodeKind {
@@ -69,7 +69,7 @@ function kindOf(node: NodeOverview, leader: number | undefined): NodeKind {
   return node.isQuorumConnected ? 'connected' : 'alone';
 }
 
-function labelOf(picture: ClusterOverview, node: NodeOverview, kind: NodeKind): string {
+function labelOf(overview: ClusterOverview, node: NodeOverview, kind: NodeKind): string {
   switch (kind) {
     case 'paused':
     case 'down':
@@ -83,22 +83,22 @@ function labelOf(picture: ClusterOverview, node: NodeOverview, kind: NodeKind): 
       return node.isServing ? 'leads' : 'takes over';
     case 'connected':
     case 'alone':
-      return followerLabel(picture, node);
+      return followerLabel(overview, node);
   }
 }
 
-function followerLabel(picture: ClusterOverview, node: NodeOverview): string {
+function followerLabel(overview: ClusterOverview, node: NodeOverview): string {
   if (node.isLeader) return 'led before';
   if (node.relaysThrough !== undefined) return `through ${node.relaysThrough}`;
-  if (node.isQuorumConnected && !hasLeader(picture)) return 'can lead';
+  if (node.isQuorumConnected && !hasLeader(overview)) return 'can lead';
   if (node.isCutOff) return 'cut off';
   return node.follows === undefined ? 'no leader' : `follows ${node.follows}`;
 }
 
 /** Whether a leader reaches a quorum, even if it is not serving yet. */
-function hasLeader(picture: ClusterOverview): boolean {
-  const leader = leaderShown(picture);
-  return picture.nodes.some(({ pid, isQuorumConnected }) => pid === leader && isQuorumConnected);
+function hasLeader(overview: ClusterOverview): boolean {
+  const leader = leaderShown(overview);
+  return overview.nodes.some(({ pid, isQuorumConnected }) => pid === leader && isQuorumConnected);
 }
 
 function noteOf({ decidedIdx, lag = 0, hearsLeader, isLeader }: NodeOverview): string {
@@ -107,7 +107,7 @@ function noteOf({ decidedIdx, lag = 0, hearsLeader, isLeader }: NodeOverview): s
   return isBehind ? `−${countText(lag)} entries` : `at ${countText(decidedIdx)}`;
 }
 
-function outsiderLook({ pid, standing, learned, state }: NonMemberOverview): NodeLook {
+function nonMemberView({ pid, standing, learned, state }: NonMemberOverview): NodeView {
   const isJoining = standing === 'joining';
   const part = learned === undefined ? state : `has ${Math.floor(learned * 100)} %`;
   return {
@@ -120,8 +120,8 @@ function outsiderLook({ pid, standing, learned, state }: NonMemberOverview): Nod
 }
 
 /** Describes a node for screen readers. */
-export function describeNode(picture: ClusterOverview, { pid, label }: NodeLook): string {
-  const node = picture.nodes.find((candidate) => candidate.pid === pid);
+export function describeNode(overview: ClusterOverview, { pid, label }: NodeView): string {
+  const node = overview.nodes.find((candidate) => candidate.pid === pid);
   if (node?.isAnswering !== true) return `node ${pid}, ${label}`;
-  return `node ${pid}, ${label}, reaches ${node.reaches.length + 1} of ${picture.nodes.length}`;
+  return `node ${pid}, ${label}, reaches ${node.reaches.length + 1} of ${overview.nodes.length}`;
 }

@@ -8,7 +8,7 @@
 
 import { isErrorId, OmnikvError } from '../errors.js';
 import { commandLine } from '../text.js';
-import type { Deed } from './scene.js';
+import type { ActionRecord } from './scene.js';
 
 const FOR = '--for';
 const SHAPE = ['--delay', '--jitter', '--drop', '--duplicate', '--reorder', '--rate'];
@@ -34,32 +34,32 @@ const KEPT = 50;
 const MAX_RUNNING = 8;
 const MAX_ANSWER_LENGTH = 1_000;
 
-export interface CommandEnd {
+export interface CommandResult {
   /** The exit status, or undefined if a signal killed the command. */
   readonly status: number | undefined;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export interface DeedsOptions {
+export interface ActionRunnerOptions {
   /** Runs `omnikv` with these arguments in the cluster's directory. Never rejects. */
-  readonly run: (words: readonly string[]) => Promise<CommandEnd>;
+  readonly run: (words: readonly string[]) => Promise<CommandResult>;
   /** Unix time in milliseconds. */
   readonly nowMs: () => number;
 }
 
-export class Deeds {
-  readonly #options: DeedsOptions;
+export class ActionRunner {
+  readonly #options: ActionRunnerOptions;
   #runningCount = 0;
   #count = 0;
-  #last: readonly Deed[] = [];
+  #last: readonly ActionRecord[] = [];
 
-  constructor(options: DeedsOptions) {
+  constructor(options: ActionRunnerOptions) {
     this.#options = options;
   }
 
   /** The last 50 actions, oldest first. */
-  get last(): readonly Deed[] {
+  get last(): readonly ActionRecord[] {
     return this.#last;
   }
 
@@ -71,14 +71,14 @@ export class Deeds {
    * Resolves when the command has exited. Throws OMNIKV_USAGE or OMNIKV_OVERLOADED without starting
    * it.
    */
-  async do(words: readonly string[]): Promise<Deed> {
+  async do(words: readonly string[]): Promise<ActionRecord> {
     checkWords(words);
     if (this.#runningCount >= MAX_RUNNING) {
       const message = `${this.#runningCount} commands of this dashboard are still running`;
       throw new OmnikvError('OMNIKV_OVERLOADED', message);
     }
     this.#count += 1;
-    const deed: Deed = {
+    const action: ActionRecord = {
       id: this.#count,
       atMs: this.#options.nowMs(),
       words,
@@ -86,11 +86,11 @@ export class Deeds {
       state: 'running',
       answer: undefined,
     };
-    this.#last = [...this.#last, deed].slice(-KEPT);
+    this.#last = [...this.#last, action].slice(-KEPT);
     this.#runningCount += 1;
     const end = await this.#options.run(words);
     this.#runningCount -= 1;
-    const done: Deed = { ...deed, ...judge(end) };
+    const done: ActionRecord = { ...action, ...resultOf(end) };
     this.#last = this.#last.map((other) => (other.id === done.id ? done : other));
     return done;
   }
@@ -99,25 +99,29 @@ export class Deeds {
 function checkWords(words: readonly string[]): void {
   const [first = '', second = ''] = words;
   const name = first === 'leader' ? `${first} ${second}` : first;
-  const flags = Object.hasOwn(ALLOWED, name) ? ALLOWED[name]! : refuse(`${name} is not for pages`);
+  const flags = Object.hasOwn(ALLOWED, name) ? ALLOWED[name]! : reject(`${name} is not for pages`);
   const dashes = words.indexOf('--');
   const flagsGiven = words.slice(0, dashes === -1 ? undefined : dashes);
   for (const word of flagsGiven.filter((word) => word.startsWith('-') && word !== '-')) {
     const flag = word.split('=', 1)[0]!;
-    if (!flags.includes(flag)) refuse(`${name} ${flag} is not for pages`);
+    if (!flags.includes(flag)) reject(`${name} ${flag} is not for pages`);
   }
-  if (words.some((word) => word.includes('\0'))) refuse('a word of a command has no zero byte');
+  if (words.some((word) => word.includes('\0'))) reject('a word of a command has no zero byte');
   // A lone dash makes a command read standard input, which is empty here.
-  if (words.includes('-')) refuse(`${name} - takes what is typed at a terminal`);
+  if (words.includes('-')) reject(`${name} - takes what is typed at a terminal`);
 }
 
-function refuse(message: string): never {
+function reject(message: string): never {
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: [`A page can do this: ${Object.keys(ALLOWED).join(', ')}.`],
   });
 }
 
-function judge({ status, stdout, stderr }: CommandEnd): Pick<Deed, 'state' | 'answer'> {
+function resultOf({
+  status,
+  stdout,
+  stderr,
+}: CommandResult): Pick<ActionRecord, 'state' | 'answer'> {
   if (status === 0) return { state: 'done', answer: inOneLine(stdout.split('\n')) };
   const lines = stderr.split('\n');
   const at = lines.findLastIndex((line) => isErrorId(line.split(' ', 1)[0]!));

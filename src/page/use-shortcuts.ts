@@ -6,18 +6,18 @@ import { actionsOn, healing } from './state/commands.js';
 import type { ClusterOverview } from './state/scene.js';
 import type { Selection } from './state/selection.js';
 
-export interface KeysProps {
-  readonly picture: ClusterOverview;
+export interface ShortcutsProps {
+  readonly overview: ClusterOverview;
   readonly selected: Selection;
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;
   /** The time of the scene that is shown. */
   readonly atMs: number;
-  readonly look: (atMs: number | undefined) => void;
+  readonly seek: (atMs: number | undefined) => void;
   readonly onHelp: () => void;
 }
 
-export function useKeys(props: KeysProps): void {
+export function useShortcuts(props: ShortcutsProps): void {
   const latest = useRef(props);
   latest.current = props;
   useEffect(() => {
@@ -30,19 +30,19 @@ export function useKeys(props: KeysProps): void {
   }, []);
 }
 
-function press(key: string, props: KeysProps): void {
-  const { picture, selected, canAct, onAct, atMs, look, onHelp } = props;
+function press(key: string, props: ShortcutsProps): void {
+  const { overview, selected, canAct, onAct, atMs, seek, onHelp } = props;
   switch (key) {
     case ',': {
-      look(atMs - 1_000);
+      seek(atMs - 1_000);
       return;
     }
     case '.': {
-      look(atMs + 1_000);
+      seek(atMs + 1_000);
       return;
     }
     case 'Escape': {
-      look(undefined);
+      seek(undefined);
       return;
     }
     case '?': {
@@ -50,7 +50,7 @@ function press(key: string, props: KeysProps): void {
       return;
     }
     default: {
-      const actions = [...actionsOn(picture, selected), healing(picture)];
+      const actions = [...actionsOn(overview, selected), healing(overview)];
       const action = actions.find((candidate) => candidate.key === key && candidate.words);
       if (canAct && action?.words !== undefined) onAct(action.words);
     }

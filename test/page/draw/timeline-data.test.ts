@@ -4,7 +4,12 @@
 
 import { expect, it } from 'vitest';
 
-import { curveOf, happeningsOf, reignsOf, spanOf } from '../../../src/page/draw/reigns.js';
+import {
+  curveOf,
+  eventsOf,
+  leadershipPeriodsOf,
+  spanOf,
+} from '../../../src/page/draw/timeline-data.js';
 import { tell } from '../../support/made-up-scenes.js';
 
 const FIVE = { nodes: 5, leader: 1, n: 4 };
@@ -15,11 +20,11 @@ const SCENES = tell([
 ]);
 const START_MS = SCENES[0]!.atMs;
 
-it('a reign ends where the next begins, and nobody leads in between', () => {
-  const reigns = reignsOf(SCENES).map(({ leader, fromMs, toMs }) => {
+it('a period ends where the next begins, and nobody leads in between', () => {
+  const periods = leadershipPeriodsOf(SCENES).map(({ leader, fromMs, toMs }) => {
     return [leader, fromMs - START_MS, toMs - START_MS];
   });
-  expect(reigns).toEqual([
+  expect(periods).toEqual([
     [1, 0, 20_000],
     [undefined, 20_000, 21_000],
     [2, 21_000, 29_800],
@@ -27,7 +32,7 @@ it('a reign ends where the next begins, and nobody leads in between', () => {
 });
 
 it('says why the leader changed', () => {
-  const last = happeningsOf(SCENES).at(-1)!;
+  const last = eventsOf(SCENES).at(-1)!;
   expect(last.atMs - START_MS).toBe(21_000);
   expect(last.text).toContain('node 2 leads in ballot 5 after node 1, which is down');
 });
@@ -35,7 +40,7 @@ it('says why the leader changed', () => {
 it('knows nothing of the time in which the command was away', () => {
   const later = SCENES.map((scene) => ({ ...scene, atMs: scene.atMs + 60_000 }));
   const all = [...SCENES, ...later];
-  expect(reignsOf(all)).toHaveLength(6);
+  expect(leadershipPeriodsOf(all)).toHaveLength(6);
   expect(curveOf(all, spanOf(all), 300)).toHaveLength(2);
 });
 
