@@ -43,7 +43,8 @@ async function connectToDirectory(options: DirectoryOptions): Promise<Kv> {
     const cluster = findCluster({
       directory: options.dir ?? (OMNIKV_DIR === '' ? undefined : OMNIKV_DIR),
     });
-    return new KvHandle(await connectToCluster(cluster, options));
+    const limits = { deadlineMs: options.deadlineMs, signal: options.signal };
+    return new KvHandle(await connectToCluster(cluster, limits), limits);
   } catch (error) {
     throwForProgram(error);
   }

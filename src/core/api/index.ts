@@ -2,13 +2,23 @@
 
 export { connect, type ConnectOptions } from './connect.js';
 export type {
+  Committed,
   DirectoryOptions,
+  Entries,
   Entry,
+  FailedStep,
   Kv,
   KvReadOptions,
   KvScanOptions,
   KvValue,
+  Lock,
+  LockOptions,
   Space,
+  Transaction,
+  TransactionError,
+  Watch,
+  WatchOptions,
+  Writes,
 } from '../client/kv/kv.js';
 export type {
   InputOf,
@@ -19,9 +29,12 @@ export type {
 } from '../client/kv/standard-schema.js';
 export type {
   CallOptions,
+  Change,
+  DeleteOptions,
   PutOptions,
   ReadOptions,
   ScanOptions,
+  StateChange,
   Written,
 } from '../client/options.js';
 export { ConditionFailedError } from '../client/results.js';

@@ -11,20 +11,29 @@ import type { OperationReply } from '../kv/operations/command.js';
 import { NONCE_BYTES } from '../kv/model/nonce.js';
 import { checkKey, type Violation } from '../kv/model/validate.js';
 import { checkOperation, type Operation } from '../kv/operations/index.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_WAITING_CALLS } from '../limits.js';
+import {
+  DEFAULT_COMMAND_TIMEOUT_MS,
+  MAX_CLIENT_WAITING_CALLS,
+  MAX_KEYS_PER_READ,
+} from '../limits.js';
 import type { ClientRequestBody } from '../wire/client-messages.js';
-import { isForLeader, REQUESTS, type AnswerTo } from '../wire/requests.js';
+import { isForLeader, isHandledBy, REQUESTS, type AnswerTo } from '../wire/requests.js';
 import type { CallLimits, CallRoute } from './dispatch/call.js';
 import type { Query, Request, ResponseTo, Sender } from './client.js';
 import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.js';
 import type { Exchange, Settle } from './exchanges/exchange.js';
 import { OneShotExchange } from './exchanges/one-shot-exchange.js';
-import type { CallOptions, SendOptions } from './options.js';
+import type { SendOptions } from './options.js';
 import { abortedError } from './dispatch/outcome.js';
 import { ReadExchange } from './exchanges/read-exchange.js';
 import { parseRequestId } from './exchanges/request-id.js';
 import { SessionExchange } from './exchanges/session-exchange.js';
 import { SessionPool } from './exchanges/session-pool.js';
+
+/** Enough for one round of renewals of the most tickets that a cluster holds, and for releases. */
+const MAX_URGENT_SESSIONS = 80;
+const ANY_ROUTE: CallRoute = {};
+const URGENT_ROUTE: CallRoute = { lane: 'urgent' };
 
 export interface CallbackClientOptions extends DispatcherOptions {
   readonly maxSessions: number;
@@ -35,8 +44,11 @@ export interface CallbackClientOptions extends DispatcherOptions {
 export class CallbackClient implements Sender {
   readonly #dispatcher: Dispatcher;
   readonly #pool: SessionPool;
+  /** Renewals and releases of locks must not queue behind the handle's other writes. */
+  readonly #urgentPool: SessionPool;
   readonly #newNonce: () => Uint8Array;
   readonly #defaults: CallLimits;
+  #gatedCount = 0;
 
   constructor(options: CallbackClientOptions) {
     const { random } = options.ports;
@@ -47,6 +59,10 @@ export class CallbackClient implements Sender {
     };
     this.#dispatcher = new Dispatcher(options);
     this.#pool = new SessionPool({ maxSessions: options.maxSessions, newNonce: this.#newNonce });
+    this.#urgentPool = new SessionPool({
+      maxSessions: MAX_URGENT_SESSIONS,
+      newNonce: this.#newNonce,
+    });
   }
 
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
@@ -58,18 +74,28 @@ export class CallbackClient implements Sender {
   }
 
   /** One change under a session. */
-  change(operation: Operation, options: CallOptions, settle: Settle<OperationReply>): void {
+  change(operation: Operation, options: SendOptions, settle: Settle<OperationReply>): void {
     const limits = this.#limitsOf(options);
-    const error = refusalOf(operation) ?? this.#overload() ?? this.#endedBefore(limits);
+    const isUrgent = operation.kind === 'renew' || operation.kind === 'release';
+    const pool = isUrgent ? this.#urgentPool : this.#pool;
+    const error = refusalOf(operation) ?? this.#overload(pool) ?? this.#endedBefore(limits);
     if (error !== undefined) {
       settle.reject(error);
       return;
     }
-    const exchange = new SessionExchange(operation, this.#pool, settle, () => {
+    const exchange = new SessionExchange(operation, pool, settle, () => {
       this.#dispatcher.send(call);
     });
-    const call = this.#dispatcher.admit(exchange, {}, limits);
-    this.#pool.request(exchange);
+    const call = this.#dispatcher.admit(exchange, isUrgent ? URGENT_ROUTE : ANY_ROUTE, limits);
+    if (options.gate === undefined || isUrgent) {
+      pool.request(exchange);
+      return;
+    }
+    this.#gatedCount += 1;
+    options.gate(() => {
+      this.#gatedCount -= 1;
+      if (!exchange.isEnded) pool.request(exchange);
+    });
   }
 
   /** One change without a session, or the repetition of one. */
@@ -96,11 +122,12 @@ export class CallbackClient implements Sender {
     const { node } = options;
     const body: ClientRequestBody = question;
     const named = body.kind === 'handOver' && body.to !== 0 ? body.to : node;
-    const violation = body.kind === 'get' ? checkKey(body.key) : undefined;
+    const violation = checkQuery(body);
     const error = violation ? errorOfViolation(violation) : this.#unknownNode(named);
     if (error !== undefined) settle.reject(error);
     else {
-      const route = isForLeader(question) ? { first: node } : { only: node };
+      const lane = isHandledBy(body, 'longPolls') ? 'longPoll' : undefined;
+      const route: CallRoute = isForLeader(question) ? { first: node } : { only: node, lane };
       this.#begin(new ReadExchange(question, settle), route, options);
     }
   }
@@ -110,7 +137,7 @@ export class CallbackClient implements Sender {
     this.#dispatcher.close();
   }
 
-  #begin(exchange: Exchange, route: CallRoute, options: CallOptions): void {
+  #begin(exchange: Exchange, route: CallRoute, options: SendOptions): void {
     const limits = this.#limitsOf(options);
     const error = this.#endedBefore(limits);
     if (error !== undefined) {
@@ -126,11 +153,13 @@ export class CallbackClient implements Sender {
     return new OmnikvError('OMNIKV_UNKNOWN_NODE', `there is no node ${node}`);
   }
 
-  #limitsOf({ deadlineMs, signal }: CallOptions): CallLimits {
-    if (deadlineMs === undefined && signal === undefined) return this.#defaults;
+  #limitsOf({ deadlineMs, signal, attemptMs, isPersistent }: SendOptions): CallLimits {
+    if ((deadlineMs ?? signal ?? attemptMs ?? isPersistent) === undefined) return this.#defaults;
     return {
       deadlineMs: deadlineMs ?? this.#defaults.deadlineMs,
       signal: signal ?? this.#defaults.signal,
+      attemptMs,
+      isPersistent,
     };
   }
 
@@ -143,8 +172,8 @@ export class CallbackClient implements Sender {
   }
 
   /** The queue for sessions is bounded (R1). */
-  #overload(): OmnikvError | undefined {
-    const { waitingCount } = this.#pool;
+  #overload(pool: SessionPool): OmnikvError | undefined {
+    const waitingCount = pool.waitingCount + (pool === this.#pool ? this.#gatedCount : 0);
     if (waitingCount < MAX_CLIENT_WAITING_CALLS) return undefined;
     return new OmnikvError('OMNIKV_OVERLOADED', `${waitingCount} calls of this handle are waiting`);
   }
@@ -152,6 +181,30 @@ export class CallbackClient implements Sender {
 
 export function isQuery(request: Request): request is Query {
   return request.kind in REQUESTS;
+}
+
+/** Rejects what the encoder would throw on later, far from the caller. */
+export function checkQuery(body: ClientRequestBody): Violation | undefined {
+  switch (body.kind) {
+    case 'get':
+      return checkKey(body.key);
+    case 'getMany':
+      if (body.keys.length <= MAX_KEYS_PER_READ) return body.keys.map(checkKey).find(Boolean);
+      return {
+        code: 'OMNIKV_USAGE',
+        message: `one read names at most ${MAX_KEYS_PER_READ} keys, not ${body.keys.length}`,
+      };
+    case 'watch':
+      return body.selector.isPrefix ? checkPrefix(body.selector.key) : checkKey(body.selector.key);
+    case 'locks':
+      return checkPrefix(body.prefix);
+    default:
+      return undefined;
+  }
+}
+
+function checkPrefix(prefix: string): Violation | undefined {
+  return prefix === '' ? undefined : checkKey(prefix);
 }
 
 function refusalOf(operation: Operation): OmnikvError | undefined {

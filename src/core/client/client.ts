@@ -1,5 +1,4 @@
-import type { OperationReply } from '../kv/operations/command.js';
-import type { Operation } from '../kv/operations/index.js';
+import type { Operation, ReplyTo } from '../kv/operations/index.js';
 import type { AnswerTo, RequestKind, RequestOf } from '../wire/requests.js';
 import type { Settle } from './exchanges/exchange.js';
 import type { SendOptions } from './options.js';
@@ -9,10 +8,9 @@ export type Query = RequestOf<Exclude<RequestKind, 'execute'>>;
 
 export type Request = Operation | Query;
 
-type Responses = { [Kind in Query['kind']]: AnswerTo<Kind> } & Record<
-  Operation['kind'],
-  OperationReply
->;
+type Responses = { [Kind in Query['kind']]: AnswerTo<Kind> } & {
+  [Kind in Operation['kind']]: ReplyTo<Extract<Operation, { kind: Kind }>>;
+};
 
 export type ResponseTo<R extends Request> = Responses[R['kind']];
 

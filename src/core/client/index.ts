@@ -2,11 +2,10 @@
 
 import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_SESSIONS } from '../limits.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { realClock, realScheduler } from '../platform/node/real-time.js';
 import { CallbackClient } from './callback-client.js';
 import { Client } from './client.js';
 import type { HandleOptions } from './options.js';
+import { realPorts } from './real-ports.js';
 import { socketConnector } from './dispatch/socket-connector.js';
 
 export type { Client, Request, ResponseTo } from './client.js';
@@ -38,11 +37,7 @@ export function openHandle(options: HandleOptions): Client {
   const findNodes = (): readonly number[] => [...options.nodes.keys()];
   if (findNodes().length === 0)
     throw new OmnikvError('OMNIKV_USAGE', 'a cluster has at least one node');
-  const ports = options.ports ?? {
-    clock: realClock,
-    scheduler: realScheduler,
-    random: nodeRandom,
-  };
+  const ports = options.ports ?? realPorts;
   const { clusterId, nodes, deadlineMs, signal } = options;
   const { scheduler } = ports;
   const sender = new CallbackClient({

@@ -36,11 +36,22 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Under which condition a value is stored. */
+/** Under which condition a value is stored, and for how long. */
 export interface PutOptions extends CallOptions {
   /** Only if the key has no value. */
   readonly ifAbsent?: boolean;
   /** Only if the key has this version. */
+  readonly ifVersion?: number;
+  /**
+   * The key expires after this many milliseconds. `'keep'` leaves its expiry as it is. Without this
+   * option, the put makes the key permanent.
+   */
+  readonly ttlMs?: number | 'keep';
+}
+
+/** Under which condition a key is deleted. */
+export interface DeleteOptions extends CallOptions {
+  /** Only if the key has this version. The call must then name exactly one key. */
   readonly ifVersion?: number;
 }
 
@@ -81,6 +92,12 @@ export interface SendOptions extends CallOptions {
   readonly isOneShot?: boolean;
   /** With `isOneShot`, retries that request, from any process. It takes effect at most once. */
   readonly requestId?: string;
+  /** How long one node may take before the next is asked. Default: until the deadline. */
+  readonly attemptMs?: number;
+  /** Keeps retrying while the cluster is down, instead of failing before the deadline. */
+  readonly isPersistent?: boolean;
+  /** A write under a session is not sent until the gate calls `open`. Its deadline runs meanwhile. */
+  readonly gate?: (open: () => void) => void;
 }
 
 /** The answer to a change. */
@@ -88,3 +105,31 @@ export interface Written {
   /** The version that the key has now; it grows with each change. */
   readonly version: number;
 }
+
+/**
+ * A change of one key. `version` is the index of the log entry that made it. A watch with
+ * `since: next` continues after this change; if that is not the last change of its entry, the watch
+ * repeats the entry.
+ */
+export type Change<V> =
+  | {
+      readonly type: 'put';
+      readonly key: string;
+      readonly value: V;
+      readonly version: number;
+      readonly next: number;
+    }
+  | {
+      readonly type: 'delete';
+      readonly key: string;
+      readonly isExpired: boolean;
+      readonly version: number;
+      readonly next: number;
+    };
+
+/**
+ * An event of a watch with `isFromState`. After `reset`, discard what you know: the current entries
+ * follow as puts, whose `next` is 0. At `synced`, the events add up to one consistent state.
+ */
+export type StateChange<V> =
+  Change<V> | { readonly type: 'reset' } | { readonly type: 'synced'; readonly next: number };

@@ -43,8 +43,11 @@ export class LegacyHandle implements Legacy.Client {
 
   put(key: string, value: bigint | Value, options: PutOptions = {}): Promise<Written> {
     const condition = conditionOf(options);
-    return this.#call({ kind: 'put', key, value: ownValue(value), condition }, options, (reply) =>
-      reply.kind === 'stored' ? { version: reply.version } : fail(reply, key),
+    const { ttlMs } = options;
+    return this.#call(
+      { kind: 'put', key, value: ownValue(value), condition, ttlMs },
+      options,
+      (reply) => (reply.kind === 'stored' ? { version: reply.version } : fail(reply, key)),
     );
   }
 

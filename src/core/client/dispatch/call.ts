@@ -6,6 +6,7 @@
  */
 
 import type { Exchange } from '../exchanges/exchange.js';
+import type { NodeSearch } from './node-search.js';
 import type { Refusal } from './outcome.js';
 
 export interface CallRoute {
@@ -13,12 +14,17 @@ export interface CallRoute {
   readonly only?: number | undefined;
   /** The node to ask first. */
   readonly first?: number | undefined;
+  /** An `urgent` call overtakes those that wait for a connection. A node may hold a `longPoll` for seconds. */
+  readonly lane?: 'urgent' | 'longPoll' | undefined;
 }
 
 /** What ends a call that gets no answer. */
 export interface CallLimits {
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
+  /** See `SendOptions`. */
+  readonly attemptMs?: number | undefined;
+  readonly isPersistent?: boolean | undefined;
 }
 
 /** The link to a node that holds a call. */
@@ -33,6 +39,8 @@ export class Call {
   readonly startedAtMs: number;
   readonly deadlineAtMs: number;
   readonly signal: AbortSignal | undefined;
+  readonly attemptMs: number;
+  readonly isPersistent: boolean;
 
   isEnded = false;
   link: CallLink | undefined;
@@ -51,6 +59,8 @@ export class Call {
   next: Call | undefined;
   /** The refusal that tells the most so far. A missing quorum is not replaced by later ones. */
   refusal: Refusal | undefined;
+  /** Set once a node has rejected a long poll that another node may serve. */
+  search: NodeSearch | undefined;
 
   constructor(exchange: Exchange, route: CallRoute, startedAtMs: number, limits: CallLimits) {
     this.exchange = exchange;
@@ -58,6 +68,12 @@ export class Call {
     this.startedAtMs = startedAtMs;
     this.deadlineAtMs = startedAtMs + limits.deadlineMs;
     this.signal = limits.signal;
+    this.attemptMs = limits.attemptMs ?? Infinity;
+    this.isPersistent = limits.isPersistent === true;
+  }
+
+  get isLongPoll(): boolean {
+    return this.route.lane === 'longPoll';
   }
 }
 
@@ -96,49 +112,5 @@ export class CallList {
     const calls: Call[] = [];
     for (let call = this.#first; call !== undefined; call = call.next) calls.push(call);
     return calls;
-  }
-}
-
-interface Watched {
-  readonly calls: Set<Call>;
-  readonly listener: () => void;
-}
-
-/**
- * Ends calls whose signal aborts. A signal gets one listener however many calls share it, and loses
- * it with the last call, because a signal may live as long as the process.
- */
-export class AbortWatch {
-  readonly #watched = new Map<AbortSignal, Watched>();
-  readonly #onAbort: (call: Call) => void;
-
-  constructor(onAbort: (call: Call) => void) {
-    this.#onAbort = onAbort;
-  }
-
-  add(call: Call, signal: AbortSignal): void {
-    const { calls } = this.#watched.get(signal) ?? this.#begin(signal);
-    calls.add(call);
-  }
-
-  remove(call: Call, signal: AbortSignal): void {
-    const watched = this.#watched.get(signal);
-    if (watched === undefined) return;
-    watched.calls.delete(call);
-    if (watched.calls.size > 0) return;
-    this.#watched.delete(signal);
-    signal.removeEventListener('abort', watched.listener);
-  }
-
-  #begin(signal: AbortSignal): Watched {
-    const calls = new Set<Call>();
-    const listener = () => {
-      // Newest first: ending an older call frees a session, which would send a waiting call.
-      for (const call of [...calls].toReversed()) this.#onAbort(call);
-    };
-    const watched = { calls, listener };
-    signal.addEventListener('abort', listener);
-    this.#watched.set(signal, watched);
-    return watched;
   }
 }

@@ -4,20 +4,24 @@
  *
  * What a caller may conclude is decided in outcome.ts. Trying again is always safe here: an exchange
  * sends the same (session, sequence), the same nonce, or a read. No promise and no timer per call:
- * one timer for all, and only while calls are under way.
+ * one timer for all, and only while calls are under way. Long polls have a slower timer of their own.
  */
 
 import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
 import type { Timer } from '../../platform/ports/index.js';
 import type { ServerReplyBody } from '../../wire/client-messages.js';
-import { AbortWatch, Call, CallList, type CallLimits, type CallRoute } from './call.js';
+import { AbortWatch } from './abort-watch.js';
+import { Call, CallList, type CallLimits, type CallRoute } from './call.js';
 import type { ClientPorts, Connector, NodeHello } from './connector.js';
 import type { Exchange } from '../exchanges/exchange.js';
 import { NodeLink, type LinkEnd, type LinkOwner } from './node-link.js';
+import { NodeSearch } from './node-search.js';
 import { abortedError, actionAfter, errorOf, isQuorumMissing, type Refusal } from './outcome.js';
 import { NOBODY, Routing } from './routing.js';
 
 const TICK_MS = 10;
+/** A tick visits every call, and a handle may have tens of thousands of long polls. */
+const LONG_POLL_TICK_MS = 50;
 /** How many redirects are followed at once, before the call pauses (C6). */
 const MAX_HOPS = 4;
 /**
@@ -42,17 +46,28 @@ export interface DispatcherOptions {
   readonly ports: ClientPorts;
 }
 
+/** Calls that share a timer. */
+interface CallGroup {
+  readonly calls: CallList;
+  readonly tickMs: number;
+  timer: Timer | undefined;
+}
+
 export class Dispatcher implements LinkOwner {
   readonly #options: DispatcherOptions;
   readonly #ports: ClientPorts;
   readonly #routing: Routing;
   readonly #links = new Map<number, NodeLink>();
-  readonly #active = new CallList();
-  readonly #aborts = new AbortWatch((call) => {
+  readonly #ordinary: CallGroup = { calls: new CallList(), tickMs: TICK_MS, timer: undefined };
+  readonly #longPolls: CallGroup = {
+    calls: new CallList(),
+    tickMs: LONG_POLL_TICK_MS,
+    timer: undefined,
+  };
+  readonly #aborts = new AbortWatch<Call>((call) => {
     const { isInDoubt, requestId } = call.exchange;
     this.#end(call, abortedError(call.signal, { isInDoubt, requestId }));
   });
-  #timer: Timer | undefined;
   #floorIdx = 0;
   #isClosed = false;
   /** The leader cannot be reached, so until then nodes are asked to pass calls on (X7). */
@@ -91,15 +106,20 @@ export class Dispatcher implements LinkOwner {
   /** Starts the deadline of the call. Call `send` when it can be sent. */
   admit(exchange: Exchange, route: CallRoute, limits: CallLimits): Call {
     const call = new Call(exchange, route, this.nowMs(), limits);
-    this.#active.add(call);
+    const group = this.#groupOf(call);
+    group.calls.add(call);
     if (call.signal !== undefined) this.#aborts.add(call, call.signal);
-    this.#timer ??= this.#ports.scheduler.after(TICK_MS, () => this.#tick());
+    if (group.timer === undefined) this.#scheduleTick(group);
     return call;
   }
 
   /** `nowMs`: for a caller that has just asked the clock. */
   send(call: Call, nowMs = this.nowMs()): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || call.isEnded) return;
+    if (call.search !== undefined) {
+      this.#continueSearch(call, call.search, nowMs);
+      return;
+    }
     const pinned = pinnedOf(call);
     const pid =
       pinned === undefined
@@ -116,10 +136,12 @@ export class Dispatcher implements LinkOwner {
 
   close(): void {
     this.#isClosed = true;
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#ordinary.timer?.cancel();
+    this.#longPolls.timer?.cancel();
     for (const link of this.#links.values()) link.close();
-    for (const call of this.#active.snapshot()) {
+    for (const call of this.#allCalls()) {
+      // Ending one call can end others through its callback.
+      if (call.isEnded) continue;
       if (call.exchange.isInDoubt) this.#fail(call);
       else this.#end(call, closedError());
     }
@@ -157,7 +179,10 @@ export class Dispatcher implements LinkOwner {
     this.#floorIdx = Math.max(this.#floorIdx, appliedIdxIn(body));
     if (call.exchange.isForLeader) this.#routing.served(link.pid);
     const { isInDoubt, requestId } = call.exchange;
+    // The exchange runs the caller's callback, which may abort the signal of this very call.
+    call.isEnded = true;
     const step = call.exchange.answered(body);
+    call.isEnded = false;
     switch (step) {
       case 'settled':
         this.#leave(call);
@@ -207,6 +232,22 @@ export class Dispatcher implements LinkOwner {
     return added.length > 0;
   }
 
+  #groupOf(call: Call): CallGroup {
+    return call.isLongPoll ? this.#longPolls : this.#ordinary;
+  }
+
+  #allCalls(): readonly Call[] {
+    return [...this.#ordinary.calls.snapshot(), ...this.#longPolls.calls.snapshot()];
+  }
+
+  #continueSearch(call: Call, search: NodeSearch, nowMs: number): void {
+    const next = search.next(this.#routing.pids, nowMs);
+    if (next === 'none')
+      this.#end(call, new OmnikvError(search.refusal.code, search.refusal.message));
+    else if (next === 'later') this.#pause(call, undefined);
+    else this.#links.get(next)!.submit(call, nowMs);
+  }
+
   #sendElsewhere(link: NodeLink, unsent: readonly Call[]): void {
     for (const call of unsent) {
       call.avoid = link.pid;
@@ -217,13 +258,23 @@ export class Dispatcher implements LinkOwner {
 
   /** A node is back: calls that waited for one are sent with the next tick. */
   #wakeAll(): void {
-    for (const call of this.#active.snapshot()) {
+    for (const call of this.#allCalls()) {
       if (call.wakeAtMs !== undefined) call.wakeAtMs = 0;
     }
   }
 
   #refused(link: NodeLink, call: Call, refusal: Refusal): void {
     const action = actionAfter(refusal.code);
+    if (call.isLongPoll && call.route.only === undefined) {
+      // A removed node rejects a long poll without naming the nodes that replaced it.
+      this.#findNodes(this.nowMs());
+      if (action === 'fail') {
+        call.search ??= new NodeSearch(refusal, this.nowMs());
+        call.search.rejectedBy(link.pid);
+        this.send(call);
+        return;
+      }
+    }
     // What was sent before may have taken effect, so a refusal settles nothing (C4).
     if (action === 'fail' && !call.exchange.isInDoubt) {
       this.#end(call, new OmnikvError(refusal.code, refusal.message));
@@ -266,11 +317,24 @@ export class Dispatcher implements LinkOwner {
     call.failedAttempts += 1;
   }
 
-  #tick(): void {
-    this.#timer = undefined;
+  #scheduleTick(group: CallGroup): void {
+    group.timer = this.#ports.scheduler.after(group.tickMs, () => this.#tick(group));
+  }
+
+  /** `group.timer` stays set meanwhile, so that a call admitted by a callback starts no second timer. */
+  #tick(group: CallGroup): void {
+    try {
+      this.#checkCalls(group);
+    } finally {
+      if (group.calls.isEmpty) group.timer = undefined;
+      else this.#scheduleTick(group);
+    }
+  }
+
+  #checkCalls(group: CallGroup): void {
     const nowMs = this.nowMs();
     for (const link of this.#links.values()) link.tick(nowMs);
-    const calls = this.#active.snapshot();
+    const calls = group.calls.snapshot();
     // The newest first, as where a signal ends them (AbortWatch).
     for (const call of calls.toReversed()) {
       if (!call.isEnded && nowMs >= call.deadlineAtMs) this.#expire(call);
@@ -283,8 +347,6 @@ export class Dispatcher implements LinkOwner {
         this.send(call);
       }
     }
-    if (this.#active.isEmpty) return;
-    this.#timer = this.#ports.scheduler.after(TICK_MS, () => this.#tick());
   }
 
   #expire(call: Call): void {
@@ -299,6 +361,7 @@ export class Dispatcher implements LinkOwner {
    * doubt.
    */
   #isHopeless(call: Call): boolean {
+    if (call.isPersistent) return false;
     if (call.exchange.isInDoubt) return false;
     return this.#routing.isHopelessSince(call.startedAtMs, this.#pidsOf(call));
   }
@@ -306,6 +369,7 @@ export class Dispatcher implements LinkOwner {
   #isWithoutQuorum(call: Call, nowMs: number): boolean {
     return (
       nowMs - call.startedAtMs >= NO_QUORUM_TIMEOUT_MS &&
+      !call.isPersistent &&
       call.exchange.isForLeader &&
       !call.exchange.isInDoubt &&
       isQuorumMissing(call.refusal) &&
@@ -335,6 +399,7 @@ export class Dispatcher implements LinkOwner {
   }
 
   #end(call: Call, error: OmnikvError): void {
+    if (call.isEnded) return;
     this.#leave(call);
     call.link?.forget(call);
     call.exchange.end(error);
@@ -342,7 +407,7 @@ export class Dispatcher implements LinkOwner {
 
   #leave(call: Call): void {
     call.isEnded = true;
-    this.#active.remove(call);
+    this.#groupOf(call).calls.remove(call);
     if (call.signal !== undefined) this.#aborts.remove(call, call.signal);
   }
 }

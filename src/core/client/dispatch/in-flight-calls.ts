@@ -13,11 +13,18 @@ const CAPACITY = MAX_CLIENT_INFLIGHT_REQUESTS;
 
 export class InFlightCalls {
   readonly #slots: (Call | undefined)[] = new Array<Call | undefined>(CAPACITY).fill(undefined);
+  /** A node does not count these as requests in flight (W4), and they stay for seconds. */
+  readonly #longPolls = new Map<number, Call>();
   #count = 0;
   #lastId = 0;
 
+  /** Without long polls. */
   get count(): number {
     return this.#count;
+  }
+
+  get isEmpty(): boolean {
+    return this.#count === 0 && this.#longPolls.size === 0;
   }
 
   /** An id that no call here has, and that was never given before. */
@@ -29,6 +36,11 @@ export class InFlightCalls {
 
   /** Gives the call its request id. */
   add(call: Call): void {
+    if (call.isLongPoll) {
+      call.requestId = this.nextId();
+      this.#longPolls.set(call.requestId, call);
+      return;
+    }
     assert(this.#count < CAPACITY, 'calls in flight are bounded by what a server takes');
     call.requestId = this.nextId();
     this.#slots[call.requestId % CAPACITY] = call;
@@ -37,14 +49,15 @@ export class InFlightCalls {
 
   /** Takes out the call with this id; undefined if it has ended. */
   take(id: number): Call | undefined {
-    const call = this.#slots[id % CAPACITY];
-    if (call?.requestId !== id) return undefined;
-    this.remove(call);
+    const inSlot = this.#slots[id % CAPACITY];
+    const call = inSlot?.requestId === id ? inSlot : this.#longPolls.get(id);
+    if (call !== undefined) this.remove(call);
     return call;
   }
 
   /** Does nothing if the call is not here. */
   remove(call: Call): void {
+    if (call.isLongPoll) this.#longPolls.delete(call.requestId);
     const slot = call.requestId % CAPACITY;
     call.requestId = 0;
     if (this.#slots[slot] !== call) return;
@@ -54,7 +67,9 @@ export class InFlightCalls {
 
   /** All of them, in the order in which they were sent. */
   takeAll(): readonly Call[] {
-    const calls = this.#slots.filter((call) => call !== undefined);
+    const calls = [...this.#slots, ...this.#longPolls.values()].filter(
+      (call) => call !== undefined,
+    );
     calls.sort((a, b) => a.requestId - b.requestId);
     for (const call of calls) this.remove(call);
     return calls;

@@ -71,7 +71,8 @@ export class NodeLink {
   submit(call: Call, nowMs: number): void {
     call.link = this;
     call.wakeAtMs = undefined;
-    this.#unsent.push(call);
+    if (call.route.lane === 'urgent') this.#unsent.unshift(call);
+    else this.#unsent.push(call);
     if (this.#isOpen) this.#sendWaiting(nowMs);
     else this.#connect();
   }
@@ -108,7 +109,7 @@ export class NodeLink {
   }
 
   #tickOpen(nowMs: number): void {
-    if (this.#sent.count === 0 || this.#hasHeard) {
+    if (this.#sent.isEmpty || this.#hasHeard) {
       this.#hasHeard = false;
       this.#pingId = 0;
       this.#quietSinceMs = nowMs;
@@ -179,7 +180,7 @@ export class NodeLink {
     const body = call.exchange.body(this.#owner.floorIdx);
     // Must come before the bytes leave, so that nothing that was sent is ever taken for unsent.
     call.exchange.attemptSent();
-    const deadlineMs = Math.max(1, Math.floor(remainingMs));
+    const deadlineMs = Math.max(1, Math.floor(Math.min(remainingMs, call.attemptMs)));
     const isRelayable = this.#owner.needsRelayAt(nowMs);
     this.#isClogged = !this.#connection!.send({
       id: call.requestId,

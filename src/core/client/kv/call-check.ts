@@ -3,8 +3,9 @@
  */
 
 import { OmnikvError } from '../../errors.js';
+import { MAX_TTL_MS } from '../../kv/model/format-constants.js';
 import type { PutOptions } from '../options.js';
-import { wrongCall } from './program-error.js';
+import { invalidValue, wrongCall } from './program-error.js';
 
 interface OptionRule {
   readonly allowed: string;
@@ -16,6 +17,14 @@ const isBoolean: OptionRule = {
   isMet: (value) => typeof value === 'boolean',
 };
 const isString: OptionRule = { allowed: 'a string', isMet: (value) => typeof value === 'string' };
+
+const isIndex = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+const isTtl = (value: unknown): boolean =>
+  isIndex(value) && value !== 0 && Number(value) <= MAX_TTL_MS;
+const TTL_RANGE = `a whole number of milliseconds from 1 to ${MAX_TTL_MS} (ten years)`;
+
+/** A shorter TTL would leave no time for a renewal. */
+export const MIN_LOCK_TTL_MS = 100;
 
 const RULES = {
   dir: {
@@ -30,8 +39,18 @@ const RULES = {
   ifAbsent: isBoolean,
   ifVersion: {
     allowed: 'the version of an entry (leave it out if there is no condition)',
-    isMet: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+    isMet: isIndex,
   },
+  version: { allowed: 'the version of an entry', isMet: isIndex },
+  ttlMs: { allowed: TTL_RANGE, isMet: (value) => value === 'keep' || isTtl(value) },
+  waitMs: {
+    allowed: 'a number of milliseconds from 0',
+    isMet: (value) => typeof value === 'number' && value >= 0,
+  },
+  label: isString,
+  key: isString,
+  since: { allowed: 'the `next` of a change, or another log index', isMet: isIndex },
+  isFromState: isBoolean,
   consistency: {
     allowed: "'linearizable' or 'local'",
     isMet: (value) => value === 'linearizable' || value === 'local',
@@ -50,12 +69,22 @@ type OptionName = keyof typeof RULES;
 
 const CALL: readonly OptionName[] = ['deadlineMs', 'signal'];
 const READ: readonly OptionName[] = [...CALL, 'consistency'];
-/** Those that take more than CALL. */
+const LOCK: readonly OptionName[] = ['ttlMs', 'waitMs', 'label', 'signal'];
+/** The calls whose options differ from CALL. */
 const OPTIONS: Readonly<Record<string, readonly OptionName[]>> = {
   connect: ['dir', ...CALL],
   get: READ,
   entry: READ,
-  put: ['ifAbsent', 'ifVersion', ...CALL],
+  getMany: READ,
+  ttl: READ,
+  put: ['ifAbsent', 'ifVersion', 'ttlMs', ...CALL],
+  'put in a transaction': ['ttlMs'],
+  delete: ['ifVersion', ...CALL],
+  watch: ['key', 'prefix', 'since', 'isFromState', 'signal'],
+  lock: LOCK,
+  semaphore: LOCK,
+  lead: LOCK,
+  tryLock: LOCK,
   scan: ['prefix', 'from', 'to', 'limit', 'isReverse', ...READ],
 };
 
@@ -73,9 +102,40 @@ export function checkOptions(call: string, options: object | undefined): void {
       );
     }
     if (value === undefined && name !== 'ifVersion') continue;
-    const rule = RULES[name as OptionName];
-    if (!rule.isMet(value)) throw wrongCall(`${name} is ${rule.allowed}, not ${nameOf(value)}`);
+    checkArgument(name as OptionName, value);
   }
+}
+
+/** Throws OMNIKV_USAGE. */
+export function checkArgument(name: OptionName, value: unknown): void {
+  const rule = RULES[name];
+  if (!rule.isMet(value)) throw wrongCall(`${name} is ${rule.allowed}, not ${nameOf(value)}`);
+}
+
+/** Throws OMNIKV_USAGE. */
+export function checkLockOptions(
+  call: string,
+  options: { readonly ttlMs?: number; readonly waitMs?: number } | undefined,
+): void {
+  checkOptions(call, options);
+  const { ttlMs = MIN_LOCK_TTL_MS, waitMs = 0 } = options ?? {};
+  if (!isTtl(ttlMs) || ttlMs < MIN_LOCK_TTL_MS) {
+    throw wrongCall(`the ttlMs of a lock is at least ${MIN_LOCK_TTL_MS}, not ${nameOf(ttlMs)}`);
+  }
+  if (call === 'tryLock' && waitMs > 0) throw wrongCall('tryLock never waits; lock() takes waitMs');
+}
+
+/** Returns the TTL as the operation has it. Throws OMNIKV_USAGE. */
+export function ttlOfTouch(ttlMs: number | null): number | undefined {
+  if (ttlMs === null || isTtl(ttlMs)) return ttlMs ?? undefined;
+  throw wrongCall(`touch takes ${TTL_RANGE}, or null for no expiry, not ${nameOf(ttlMs)}`);
+}
+
+/** Throws OMNIKV_INVALID_VALUE. */
+export function checkAmount(call: 'increment' | 'decrement', by: unknown): bigint {
+  if (typeof by === 'bigint') return by;
+  const verb = call === 'increment' ? 'adds' : 'subtracts';
+  throw invalidValue(`${call} ${verb} a bigint, such as 1n, not ${nameOf(by)}`);
 }
 
 /** Throws OMNIKV_USAGE. */

@@ -5,24 +5,45 @@
  * for programs, whose stack names the caller.
  */
 
+import { refuse } from '../../kv/model/validate.js';
+import type { Statement } from '../../kv/operations/index.js';
 import type { Value, VersionedValue } from '../../kv/model/value.js';
+import type { AnswerTo } from '../../wire/requests.js';
 import { conditionOf } from '../arguments.js';
+import { checkQuery } from '../callback-client.js';
 import type { Client } from '../client.js';
-import type { CallOptions, PutOptions, ReadOptions, ScanOptions, Written } from '../options.js';
+import type { WatchEvent, WatchRequest } from '../coordination/watch-stream.js';
+import type {
+  CallOptions,
+  Change,
+  DeleteOptions,
+  PutOptions,
+  ReadOptions,
+  ScanOptions,
+  StateChange,
+  Written,
+} from '../options.js';
 import { expectReply } from '../results.js';
 import { scanPages } from '../scan-pages.js';
-import { checkKeyType, checkOptions, checkPutOptions } from './call-check.js';
-import type { Entry, Space } from './kv.js';
-import { throwForProgram } from './program-error.js';
+import { checkKeyType, checkOptions, checkPutOptions, nameOf, ttlOfTouch } from './call-check.js';
+import type { HandleContext } from './handle-context.js';
+import type { Entries, Entry, Space, Watch, WatchOptions, Writes } from './kv.js';
+import { throwForProgram, wrongCall } from './program-error.js';
+import { update } from './update.js';
 import type { ValueCodec } from './value-codec.js';
+import { WatchIterator } from './watch-iterator.js';
+
+type AnyWatchOptions = WatchOptions & { readonly isFromState?: boolean };
 
 export class KeySpace<In, Out> implements Space<In, Out> {
+  readonly #context: HandleContext;
   readonly #client: Client;
   readonly #prefix: string;
   readonly #codec: ValueCodec<In, Out>;
 
-  constructor(client: Client, prefix: string, codec: ValueCodec<In, Out>) {
-    this.#client = client;
+  constructor(context: HandleContext, prefix: string, codec: ValueCodec<In, Out>) {
+    this.#context = context;
+    this.#client = context.client;
     this.#prefix = prefix;
     this.#codec = codec;
   }
@@ -35,6 +56,27 @@ export class KeySpace<In, Out> implements Space<In, Out> {
     return this.#read('entry', key, options, async ({ value, version }, name) => {
       return { key, value: await this.#codec.decode(value, name), version };
     });
+  }
+
+  async getMany(keys: readonly string[], options?: ReadOptions): Promise<Entries<Out>> {
+    try {
+      checkOptions('getMany', options);
+      const names = this.#namesOf('getMany', keys);
+      const { found } = await this.#readMany(names, options, { omitsValues: false });
+      return await this.#entriesOf(names, found);
+    } catch (error) {
+      throwForProgram(error);
+    }
+  }
+
+  async ttl(key: string, options?: ReadOptions): Promise<number | null | undefined> {
+    try {
+      checkOptions('ttl', options);
+      const { found } = await this.#readMany([this.#nameOf(key)], options, { omitsValues: true });
+      return found[0] && (found[0].ttlMs ?? null);
+    } catch (error) {
+      throwForProgram(error);
+    }
   }
 
   put(key: string, value: In, options?: PutOptions): Promise<Written> {
@@ -51,17 +93,67 @@ export class KeySpace<In, Out> implements Space<In, Out> {
     }
   }
 
-  async delete(keys: string | readonly string[], options?: CallOptions): Promise<number> {
+  async delete(keys: string | readonly string[], options?: DeleteOptions): Promise<number> {
     try {
       checkOptions('delete', options);
       const list: readonly unknown[] = Array.isArray(keys) ? keys : [keys];
       const names = list.map((key) => this.#nameOf(key));
-      if (names.length === 0) return 0;
-      const reply = await this.#client.send({ kind: 'delete', keys: names }, options);
+      const condition = conditionOf(options);
+      if (names.length === 0 && condition === undefined) return 0;
+      const reply = await this.#client.send({ kind: 'delete', keys: names, condition }, options);
       return expectReply(reply, 'deleted', names[0]!).count;
     } catch (error) {
       throwForProgram(error);
     }
+  }
+
+  async touch(key: string, ttlMs: number | null, options?: CallOptions): Promise<boolean> {
+    try {
+      checkOptions('touch', options);
+      const name = this.#nameOf(key);
+      const operation = {
+        kind: 'touch',
+        key: name,
+        ttlMs: ttlOfTouch(ttlMs),
+        condition: undefined,
+      } as const;
+      return expectReply(await this.#client.send(operation, options), 'touched', name).exists;
+    } catch (error) {
+      throwForProgram(error);
+    }
+  }
+
+  async update(
+    keys: readonly string[],
+    change: Parameters<Space<In, Out>['update']>[1],
+    options?: CallOptions,
+  ): Promise<Written | undefined> {
+    checkOptions('update', options);
+    const names = this.#namesOf('update', keys);
+    if (typeof change !== 'function') {
+      throw wrongCall(`update takes a function that returns the writes, not ${nameOf(change)}`);
+    }
+    return await update(
+      this.#context,
+      names,
+      async (found) => {
+        const writes = await change(await this.#entriesOf(names, found));
+        return writes === undefined ? undefined : await this.#statementsOf(writes);
+      },
+      options,
+    );
+  }
+
+  watch(options: WatchOptions & { readonly isFromState: true }): Watch<StateChange<Out>>;
+  watch(options?: WatchOptions & { readonly isFromState?: false }): Watch<Change<Out>>;
+  watch(options?: AnyWatchOptions): Watch<StateChange<Out>>;
+  watch(options?: AnyWatchOptions): Watch<StateChange<Out>> {
+    const { watches, signal } = this.#context;
+    return new WatchIterator(
+      (handlers) =>
+        watches.open(this.#watchRequestOf(options), handlers, options?.signal ?? signal),
+      (event) => this.#changeOf(event),
+    );
   }
 
   scan(options: ScanOptions = {}): AsyncGenerator<Entry<Out>, void, undefined> {
@@ -72,7 +164,10 @@ export class KeySpace<In, Out> implements Space<In, Out> {
 
   #put(key: string, value: Value, options: PutOptions | undefined): Promise<Written> {
     return this.#client
-      .send({ kind: 'put', key, value, condition: conditionOf(options) }, options)
+      .send(
+        { kind: 'put', key, value, condition: conditionOf(options), ttlMs: options?.ttlMs },
+        options,
+      )
       .then((reply) => ({ version: expectReply(reply, 'stored', key).version }), throwForProgram);
   }
 
@@ -115,6 +210,76 @@ export class KeySpace<In, Out> implements Space<In, Out> {
     } catch (error) {
       return rejected(error as Error);
     }
+  }
+
+  #readMany(
+    keys: readonly string[],
+    options: ReadOptions | undefined,
+    { omitsValues }: { readonly omitsValues: boolean },
+  ): Promise<AnswerTo<'getMany'>> {
+    const consistency = options?.consistency ?? 'linearizable';
+    return this.#client.send({ kind: 'getMany', keys, consistency, omitsValues }, options);
+  }
+
+  async #entriesOf(
+    names: readonly string[],
+    found: readonly (VersionedValue | undefined)[],
+  ): Promise<Entries<Out>> {
+    const entries = new Map<string, Entry<Out> | undefined>();
+    for (const [at, name] of names.entries()) {
+      const key = name.slice(this.#prefix.length);
+      const stored = found[at];
+      entries.set(
+        key,
+        stored && {
+          key,
+          value: await this.#codec.decode(stored.value, name),
+          version: stored.version,
+        },
+      );
+    }
+    return entries;
+  }
+
+  async #statementsOf(writes: Writes<In>): Promise<readonly Statement[]> {
+    const pairs: readonly unknown[] = Symbol.iterator in Object(writes) ? [...writes] : [writes];
+    if (!pairs.every((pair) => Array.isArray(pair) && pair.length === 2)) {
+      throw wrongCall(
+        'the function of an update returns a list of [key, value] pairs, a Map, or undefined',
+      );
+    }
+    const statements = (pairs as [string, In | undefined][]).map(
+      async ([key, value]): Promise<Statement> => {
+        const name = this.#nameOf(key);
+        if (value === undefined) return { kind: 'delete', keys: [name] };
+        const stored = await this.#codec.encode(value, name);
+        return { kind: 'put', key: name, value: stored, condition: undefined, ttlMs: 'keep' };
+      },
+    );
+    return await Promise.all(statements);
+  }
+
+  #watchRequestOf(options: AnyWatchOptions | undefined): WatchRequest {
+    checkOptions('watch', options);
+    const { key, prefix, since, isFromState = false } = options ?? {};
+    if (key !== undefined && prefix !== undefined)
+      throw wrongCall('a watch takes key or prefix, not both');
+    const selector = { key: this.#prefix + (key ?? prefix ?? ''), isPrefix: key === undefined };
+    refuse(checkQuery({ kind: 'watch', selector, since: 0, waitMs: 0 }));
+    return { selector, since, isFromState };
+  }
+
+  async #changeOf(event: WatchEvent): Promise<StateChange<Out>> {
+    if (event.type === 'reset' || event.type === 'synced') return event;
+    const key = event.key.slice(this.#prefix.length);
+    if (event.type === 'delete') return { ...event, key };
+    return { ...event, key, value: await this.#codec.decode(event.value, event.key) };
+  }
+
+  #namesOf(call: string, keys: unknown): readonly string[] {
+    if (!Array.isArray(keys))
+      throw wrongCall(`${call} takes an array of keys, not ${nameOf(keys)}`);
+    return Array.from(keys, (key) => this.#nameOf(key));
   }
 
   #nameOf(key: unknown): string {

@@ -2,46 +2,72 @@
  * The handle of a program on a cluster: a client with plain values.
  */
 
-import type { Client } from '../client.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
+import { Client } from '../client.js';
+import { Watches } from '../coordination/watches.js';
+import type { ClientPorts } from '../dispatch/connector.js';
 import type { CallOptions, Written } from '../options.js';
+import { realPorts } from '../real-ports.js';
 import { expectReply } from '../results.js';
-import { checkKeyType, checkOptions, nameOf } from './call-check.js';
+import { checkAmount, checkKeyType, checkOptions, nameOf } from './call-check.js';
+import type { HandleContext } from './handle-context.js';
 import { KeySpace } from './key-space.js';
 import type { Kv, KvValue, Space } from './kv.js';
-import { invalidValue, throwForProgram, wrongCall } from './program-error.js';
+import { Locks } from './locks.js';
+import { throwForProgram, wrongCall } from './program-error.js';
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
+import { TransactionBuilder } from './transaction-builder.js';
 import { jsonCodec, plainCodec, plainValue, schemaCodec, type ValueCodec } from './value-codec.js';
 
 type SpaceOptions = { readonly json: true } | { readonly schema: StandardSchema };
 
+/** `deadlineMs` and `signal` must be those that the client was opened with. */
+export interface KvHandleOptions extends CallOptions {
+  readonly ports?: ClientPorts;
+}
+
 export class KvHandle implements Kv {
+  readonly #context: HandleContext;
   readonly #client: Client;
   readonly #all: KeySpace<KvValue, KvValue>;
+  readonly #locks: Locks;
+  #closed: Promise<void> | undefined;
 
   /** The handle takes ownership of the client, and closes it. */
-  constructor(client: Client) {
-    this.#client = client;
-    this.#all = new KeySpace(client, '', plainCodec);
+  constructor(client: Client, options: KvHandleOptions = {}) {
+    const { ports = realPorts, deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS, signal } = options;
+    const watches = new Watches(client.sender, ports);
+    this.#client = new Client(watches.sender);
+    this.#context = { client: this.#client, ports, watches, deadlineMs, signal };
+    this.#all = new KeySpace(this.#context, '', plainCodec);
+    this.#locks = new Locks(this.#context);
+    this.watch = this.#all.watch.bind(this.#all);
   }
 
   readonly get: Kv['get'] = (key, options) => this.#all.get(key, options);
   readonly entry: Kv['entry'] = (key, options) => this.#all.entry(key, options);
+  readonly getMany: Kv['getMany'] = (keys, options) => this.#all.getMany(keys, options);
+  readonly ttl: Kv['ttl'] = (key, options) => this.#all.ttl(key, options);
   readonly put: Kv['put'] = (key, value, options) => this.#all.put(key, value, options);
   readonly delete: Kv['delete'] = (keys, options) => this.#all.delete(keys, options);
+  readonly touch: Kv['touch'] = (key, ttlMs, options) => this.#all.touch(key, ttlMs, options);
+  readonly update: Kv['update'] = (keys, change, options) =>
+    this.#all.update(keys, change, options);
   readonly scan: Kv['scan'] = (options) => this.#all.scan(options);
+  readonly watch: Kv['watch'];
+  readonly transaction: Kv['transaction'] = () => new TransactionBuilder(this.#client);
+  readonly lock: Kv['lock'] = (name, options) => this.#locks.lock('lock', name, 1, options);
+  readonly tryLock: Kv['tryLock'] = (name, options) => this.#locks.tryLock(name, options);
+  readonly semaphore: Kv['semaphore'] = (name, limit, options) =>
+    this.#locks.lock('semaphore', name, limit, options);
+  readonly lead: Kv['lead'] = (name, run, options) => this.#locks.lead(name, run, options);
 
-  async increment(key: string, by = 1n, options?: CallOptions): Promise<bigint> {
-    try {
-      checkOptions('increment', options);
-      checkKeyType(key);
-      if (typeof by !== 'bigint') {
-        throw invalidValue(`increment adds a bigint, such as 1n, not ${nameOf(by)}`);
-      }
-      const reply = await this.#client.send({ kind: 'increment', key, by }, options);
-      return expectReply(reply, 'number', key).value;
-    } catch (error) {
-      throwForProgram(error);
-    }
+  increment(key: string, by = 1n, options?: CallOptions): Promise<bigint> {
+    return this.#count('increment', key, by, options);
+  }
+
+  decrement(key: string, by = 1n, options?: CallOptions): Promise<bigint> {
+    return this.#count('decrement', key, by, options);
   }
 
   async compareAndSet(
@@ -72,16 +98,38 @@ export class KvHandle implements Kv {
     if (typeof prefix !== 'string') {
       throw wrongCall(`the prefix of a space is a string, not ${nameOf(prefix)}`);
     }
-    return new KeySpace(this.#client, prefix, codecOf(options));
+    return new KeySpace(this.#context, prefix, codecOf(options));
   }
 
-  async close(): Promise<void> {
-    this.#client.close();
-    await Promise.resolve();
+  close(): Promise<void> {
+    this.#closed ??= new Promise((resolve) => {
+      this.#locks.close(() => {
+        this.#context.watches.stopAll();
+        this.#client.close();
+        resolve();
+      });
+    });
+    return this.#closed;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  async #count(
+    kind: 'increment' | 'decrement',
+    key: string,
+    by: bigint,
+    options: CallOptions | undefined,
+  ): Promise<bigint> {
+    try {
+      checkOptions(kind, options);
+      checkKeyType(key);
+      const reply = await this.#client.send({ kind, key, by: checkAmount(kind, by) }, options);
+      return expectReply(reply, 'number', key).value;
+    } catch (error) {
+      throwForProgram(error);
+    }
   }
 }
 

@@ -26,8 +26,15 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
     'If the program closed the handle, connect() gives a new one. If the nodes stop, call again later.',
   OMNIKV_UNKNOWN_OUTCOME:
     'Read the key before you decide. A put with ifVersion can be repeated: only one of the two can take effect.',
-  OMNIKV_NOT_A_NUMBER: 'increment() is for keys that hold a bigint; put(key, 0n) makes it one.',
+  OMNIKV_NOT_A_NUMBER:
+    'increment() and decrement() are for keys that hold a bigint; put(key, 0n) makes it one.',
   OMNIKV_OVERFLOW: 'put(key, 0n) starts again.',
+  OMNIKV_UNDERFLOW: 'Numbers are unsigned. Read the key to see how much is left.',
+  OMNIKV_HISTORY_GONE:
+    'Read the current state again. watch({ isFromState: true }) does that by itself.',
+  OMNIKV_LOCK_TIMEOUT:
+    'Call again, or pass a longer waitMs. `omnikv lock list` shows the holder and the queue.',
+  OMNIKV_LOCK_LOST: 'Stop the work that the lock protected, and acquire the lock again.',
 };
 
 /** Rethrows what a call ended with. */
@@ -38,7 +45,7 @@ export function throwForProgram(error: unknown): never {
   throw translated;
 }
 
-function forProgram(error: OmnikvError): OmnikvError {
+export function forProgram(error: OmnikvError): OmnikvError {
   const { code, message, cause } = error;
   if (error instanceof ConditionFailedError) return error;
   const options = { cause, suggestions: error.suggestions, ...nextStep(code) };

@@ -1,0 +1,284 @@
+/** One caller's claim on a lock, from the first `acquire` until its ticket is released. */
+
+import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
+import { MAX_TICKETS } from '../../kv/model/format-constants.js';
+import type { TicketState } from '../../kv/model/ticket.js';
+import type { ReplyTo } from '../../kv/operations/index.js';
+import type { Acquire } from '../../kv/operations/locks.js';
+import { MAX_LONG_POLL_MS } from '../../limits.js';
+import type { Sender } from '../client.js';
+import type { ClientPorts } from '../dispatch/connector.js';
+import { errorOfReply } from '../results.js';
+import { Alarm } from './alarm.js';
+import { persistent, persistentPoll } from './persistent.js';
+import type { Releases } from './releases.js';
+import type { Renewable, Renewals } from './renewals.js';
+
+/** A holder gives up after this share of the TTL. The rest allows for clocks that differ in rate (B4). */
+const VALID_SHARE = 0.9;
+/** A ticket whose last confirmation is older than this share of the TTL is renewed before it is used. */
+const FRESH_SHARE = 0.6;
+/** An `acquire` that its caller has given up gets this long to return a ticket that can be released. */
+const CLEANUP_MS = 5_000;
+/** An abort without a reason would create an exception with a stack trace. */
+const NOT_NEEDED = 'the claim has moved on';
+
+export interface ClaimRequest extends Omit<Acquire, 'kind'> {
+  /** The claim fails if it does not hold the lock after this long. May be Infinity. */
+  readonly timeoutMs: number;
+  /** Whether the first `acquire` waits for a cluster that is down. Later ones always do. */
+  readonly isPersistent: boolean;
+}
+
+/** Exactly one of `held`, `busy` and `failed` is called. `lost` may follow `held`. */
+export interface ClaimHandlers {
+  held(ticket: number, fence: number): void;
+  /** The lock is taken, and the request does not wait. */
+  busy(): void;
+  failed(error: OmnikvError): void;
+  /** The holder must stop. This is not called after `release`. */
+  lost(error: OmnikvError): void;
+}
+
+export interface ClaimContext {
+  readonly sender: Sender;
+  readonly ports: ClientPorts;
+  readonly renewals: Renewals;
+  readonly releases: Releases;
+  /** The claim has no ticket and no request in flight any more. */
+  finished(claim: Claim): void;
+}
+
+/** In `leaving`, the claim waits for the response to its last `acquire` or to its `release`. */
+type Phase = 'acquiring' | 'waiting' | 'held' | 'lost' | 'leaving' | 'finished';
+
+export class Claim implements Renewable {
+  readonly #context: ClaimContext;
+  readonly #request: ClaimRequest;
+  readonly #handlers: ClaimHandlers;
+  /** The timeout of the wait, then the end of the holder's validity, then the end of the cleanup. */
+  readonly #alarm: Alarm;
+  readonly #onFinished: (() => void)[] = [];
+  #phase: Phase = 'acquiring';
+  #ticket = 0;
+  #confirmedAtMs = -Infinity;
+  /** Aborts the `acquire` or the long poll that is in flight. */
+  #inFlight: AbortController | undefined;
+
+  constructor(context: ClaimContext, request: ClaimRequest, handlers: ClaimHandlers) {
+    this.#context = context;
+    this.#request = request;
+    this.#handlers = handlers;
+    this.#alarm = new Alarm(context.ports, () => this.#onAlarm());
+  }
+
+  get ttlMs(): number {
+    return this.#request.ttlMs;
+  }
+
+  get confirmedAtMs(): number {
+    return this.#confirmedAtMs;
+  }
+
+  /** Reads the clock, so it is right even if the timer is late. */
+  get isHeld(): boolean {
+    return this.#phase === 'held' && this.#ageMs < VALID_SHARE * this.ttlMs;
+  }
+
+  start(): void {
+    this.#alarm.setAfter(this.#request.timeoutMs);
+    this.#acquire(this.#request.isPersistent);
+  }
+
+  /** Fails a claim that still waits, or tells its holder to stop. Then it releases the ticket. */
+  cancel(error: OmnikvError): void {
+    const isWaiting = this.#phase === 'acquiring' || this.#phase === 'waiting';
+    this.lose(error);
+    this.release();
+    if (isWaiting) this.#handlers.failed(error);
+  }
+
+  /** Stops renewing. The ticket stays until `release`, so the holder has the rest of the TTL to stop. */
+  lose(error: OmnikvError): void {
+    if (this.#phase !== 'held') return;
+    this.#phase = 'lost';
+    this.#alarm.clear();
+    this.#context.renewals.remove(this.#ticket);
+    this.#handlers.lost(error);
+  }
+
+  /** `done` is called when the ticket is released, or is left to expire. */
+  release(done?: () => void): void {
+    const phase = this.#phase;
+    if (phase === 'finished') {
+      done?.();
+      return;
+    }
+    if (done !== undefined) this.#onFinished.push(done);
+    if (phase === 'leaving') return;
+    this.#phase = 'leaving';
+    if (phase === 'acquiring') this.#alarm.setAfter(CLEANUP_MS);
+    else {
+      this.#dropTicket();
+      this.#releaseTicket(this.#ticket);
+    }
+  }
+
+  renewed(state: TicketState, sentAtMs: number): void {
+    // A lock that was once reported as not held must not come back.
+    if (this.#phase === 'held' && !this.isHeld) this.#loseByTime();
+    else {
+      if (state.kind !== 'gone') this.#confirmedAtMs = sentAtMs;
+      this.#onState(state);
+    }
+  }
+
+  get #ageMs(): number {
+    return this.#context.ports.clock.nowMs() - this.#confirmedAtMs;
+  }
+
+  get #name(): string {
+    return JSON.stringify(this.#request.name);
+  }
+
+  #acquire(isPersistent: boolean): void {
+    const { name, limit, ttlMs, label, waits } = this.#request;
+    const { signal } = (this.#inFlight = new AbortController());
+    const sentAtMs = this.#context.ports.clock.nowMs();
+    this.#phase = 'acquiring';
+    // Without a deadline, the session repeats a request of unknown outcome until it is known.
+    this.#context.sender.send(
+      { kind: 'acquire', name, limit, ttlMs, label, waits },
+      { ...persistent(signal), isPersistent },
+      {
+        resolve: (reply) => this.#onAcquired(reply, sentAtMs),
+        reject: (error) => this.#onAcquireFailed(error),
+      },
+    );
+  }
+
+  #onAcquired(reply: ReplyTo<Acquire>, sentAtMs: number): void {
+    const isWanted = this.#phase === 'acquiring';
+    this.#inFlight = undefined;
+    if (reply.kind !== 'held' && reply.kind !== 'waiting') {
+      this.#finish();
+      if (!isWanted) return;
+      if (reply.kind === 'busy') this.#handlers.busy();
+      else this.#handlers.failed(this.#errorOf(reply));
+    } else if (isWanted) {
+      this.#phase = 'waiting';
+      this.#ticket = reply.ticket;
+      this.#confirmedAtMs = sentAtMs;
+      this.#context.renewals.add(reply.ticket, this);
+      if (reply.kind === 'held') this.#onState({ kind: 'held', fence: reply.ticket });
+      else this.#poll();
+    } else this.#releaseTicket(reply.ticket);
+  }
+
+  #onAcquireFailed(error: OmnikvError): void {
+    const isWanted = this.#phase === 'acquiring';
+    // The session was evicted. If the request created a ticket, that ticket expires by its TTL.
+    if (isWanted && error instanceof UnknownOutcomeError && this.#request.waits)
+      this.#acquire(true);
+    else {
+      this.#finish();
+      if (isWanted) this.#handlers.failed(error);
+    }
+  }
+
+  #poll(): void {
+    const { signal } = (this.#inFlight = new AbortController());
+    const waitMs = MAX_LONG_POLL_MS;
+    this.#context.sender.send(
+      { kind: 'ticket', ticket: this.#ticket, waitMs },
+      persistentPoll(signal, waitMs),
+      {
+        resolve: ({ state }) => {
+          this.#inFlight = undefined;
+          if (state.kind === 'waiting') this.#poll();
+          else this.#onState(state);
+        },
+        reject: (error) => {
+          if (!signal.aborted) this.cancel(error);
+        },
+      },
+    );
+  }
+
+  #onState(state: TicketState): void {
+    if (state.kind === 'waiting') return;
+    if (state.kind === 'gone') {
+      if (this.#phase === 'held')
+        this.lose(this.#lostError('its ticket has expired or was released'));
+      else {
+        this.#dropTicket();
+        this.#acquire(true);
+      }
+      return;
+    }
+    const isNew = this.#phase === 'waiting';
+    // The response may be old. A renewal is then overdue, and its reply leads here again.
+    if (isNew && this.#ageMs >= FRESH_SHARE * this.ttlMs) return;
+    this.#phase = 'held';
+    this.#alarm.set(this.#confirmedAtMs + VALID_SHARE * this.ttlMs);
+    if (!isNew) return;
+    this.#abortInFlight();
+    this.#handlers.held(this.#ticket, state.fence);
+  }
+
+  #onAlarm(): void {
+    if (this.#phase === 'held') this.#loseByTime();
+    else if (this.#phase === 'leaving') this.#abortInFlight();
+    else this.cancel(this.#timeoutError());
+  }
+
+  #loseByTime(): void {
+    this.lose(this.#lostError(`no renewal was confirmed for ${Math.round(this.#ageMs)} ms`));
+  }
+
+  #dropTicket(): void {
+    this.#context.renewals.remove(this.#ticket);
+    this.#abortInFlight();
+  }
+
+  #abortInFlight(): void {
+    const controller = this.#inFlight;
+    this.#inFlight = undefined;
+    controller?.abort(NOT_NEEDED);
+  }
+
+  #releaseTicket(ticket: number): void {
+    this.#alarm.clear();
+    this.#context.releases.release(ticket, () => this.#finish());
+  }
+
+  #finish(): void {
+    this.#phase = 'finished';
+    this.#alarm.clear();
+    this.#context.finished(this);
+    for (const done of this.#onFinished.splice(0)) done();
+  }
+
+  #lostError(reason: string): OmnikvError {
+    return new OmnikvError('OMNIKV_LOCK_LOST', `lock ${this.#name} was lost: ${reason}`);
+  }
+
+  #timeoutError(): OmnikvError {
+    const { waits, timeoutMs } = this.#request;
+    const reason =
+      this.#phase === 'waiting' && waits ? 'it is taken' : 'the cluster did not answer';
+    const message = `lock ${this.#name} was not acquired within ${timeoutMs} ms: ${reason}`;
+    return new OmnikvError(waits ? 'OMNIKV_LOCK_TIMEOUT' : 'OMNIKV_TIMEOUT', message);
+  }
+
+  #errorOf(reply: ReplyTo<Acquire>): OmnikvError {
+    const { name, limit } = this.#request;
+    if (reply.kind === 'limitDiffers') {
+      const message = `lock ${this.#name} is in use with a limit of ${reply.limit}, not ${limit}`;
+      return new OmnikvError('OMNIKV_LOCK_LIMIT', message);
+    }
+    if (reply.kind !== 'tooManyTickets') return errorOfReply(reply, name);
+    const message = `the cluster already has ${MAX_TICKETS} lock holders and waiters`;
+    return new OmnikvError('OMNIKV_OVERLOADED', message);
+  }
+}

@@ -1,0 +1,11 @@
+import type { SendOptions } from '../options.js';
+
+/** Options for a request that is retried through any outage, until it is answered or aborted. */
+export function persistent(signal: AbortSignal, attemptMs = 2_000): SendOptions {
+  return { signal, attemptMs, deadlineMs: Infinity, isPersistent: true };
+}
+
+/** The same for a long poll, which a node must be allowed to hold for `waitMs`. */
+export function persistentPoll(signal: AbortSignal, waitMs: number): SendOptions {
+  return persistent(signal, waitMs + 2_000);
+}

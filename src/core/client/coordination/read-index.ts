@@ -1,0 +1,96 @@
+/** Asks the leader for its applied index, with one request for any number of watches. */
+
+import type { OmnikvError } from '../../errors.js';
+import type { Sender } from '../client.js';
+import type { ClientPorts } from '../dispatch/connector.js';
+import type { Settle } from '../exchanges/exchange.js';
+import { persistent } from './persistent.js';
+
+const REQUEST = {
+  kind: 'getMany',
+  keys: [],
+  consistency: 'linearizable',
+  omitsValues: true,
+} as const;
+
+const FIND_LEADER_PERIOD_MS = 5_000;
+const FIND_LEADER_DEADLINE_MS = 1_000;
+const IGNORE: Settle<unknown> = { resolve: () => undefined, reject: () => undefined };
+
+interface Batch {
+  readonly readers: Set<Settle<number>>;
+  readonly followers: (() => void)[];
+  readonly controller: AbortController;
+}
+
+export class ReadIndex {
+  readonly #sender: Sender;
+  readonly #ports: ClientPorts;
+  #sent: Batch | undefined;
+  /** A reader that comes after a request was sent needs the next one, or its index could be stale. */
+  #queued: Batch | undefined;
+  #sentAtMs = -Infinity;
+
+  constructor(sender: Sender, ports: ClientPorts) {
+    this.#sender = sender;
+    this.#ports = ports;
+  }
+
+  get isReading(): boolean {
+    return this.#sent !== undefined;
+  }
+
+  /** The index is above that of every write that was acknowledged before this call. */
+  read(reader: Settle<number>): void {
+    this.#queued ??= { readers: new Set(), followers: [], controller: new AbortController() };
+    this.#queued.readers.add(reader);
+    this.#sendQueued();
+  }
+
+  cancel(reader: Settle<number>): void {
+    this.#queued?.readers.delete(reader);
+    const sent = this.#sent;
+    if (sent?.readers.delete(reader) === true && sent.readers.size === 0) sent.controller.abort();
+  }
+
+  /** Runs the task when all current readers have their index. */
+  readonly afterReads = (task: () => void): void => {
+    const last = this.#queued ?? this.#sent;
+    if (last === undefined) task();
+    else last.followers.push(task);
+  };
+
+  /**
+   * Any node answers a watch, so a handle that only watches would never learn of a new leader, which
+   * hears of changes first. An occasional read makes the dispatcher follow the redirect.
+   */
+  findLeader(): void {
+    const nowMs = this.#ports.clock.nowMs();
+    if (nowMs - this.#sentAtMs < FIND_LEADER_PERIOD_MS) return;
+    this.#sentAtMs = nowMs;
+    this.#sender.send(REQUEST, { deadlineMs: FIND_LEADER_DEADLINE_MS }, IGNORE);
+  }
+
+  #sendQueued(): void {
+    const batch = this.#queued;
+    if (batch === undefined || this.#sent !== undefined) return;
+    this.#queued = undefined;
+    this.#sent = batch;
+    if (batch.readers.size === 0) {
+      this.#finish(batch, () => undefined);
+      return;
+    }
+    this.#sentAtMs = this.#ports.clock.nowMs();
+    this.#sender.send(REQUEST, persistent(batch.controller.signal), {
+      resolve: ({ appliedIdx }) => this.#finish(batch, (reader) => reader.resolve(appliedIdx)),
+      reject: (error: OmnikvError) => this.#finish(batch, (reader) => reader.reject(error)),
+    });
+  }
+
+  #finish(batch: Batch, tell: (reader: Settle<number>) => void): void {
+    this.#sent = undefined;
+    for (const task of batch.followers) task();
+    this.#sendQueued();
+    for (const reader of batch.readers) tell(reader);
+  }
+}

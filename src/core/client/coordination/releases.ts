@@ -1,0 +1,48 @@
+/** Releases tickets: at once if few releases are in flight, and otherwise in batches. */
+
+import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
+import type { Sender } from '../client.js';
+
+const MAX_IN_FLIGHT = 4;
+const DEADLINE_MS = 5_000;
+const ATTEMPT_MS = 1_000;
+
+interface Release {
+  readonly ticket: number;
+  readonly done: () => void;
+}
+
+export class Releases {
+  readonly #sender: Sender;
+  readonly #queue: Release[] = [];
+  #inFlightCount = 0;
+
+  constructor(sender: Sender) {
+    this.#sender = sender;
+  }
+
+  /** `done` is also called if the release fails, because the ticket then expires by its TTL. */
+  release(ticket: number, done: () => void): void {
+    this.#queue.push({ ticket, done });
+    this.#sendQueued();
+  }
+
+  #sendQueued(): void {
+    if (this.#queue.length === 0 || this.#inFlightCount >= MAX_IN_FLIGHT) return;
+    const batch = this.#queue.splice(0, MAX_TICKETS_PER_OPERATION);
+    const finish = (): void => {
+      this.#inFlightCount -= 1;
+      this.#sendQueued();
+      for (const { done } of batch) done();
+    };
+    this.#inFlightCount += 1;
+    this.#sender.send(
+      { kind: 'release', tickets: batch.map(({ ticket }) => ticket) },
+      // The handle's own signal must not apply: aborting it is a common reason to release.
+      { deadlineMs: DEADLINE_MS, attemptMs: ATTEMPT_MS, signal: this.#neverAborted },
+      { resolve: finish, reject: finish },
+    );
+  }
+
+  readonly #neverAborted = new AbortController().signal;
+}

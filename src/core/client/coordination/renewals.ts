@@ -1,0 +1,90 @@
+/** Keeps all tickets of a handle alive, with one log entry for every 1,024 of them (B3). */
+
+import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
+import type { TicketState } from '../../kv/model/ticket.js';
+import type { Sender } from '../client.js';
+import type { ClientPorts } from '../dispatch/connector.js';
+import { Alarm } from './alarm.js';
+import { persistent } from './persistent.js';
+
+const RENEWALS_PER_TTL = 3;
+/** The pause after a renewal that the cluster rejected. */
+const RETRY_MS = 50;
+/** A leader that has lost its quorum gets a sixth of the TTL to answer, within these bounds. */
+const MIN_ATTEMPT_MS = 250;
+const MAX_ATTEMPT_MS = 1_000;
+
+export interface Renewable {
+  readonly ttlMs: number;
+  /** When the last confirmed acquire or renewal was sent. The TTL cannot have started earlier. */
+  readonly confirmedAtMs: number;
+  renewed(state: TicketState, sentAtMs: number): void;
+}
+
+export class Renewals {
+  readonly #sender: Sender;
+  readonly #ports: ClientPorts;
+  readonly #owners = new Map<number, Renewable>();
+  readonly #alarm: Alarm;
+  /** Aborts the round of renewals that is in flight. */
+  #round: AbortController | undefined;
+
+  constructor(sender: Sender, ports: ClientPorts) {
+    this.#sender = sender;
+    this.#ports = ports;
+    this.#alarm = new Alarm(ports, () => this.#renewAll());
+  }
+
+  add(ticket: number, owner: Renewable): void {
+    this.#owners.set(ticket, owner);
+    const atMs = dueAtMs(owner);
+    if (this.#round === undefined && atMs < this.#alarm.atMs) this.#alarm.set(atMs);
+  }
+
+  remove(ticket: number): void {
+    this.#owners.delete(ticket);
+    if (this.#owners.size > 0) return;
+    // A timer or a call would keep the process alive.
+    this.#alarm.clear();
+    this.#round?.abort();
+  }
+
+  #renewAll(): void {
+    const round = (this.#round = new AbortController());
+    const all = [...this.#owners.keys()];
+    let attemptMs = MAX_ATTEMPT_MS;
+    for (const { ttlMs } of this.#owners.values()) attemptMs = Math.min(attemptMs, ttlMs / 6);
+    const options = persistent(round.signal, Math.max(MIN_ATTEMPT_MS, attemptMs));
+    const sentAtMs = this.#ports.clock.nowMs();
+    let openCount = Math.ceil(all.length / MAX_TICKETS_PER_OPERATION);
+    let pauseMs = 0;
+    const finish = (): void => {
+      openCount -= 1;
+      if (openCount === 0) this.#scheduleNext(pauseMs);
+    };
+    for (let from = 0; from < all.length; from += MAX_TICKETS_PER_OPERATION) {
+      const tickets = all.slice(from, from + MAX_TICKETS_PER_OPERATION);
+      this.#sender.send({ kind: 'renew', tickets }, options, {
+        resolve: ({ states }) => {
+          states.forEach((state, at) => this.#owners.get(tickets[at]!)?.renewed(state, sentAtMs));
+          finish();
+        },
+        reject: () => {
+          pauseMs = RETRY_MS;
+          finish();
+        },
+      });
+    }
+  }
+
+  #scheduleNext(pauseMs: number): void {
+    this.#round = undefined;
+    let atMs = Infinity;
+    for (const owner of this.#owners.values()) atMs = Math.min(atMs, dueAtMs(owner));
+    this.#alarm.set(Math.max(atMs, this.#ports.clock.nowMs() + pauseMs));
+  }
+}
+
+function dueAtMs({ confirmedAtMs, ttlMs }: Renewable): number {
+  return confirmedAtMs + ttlMs / RENEWALS_PER_TTL;
+}

@@ -1,0 +1,272 @@
+/**
+ * One watch, as a sequence of long polls that each continue at the cursor of the one before (W1, W3).
+ *
+ * A watch from the state alternates pages of the state with changes. Invariant: the events so far
+ * describe the keys up to `#boundary` exactly as they were at `#cursor`. Each page is read at some
+ * index, and is delivered after the changes below that index of the keys that were delivered before.
+ */
+
+import { compareKeys } from '../../codec/utf8.js';
+import { OmnikvError } from '../../errors.js';
+import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
+import type { Value } from '../../kv/model/value.js';
+import { MAX_LONG_POLL_MS } from '../../limits.js';
+import type { ScanItem } from '../../wire/client-messages.js';
+import type { AnswerTo } from '../../wire/requests.js';
+import type { Sender } from '../client.js';
+import type { ClientPorts } from '../dispatch/connector.js';
+import type { Settle } from '../exchanges/exchange.js';
+import type { Change, StateChange } from '../options.js';
+import { Alarm } from './alarm.js';
+import { persistent, persistentPoll } from './persistent.js';
+import type { ReadIndex } from './read-index.js';
+
+const PAGE_KEYS = 2_000;
+/** A consumer that needs longer for a page than the history lasts would start over for ever. */
+const MAX_RESETS = 3;
+/** The pause before a node that has not reached an index yet is asked again. */
+const LAG_PAUSE_MS = 10;
+/** The `next` of an event before `synced`. A watch from the state that resumes there starts over. */
+const NO_CURSOR = 0;
+
+export interface WatchRequest {
+  readonly selector: KeySelector;
+  readonly since: number | undefined;
+  readonly isFromState: boolean;
+}
+
+export type WatchEvent = StateChange<Value>;
+
+export interface WatchHandlers {
+  /** The starting point is fixed: the watch will report every write that begins from now on. */
+  started(): void;
+  /** Delivers at least one event. The stream sends no further request until `resume` is called. */
+  events(events: readonly WatchEvent[]): void;
+  /** The last call. There is no error if the stream was stopped. */
+  ended(error: OmnikvError | undefined): void;
+}
+
+export interface WatchContext {
+  readonly sender: Sender;
+  readonly ports: ClientPorts;
+  readonly readIndex: ReadIndex;
+}
+
+interface Page {
+  readonly items: readonly ScanItem[];
+  readonly appliedIdx: number;
+  readonly hasMore: boolean;
+}
+
+export class WatchStream {
+  readonly #context: WatchContext;
+  readonly #request: WatchRequest;
+  readonly #handlers: WatchHandlers;
+  readonly #controller = new AbortController();
+  readonly #lagPause: Alarm;
+  #cursor = 0;
+  #isSynced = true;
+  /** The last key of the state that was delivered; undefined if the consumer has all keys or none. */
+  #boundary: string | undefined;
+  /** The page that waits for the cursor to reach its index. */
+  #page: Page | undefined;
+  #resetCount = 0;
+  #isPaused = false;
+  #isEnded = false;
+
+  constructor(context: WatchContext, request: WatchRequest, handlers: WatchHandlers) {
+    this.#context = context;
+    this.#request = request;
+    this.#handlers = handlers;
+    this.#lagPause = new Alarm(context.ports, () => this.#step());
+  }
+
+  start(): void {
+    this.#context.readIndex.read(this.#indexReader);
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#step();
+  }
+
+  stop(error?: OmnikvError): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#lagPause.clear();
+    this.#context.readIndex.cancel(this.#indexReader);
+    this.#controller.abort(STOPPED);
+    this.#handlers.ended(error);
+  }
+
+  readonly #indexReader = this.#settle((readIdx: number) => {
+    const { since, isFromState } = this.#request;
+    const hasState = since !== undefined && since !== NO_CURSOR && since <= readIdx;
+    if (!isFromState && since !== undefined && since > readIdx) {
+      // Such a cursor comes from another cluster. Waiting for it would skip changes silently (W8).
+      const message = `index ${since} is beyond the end of this cluster's log, which is at ${readIdx}`;
+      this.stop(new OmnikvError('OMNIKV_HISTORY_GONE', message));
+      return;
+    }
+    this.#cursor = since ?? readIdx;
+    this.#isSynced = !isFromState;
+    this.#handlers.started();
+    if (isFromState && !hasState) this.#reset();
+    else {
+      // A consumer that has the state at `since` only needs the changes up to the present.
+      if (isFromState) this.#page = { items: [], appliedIdx: readIdx, hasMore: false };
+      this.#step();
+    }
+  });
+
+  #step(): void {
+    if (this.#isEnded) return;
+    const page = this.#page;
+    if (this.#isSynced) {
+      // The jitter keeps the polls of many quiet watches from returning at the same moment.
+      const share = 0.5 + 0.5 * this.#context.ports.random.fraction();
+      this.#poll(Math.floor(MAX_LONG_POLL_MS * share));
+    } else if (page === undefined) this.#readPage();
+    else if (this.#cursor < page.appliedIdx) this.#poll(0);
+    else this.#deliverPage(page);
+  }
+
+  #poll(waitMs: number): void {
+    const { selector } = this.#request;
+    this.#context.sender.send(
+      { kind: 'watch', selector, since: this.#cursor, waitMs },
+      persistentPoll(this.#controller.signal, waitMs),
+      this.#settle((response) => this.#onChanges(response)),
+    );
+  }
+
+  #onChanges({ changes, next }: AnswerTo<'watch'>): void {
+    const decoded = decodeChanges(changes);
+    if (!decoded.ok) {
+      const message = `cannot decode the changes of a watch: ${decoded.error.reason}`;
+      this.stop(new OmnikvError('OMNIKV_PROTOCOL', message));
+      return;
+    }
+    const page = this.#page;
+    if (page === undefined) {
+      this.#cursor = next;
+      this.#context.readIndex.findLeader();
+      this.#deliver(decoded.value.map((change, at, all) => eventOf(change, cursorAfter(all, at))));
+    } else if (next === this.#cursor) this.#lagPause.setAfter(LAG_PAUSE_MS);
+    else {
+      this.#cursor = Math.min(next, page.appliedIdx);
+      const boundary = this.#boundary;
+      const due = decoded.value.filter(
+        ({ index, key }) =>
+          index < page.appliedIdx && (boundary === undefined || compareKeys(key, boundary) <= 0),
+      );
+      this.#deliver(
+        due.map((change, at) =>
+          eventOf(change, boundary === undefined ? cursorAfter(due, at) : NO_CURSOR),
+        ),
+      );
+    }
+  }
+
+  #readPage(): void {
+    const { sender } = this.#context;
+    const { key, isPrefix } = this.#request.selector;
+    const options = persistent(this.#controller.signal);
+    const consistency = 'linearizable';
+    const onPage = (page: Page): void => {
+      if (this.#boundary === undefined) this.#cursor = page.appliedIdx;
+      this.#page = page;
+      this.#step();
+    };
+    if (isPrefix) {
+      const from = this.#boundary === undefined ? undefined : `${this.#boundary}\0`;
+      const range = {
+        prefix: key,
+        from,
+        to: undefined,
+        limit: PAGE_KEYS,
+        isReverse: false,
+        isKeysOnly: false,
+      };
+      sender.send({ kind: 'scan', range, consistency }, options, this.#settle(onPage));
+      return;
+    }
+    const settle = this.#settle(({ found: [found], appliedIdx }: AnswerTo<'getMany'>) => {
+      onPage({ items: found === undefined ? [] : [{ ...found, key }], appliedIdx, hasMore: false });
+    });
+    sender.send({ kind: 'getMany', keys: [key], consistency, omitsValues: false }, options, settle);
+  }
+
+  #deliverPage({ items, hasMore }: Page): void {
+    const events = items.map(({ key, value, version }): WatchEvent => {
+      return { type: 'put', key, value, version, next: NO_CURSOR };
+    });
+    this.#page = undefined;
+    if (hasMore) this.#boundary = items.at(-1)?.key ?? this.#boundary;
+    else {
+      this.#boundary = undefined;
+      this.#isSynced = true;
+      this.#resetCount = 0;
+      events.push({ type: 'synced', next: this.#cursor });
+    }
+    this.#deliver(events);
+  }
+
+  #reset(): void {
+    this.#resetCount += 1;
+    this.#isSynced = false;
+    this.#boundary = undefined;
+    this.#page = undefined;
+    this.#deliver([{ type: 'reset' }]);
+  }
+
+  #deliver(events: readonly WatchEvent[]): void {
+    if (events.length === 0) this.#step();
+    else if (!this.#isEnded) {
+      this.#isPaused = true;
+      this.#handlers.events(events);
+    }
+  }
+
+  #onError(error: OmnikvError): void {
+    const { code } = error;
+    if (code !== 'OMNIKV_HISTORY_GONE') this.stop(error);
+    else if (!this.#request.isFromState) {
+      this.stop(
+        new OmnikvError(code, `no node has the changes since index ${this.#cursor} any more`),
+      );
+    } else if (this.#resetCount < MAX_RESETS) this.#reset();
+    else {
+      const message = `the keys changed faster than this watch read their state, ${MAX_RESETS} times in a row`;
+      this.stop(new OmnikvError(code, message));
+    }
+  }
+
+  #settle<T>(resolve: (result: T) => void): Settle<T> {
+    return {
+      resolve: (result) => {
+        if (!this.#isEnded) resolve(result);
+      },
+      reject: (error) => {
+        if (!this.#isEnded) this.#onError(error);
+      },
+    };
+  }
+}
+
+/** An abort without a reason would create an exception with a stack trace. */
+const STOPPED = 'the watch was stopped';
+
+/** Only the last change of an entry moves the cursor past it, so that resuming loses none (W2). */
+function cursorAfter(changes: readonly KeyChange[], at: number): number {
+  const { index } = changes[at]!;
+  return changes[at + 1]?.index === index ? index : index + 1;
+}
+
+function eventOf(change: KeyChange, next: number): Change<Value> {
+  const { key, index: version } = change;
+  return change.kind === 'put'
+    ? { type: 'put', key, value: change.value, version, next }
+    : { type: 'delete', key, isExpired: change.isExpired, version, next };
+}

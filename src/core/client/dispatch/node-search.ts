@@ -1,0 +1,38 @@
+import type { Refusal } from './outcome.js';
+
+/** Nodes that are down or in an election get this long to come back and answer. */
+const GRACE_MS = 2_000;
+
+/**
+ * Looks for a node that can serve a long poll that another node has rejected. Each node has a history
+ * of its own (W5), and during an upgrade a version of its own.
+ */
+export class NodeSearch {
+  readonly #rejecting = new Set<number>();
+  readonly #askedThisRound = new Set<number>();
+  readonly #endsAtMs: number;
+
+  /** The call ends with `refusal` if no node serves it. */
+  constructor(
+    readonly refusal: Refusal,
+    nowMs: number,
+  ) {
+    this.#endsAtMs = nowMs + GRACE_MS;
+  }
+
+  rejectedBy(pid: number): void {
+    this.#rejecting.add(pid);
+  }
+
+  /** The node to ask now, `later` between two rounds, or `none` when the search has failed. */
+  next(pids: readonly number[], nowMs: number): number | 'later' | 'none' {
+    const candidates = pids.filter((pid) => !this.#rejecting.has(pid));
+    const pid = candidates.find((candidate) => !this.#askedThisRound.has(candidate));
+    if (pid !== undefined) {
+      this.#askedThisRound.add(pid);
+      return pid;
+    }
+    this.#askedThisRound.clear();
+    return candidates.length === 0 || nowMs >= this.#endsAtMs ? 'none' : 'later';
+  }
+}

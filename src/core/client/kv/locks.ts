@@ -1,0 +1,183 @@
+/** Locks, semaphores and leader election as promises. The protocol is in coordination/claim.ts. */
+
+import { hostname } from 'node:os';
+
+import { errorIdOf, isError, OmnikvError } from '../../errors.js';
+import type { Claim, ClaimRequest } from '../coordination/claim.js';
+import { Claims } from '../coordination/claims.js';
+import { AbortWatch } from '../dispatch/abort-watch.js';
+import { checkArgument, checkLockOptions, nameOf } from './call-check.js';
+import type { HandleContext } from './handle-context.js';
+import type { Lock, LockOptions } from './kv.js';
+import { throwForProgram, wrongCall } from './program-error.js';
+
+export const DEFAULT_LOCK_TTL_MS = 10_000;
+
+export class HeldLock implements Lock {
+  readonly #claim: Claim;
+  readonly #controller = new AbortController();
+
+  constructor(
+    claim: Claim,
+    readonly name: string,
+    readonly ticket: number,
+    readonly fence: number,
+  ) {
+    this.#claim = claim;
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  get isHeld(): boolean {
+    return this.#claim.isHeld;
+  }
+
+  readonly release = (): Promise<void> => {
+    // The signal comes first (B4).
+    this.abort(new OmnikvError('OMNIKV_ABORTED', `lock ${JSON.stringify(this.name)} was released`));
+    return new Promise((resolve) => this.#claim.release(resolve));
+  };
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+  }
+
+  /** Tells the holder to stop. The ticket is still renewed. */
+  abort(reason: unknown): void {
+    this.#controller.abort(reason);
+  }
+
+  /** The cluster has said that the ticket is gone. */
+  lose(error: OmnikvError): void {
+    this.#claim.lose(error);
+  }
+}
+
+type LockCall = 'lock' | 'tryLock' | 'semaphore' | 'lead';
+
+export class Locks {
+  readonly #context: HandleContext;
+  readonly #claims: Claims;
+  readonly #terms = new AbortWatch<HeldLock>((term, signal) => term.abort(signal.reason));
+
+  constructor(context: HandleContext) {
+    this.#context = context;
+    this.#claims = new Claims(context.client.sender, context.ports);
+  }
+
+  async tryLock(name: string, options?: LockOptions): Promise<Lock | undefined> {
+    return await this.#claim('tryLock', name, 1, options).catch(throwForProgram);
+  }
+
+  async lock(
+    call: LockCall,
+    name: string,
+    limit: number,
+    options?: LockOptions,
+  ): Promise<HeldLock> {
+    const lock = await this.#claim(call, name, limit, options).catch(throwForProgram);
+    if (lock !== undefined) return lock;
+    const message = `lock ${JSON.stringify(name)} is taken`;
+    return throwForProgram(new OmnikvError('OMNIKV_LOCK_TIMEOUT', message));
+  }
+
+  async lead(name: string, run: (term: Lock) => unknown, options?: LockOptions): Promise<void> {
+    checkLockOptions('lead', options);
+    if (typeof run !== 'function') {
+      throw wrongCall(`lead takes a function to run while it leads, not ${nameOf(run)}`);
+    }
+    const own = { ...options };
+    const signal = own.signal ?? this.#context.signal;
+    const isOver = (): boolean => signal?.aborted === true || this.#claims.isClosed;
+    do {
+      let term: HeldLock;
+      try {
+        term = await this.lock('lead', name, 1, own);
+      } catch (error) {
+        if (isOver()) return;
+        throw error;
+      }
+      if (isOver()) await term.release();
+      else if (await this.#serve(term, run, signal)) return;
+    } while (!isOver());
+  }
+
+  close(done: () => void): void {
+    this.#claims.close(done);
+  }
+
+  /** Runs one term and releases it. Returns true if `run` finished without being told to stop. */
+  async #serve(
+    term: HeldLock,
+    run: (term: Lock) => unknown,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    if (signal !== undefined) this.#terms.add(term, signal);
+    try {
+      await run(term);
+      return !term.signal.aborted && term.isHeld;
+    } catch (error) {
+      if (term.signal.aborted && isCausedByAbort(error, term.signal)) return false;
+      throw error;
+    } finally {
+      if (signal !== undefined) this.#terms.remove(term, signal);
+      await term.release();
+    }
+  }
+
+  /** Resolves to undefined if the lock is taken and the call does not wait. */
+  #claim(
+    call: LockCall,
+    name: string,
+    limit: number,
+    options?: LockOptions,
+  ): Promise<HeldLock | undefined> {
+    return new Promise((resolve, reject) => {
+      const request = this.#requestOf(call, name, limit, options);
+      let lock: HeldLock | undefined;
+      const claim: Claim | undefined = this.#claims.open(
+        request,
+        {
+          held: (ticket, fence) => resolve((lock = new HeldLock(claim!, name, ticket, fence))),
+          busy: () => resolve(undefined),
+          failed: reject,
+          lost: (error) => lock?.abort(error),
+        },
+        options?.signal ?? this.#context.signal,
+      );
+    });
+  }
+
+  #requestOf(call: LockCall, name: string, limit: number, options?: LockOptions): ClaimRequest {
+    checkLockOptions(call, options);
+    checkArgument('limit', limit);
+    if (typeof name !== 'string') {
+      throw new OmnikvError(
+        'OMNIKV_INVALID_KEY',
+        `the name of a lock is a string, not ${nameOf(name)}`,
+      );
+    }
+    const {
+      ttlMs = DEFAULT_LOCK_TTL_MS,
+      waitMs = Infinity,
+      label = defaultLabel(),
+    } = options ?? {};
+    const waits = call !== 'tryLock' && waitMs > 0;
+    const timeoutMs = waits ? waitMs : this.#context.deadlineMs;
+    return { name, limit, ttlMs, label, waits, timeoutMs, isPersistent: call === 'lead' };
+  }
+}
+
+let processLabel: string | undefined;
+
+function defaultLabel(): string {
+  return (processLabel ??= `pid ${process.pid} on ${hostname().slice(0, 64)}`);
+}
+
+/** Whether an error only reports that the work was told to stop. */
+function isCausedByAbort(error: unknown, signal: AbortSignal): boolean {
+  if (error === signal.reason || errorIdOf(error) === 'OMNIKV_LOCK_LOST') return true;
+  return isError(error) && (error.name === 'AbortError' || error.cause === signal.reason);
+}
