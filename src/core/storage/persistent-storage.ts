@@ -146,10 +146,7 @@ export class PersistentStorage<T> implements Storage<T> {
       scheduler,
       state: log.state,
       failed,
-      synced: () => {
-        this.#log.evict(this.#writer.durableLsn);
-        this.#snapshots.proven(this.#queue.provenPosition);
-      },
+      synced: () => this.#handleSynced(),
       switched: () => {
         log.paths.set(this.#writer.seq, this.#writer.path);
         this.#preparer.start();
@@ -366,6 +363,11 @@ export class PersistentStorage<T> implements Storage<T> {
       else resolve(this.#writer.abandon());
     });
     if (error !== undefined) this.#fail(error);
+  }
+
+  #handleSynced(): void {
+    this.#log.evict(this.#writer.durableLsn);
+    this.#snapshots.proven(this.#queue.provenPosition);
   }
 
   /** Every error of the disk comes here, and no caller may go on after it (D17). */
