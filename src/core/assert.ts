@@ -1,9 +1,8 @@
 /**
- * Assertions that stay on in production.
+ * Assertions that stay enabled in production.
  *
- * State a surprising truth of the protocol at the place that relies on it. A failed assertion is
- * our bug, never a user's mistake, and the node stops rather than go on in a state that it does not
- * understand.
+ * Assert a non-obvious invariant at the place that relies on it. A failed assertion is a bug in
+ * omnikv, never a user's mistake, and the node stops instead of running in an unknown state.
  */
 
 export class AssertionError extends Error {
@@ -16,7 +15,10 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
-/** Marks a `switch` as exhaustive: the compiler refuses a forgotten kind, the program a forged one. */
+/**
+ * Marks a `switch` as exhaustive. The compiler reports a missing case, and an unexpected value
+ * throws at run time.
+ */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);
 }

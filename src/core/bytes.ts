@@ -1,6 +1,6 @@
-/** Bytes: whether two arrays hold the same ones, and their hexadecimal digits. */
+/** Comparison and hexadecimal encoding of byte arrays. */
 
-/** From here on a call into native code is quicker: 1 KiB in 0.1 µs instead of 1.6. */
+/** From this length on, a native comparison is faster: 0.1 µs instead of 1.6 µs for 1 KiB. */
 const NATIVE_FROM_BYTES = 64;
 
 export function hasEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
@@ -11,12 +11,12 @@ export function hasEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** Two lowercase digits a byte. */
+/** Encodes each byte as two lowercase hexadecimal digits. */
 export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** Of what `hexOf` gives; the caller has checked that they are digits. */
+/** The inverse of `hexOf`. The caller must have checked that the input is hexadecimal. */
 export function bytesOfHex(digits: string): Uint8Array {
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }

@@ -1,14 +1,14 @@
-/** Where a node is reached. Whoever dials takes one; only the transport knows what is behind it. */
+/** The address of a node. Callers pass it on unread; only the transport interprets it. */
 
-/** A socket file of this machine. */
+/** A Unix domain socket on this machine. */
 export interface Endpoint {
   readonly kind: 'unix';
   readonly path: string;
 }
 
 /**
- * By pid. Asked for each connection: a node may listen elsewhere by then. `keys` may give others later, as nodes come
- * and go.
+ * The endpoints of the nodes, by pid. An endpoint is resolved again for each connection, because a
+ * node's address can change. The result of `keys` changes as nodes are added and removed.
  */
 export type Endpoints = Pick<ReadonlyMap<number, () => Endpoint>, 'get' | 'keys'>;
 

@@ -1,5 +1,6 @@
 /**
- * What is thrown at a caller: an id of error-ids.ts, and what happened to *this* call.
+ * The error classes that callers see. Each error has an id from error-ids.ts and a message about
+ * the specific call that failed.
  */
 
 import { describeError, isErrorId, type ErrorId } from './error-ids.js';
@@ -8,14 +9,14 @@ import type { ExitStatus } from './exit-status.js';
 export { describeError, ERROR_IDS, isErrorId, type ErrorEntry, type ErrorId } from './error-ids.js';
 export { EXIT, type ExitStatus } from './exit-status.js';
 
-/** What goes with an error. */
+/** Optional details of an `OmnikvError`. */
 export interface OmnikvErrorOptions {
   /** Commands to type next, most useful first. Default: the advice that belongs to the error id. */
   readonly suggestions?: readonly string[] | undefined;
   readonly cause?: unknown;
 }
 
-/** Every error that omnikv throws. Tell them apart by `code`, which never changes. */
+/** The base class of all omnikv errors. Distinguish errors by `code`, which is stable. */
 export class OmnikvError extends Error {
   override readonly name: string = 'OmnikvError';
   readonly code: ErrorId;
@@ -32,27 +33,33 @@ export class OmnikvError extends Error {
   }
 }
 
-/** The request was sent and not confirmed: the caller may conclude nothing about its effect. */
+/** The request was sent but not confirmed, so it may or may not take effect. */
 export class UnknownOutcomeError extends OmnikvError {
   override readonly name = 'UnknownOutcomeError';
-  /** Names the request for a repetition that takes effect at most once; only one-shots have one. */
+  /**
+   * The idempotency key with which the request can be retried and still take effect at most once.
+   * Undefined if the request had no idempotency key.
+   */
   readonly requestId: string | undefined;
 
-  /** The code is `OMNIKV_UNKNOWN_OUTCOME` unless `options` says that asking again cannot help. */
+  /** The code is `OMNIKV_UNKNOWN_OUTCOME`, unless `options.code` says that a retry cannot help. */
   constructor(message: string, options: UnknownOutcomeErrorOptions = {}) {
     super(options.code ?? 'OMNIKV_UNKNOWN_OUTCOME', message, options);
     this.requestId = options.requestId;
   }
 }
 
-/** The same, with the name of the request. */
+/** Optional details of an `UnknownOutcomeError`. */
 export interface UnknownOutcomeErrorOptions extends OmnikvErrorOptions {
-  /** The cluster no longer remembers the request: a repetition would learn nothing. */
+  /** Set if the cluster no longer remembers the request, so a retry cannot reveal its outcome. */
   readonly code?: 'OMNIKV_REQUEST_EXPIRED' | undefined;
   readonly requestId?: string | undefined;
 }
 
-/** What a test runner gives its tests as `Error` (Jest, for one) is not the `Error` of the file system. */
+/**
+ * Like `instanceof Error`, but also works across realms. In test runners such as Jest, the global
+ * `Error` is not the class that Node's own modules throw.
+ */
 export function isError(thrown: unknown): thrown is Error {
   return thrown instanceof Error || Object.prototype.toString.call(thrown) === '[object Error]';
 }
@@ -62,8 +69,9 @@ export function reasonOf(thrown: unknown): string {
 }
 
 /**
- * For what a program brings along: its storage or codec may come from another copy of this package, as
- * one process can hold one for `import` and one for `require`.
+ * Returns the error id of a thrown value, if it has one. This avoids `instanceof` because a
+ * program's storage or codec may come from a second copy of this package: one process can load one
+ * copy through `import` and another through `require`.
  */
 export function errorIdOf(thrown: unknown): ErrorId | undefined {
   if (!isError(thrown) || !('code' in thrown)) return undefined;

@@ -1,13 +1,12 @@
 /**
- * The table of exit statuses (U10): what a script may conclude without reading a word.
- *
- * Numbers are part of the interface and never change their meaning.
+ * The exit statuses of the CLI, from which a script can tell the outcome without parsing output
+ * (U10). The numbers are a public interface and never change their meaning.
  */
 
 /** Exit statuses by name. */
 export const EXIT = {
   done: 0,
-  /** Without effect. */
+  /** The command failed and had no effect. */
   failed: 1,
   undecided: 2,
   degraded: 3,
@@ -17,14 +16,14 @@ export const EXIT = {
   corrupt: 65,
   unavailable: 69,
   alreadyExists: 73,
-  /** A disk, or standard output of a command that only reads. */
+  /** A disk error, or a read-only command could not write to standard output. */
   ioError: 74,
-  /** Look before you repeat it: it may have happened, in part or wholly. */
+  /** The command may have taken effect, partly or fully. Check before repeating it. */
   unknownOutcome: 75,
   invalidConfig: 78,
   waitTimedOut: 124,
   interrupted: 130,
 } as const;
 
-/** What the command line exits with. */
+/** An exit status of the CLI. */
 export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];

@@ -1,8 +1,8 @@
 /**
- * The library: the replicated log, its storages and its configuration. The client of the store is
+ * The library: the replicated log, its storages and its configuration. The key-value client is in
  * `omnikv/client`.
  *
- * Re-exports only. What is not here is not for users and may change in any version.
+ * Anything that this file does not export is internal and may change in any version.
  */
 
 export { connect } from './compat/client.js';

@@ -1,31 +1,37 @@
 /**
- * What all servers of a cluster must agree on, or two sides could decide different things.
+ * The settings that all servers of a cluster must share. If they differed, two groups of servers
+ * could decide different entries.
  *
- * It is remembered with the data, compared at every start, and shown in the handshake between nodes.
- * It must hold everything of a configuration that the protocol's arithmetic rests on, and nothing else:
- * timeouts and priorities may differ.
+ * The membership is stored with the data, compared at every start, and exchanged in the handshake
+ * between nodes. It contains exactly what quorum calculations depend on. Timeouts and priorities
+ * may differ between servers.
  */
 
-/** Two quorum sizes that add up to more than there are servers, so that any two quorums meet. */
+/**
+ * Quorum sizes whose sum exceeds the number of servers, so that every read quorum overlaps every
+ * write quorum.
+ */
 export interface FlexibleQuorum {
-  /** Servers a new leader must hear in the Prepare phase. */
+  /** The number of servers whose promise a new leader needs in the Prepare phase. */
   readonly readQuorumSize: number;
-  /** Servers that must have accepted an entry before it is decided. */
+  /** The number of servers that must accept an entry before it is decided. */
   readonly writeQuorumSize: number;
 }
 
-/** The servers, and how many of them it takes to lead and to decide. */
+/** The servers of a cluster and its quorum sizes. */
 export interface Membership extends FlexibleQuorum {
   readonly configurationId: number;
-  /** All servers, ascending. */
+  /** The ids of all servers, in ascending order. */
   readonly members: readonly number[];
 }
 
-/** A membership with its place in the log: one stop sign ends it, and the next one begins. */
+/**
+ * A membership and its position in the log. A stop sign ends one configuration and starts the next.
+ */
 export interface Configuration extends Membership {
-  /** The first entry that it decides. */
+  /** The index of the first entry that this configuration decides. */
   readonly sinceIdx: number;
-  /** The largest id that any member ever had: ids are never used again. */
+  /** The highest id that any member has ever had. Ids are never reused. */
   readonly lastPid: number;
 }
 
@@ -48,14 +54,14 @@ export function membershipOf(options: MembershipOptions): Membership {
   return { configurationId, members, readQuorumSize, writeQuorumSize };
 }
 
-/** The first thing that two memberships disagree on, with what each says of it. */
+/** The first setting in which two memberships differ, with both values. */
 export interface MembershipDifference {
   readonly key: 'configuration_id' | 'members' | 'flexible_quorum';
   readonly ours: string;
   readonly theirs: string;
 }
 
-/** Undefined: they agree in everything. */
+/** Returns the first difference, or undefined if the memberships are equal. */
 export function differenceOf(
   ours: Membership,
   theirs: Membership,

@@ -23,17 +23,17 @@ const ADVICE: Readonly<Record<string, string>> = {
   ELOOP: 'Check the path: its symbolic links form a loop.',
 };
 
-/** Whether a call failed for want of room, on the disk or within a quota. */
+/** Whether a call failed because the disk is full or a disk quota is exhausted. */
 export function isOutOfSpace(error: unknown): boolean {
   return isError(error) && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }
 
-/** Limits of the process, not of the disk. */
+/** Errnos that indicate a resource limit of the process rather than a disk problem. */
 const PROCESS_LIMITS: ReadonlySet<string> = new Set(['EMFILE', 'EFBIG']);
 
 /**
- * `OMNIKV_IO` with advice that fits the errno of what caused it, or `OMNIKV_PROCESS_LIMIT`. `what`
- * says what failed, if the cause does not say so itself.
+ * Wraps a failed system call in `OMNIKV_PROCESS_LIMIT`, or in `OMNIKV_IO` with advice for its
+ * errno. Pass `what` if the message of `cause` does not name the operation.
  */
 export function systemError(cause: unknown, what?: string): OmnikvError {
   const reason = reasonOf(cause);

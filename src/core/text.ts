@@ -1,11 +1,8 @@
-/**
- * Text: its size in UTF-8, how far two words are from one another, amounts as people read them, and
- * words as a shell reads them back.
- */
+/** String helpers: UTF-8 length, edit distance, number formatting, escaping and shell quoting. */
 
 /** The number of UTF-8 bytes of `text`, or -1 if it has a lone surrogate, which has no UTF-8 form. */
 export function utf8ByteLength(text: string): number {
-  // The engine's own search is several times as fast as this loop, once it has started.
+  // On long strings, a regular expression is several times faster than the loop below.
   if (text.length > 64 && !/[^\0-\x7f]/.test(text)) return text.length;
   let sizeBytes = text.length;
   for (let i = 0; i < text.length; i++) {
@@ -16,7 +13,7 @@ export function utf8ByteLength(text: string): number {
     else {
       const next = text.charCodeAt(i + 1);
       if (unit > 0xdbff || !(next >= 0xdc00 && next <= 0xdfff)) return -1;
-      // Two units, four bytes.
+      // A surrogate pair is two code units and four bytes.
       sizeBytes += 2;
       i++;
     }
@@ -43,7 +40,10 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   return near.sort((a, b) => a.distance - b.distance || b.shared - a.shared)[0]?.candidate;
 }
 
-/** How many letters must be changed, added or taken away to make one word the other. */
+/**
+ * The number of insertions, deletions, substitutions and swaps of adjacent letters that turn one
+ * word into the other.
+ */
 export function editDistance(left: string, right: string): number {
   let beforePrevious: readonly number[] = [];
   let previous: readonly number[] = Array.from({ length: right.length + 1 }, (_, index) => index);
@@ -65,7 +65,7 @@ export function editDistance(left: string, right: string): number {
   return previous[right.length] ?? 0;
 }
 
-/** `40 ms`, `2.5 s`, `12 min`. */
+/** Formats a duration as `40 ms`, `2.5 s` or `12 min`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs < 1_000) return `${Math.round(durationMs)} ms`;
   const seconds = durationMs / 1_000;
@@ -77,12 +77,12 @@ export function formatDuration(durationMs: number): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} d`;
 }
 
-/** `5 %`, without the noise of binary fractions. */
+/** Formats a fraction as `5 %`, rounding away floating-point noise. */
 export function formatPercent(share: number): string {
   return `${Number((share * 100).toPrecision(6))} %`;
 }
 
-/** `100 KiB/s`. */
+/** Formats a rate as `100 KiB/s`. */
 export function formatByteRate(bytesPerSecond: number): string {
   for (const [unit, power] of Object.entries({ GiB: 30, MiB: 20, KiB: 10 })) {
     const amount = bytesPerSecond / 2 ** power;
@@ -91,7 +91,7 @@ export function formatByteRate(bytesPerSecond: number): string {
   return `${bytesPerSecond} B/s`;
 }
 
-/** Control characters of keys and file names must not reach a terminal. */
+/** Escapes control characters, so that a key or file name is safe to print to a terminal. */
 export function printable(text: string): string {
   return text.replaceAll(
     /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g,
@@ -112,11 +112,11 @@ export function escapeControls(text: string): string {
   );
 }
 
-/** Commands that people are told to type must work when they are pasted into a shell. */
+/** Quotes a word so that a suggested command works when it is pasted into a shell. */
 export function shellQuote(word: string): string {
   // zsh expands =ls to the path of ls.
   if (/^(?!=)[A-Za-z0-9_@%+=:,./-]+$/.test(word)) return word;
-  // As bash and zsh write them, and POSIX since 2024.
+  // Control characters need `$'…'` quoting, which bash, zsh and POSIX 2024 support.
   if (printable(word) !== word) return `$'${printable(word.replaceAll(/[\\']/g, '\\$&'))}'`;
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }

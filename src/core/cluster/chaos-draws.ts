@@ -1,14 +1,14 @@
 /**
- * What happens next in one lane of chaos, drawn from a stream of random numbers.
+ * Draws the next fault for one lane (one sequential loop of faults) of a chaos run.
  *
- * Pure. Every fault draws the same number of times in the same order, so that a seed gives the same
- * faults at the same intervals, no matter which node leads.
+ * This module is pure. Every fault consumes the same random numbers in the same order, so a seed
+ * gives the same faults at the same intervals, regardless of which node leads.
  */
 
 export const CHAOS_KINDS = ['crash', 'pause'] as const;
 export type ChaosKind = (typeof CHAOS_KINDS)[number];
 
-/** `crash,pause` → kinds; undefined if a word is not one. */
+/** Parses a list such as `crash,pause`. Returns undefined if it contains an unknown kind. */
 export function parseChaosKinds(text: string): readonly ChaosKind[] | undefined {
   const words = text.split(',').map((word) => word.trim());
   const kinds = words.flatMap((word) => CHAOS_KINDS.find((kind) => kind === word) ?? []);
@@ -21,17 +21,20 @@ export interface ChaosRandom {
 }
 
 export interface PlannedFault {
-  /** After the last fault of the lane was undone. */
+  /** The delay after the lane's previous fault was undone. */
   readonly waitMs: number;
   readonly kind: ChaosKind;
   readonly holdMs: number;
   readonly aim: 'leader' | 'any';
-  /** Says which of the nodes that are free is meant, in [0, 1). */
+  /** A number in [0, 1) that selects one of the nodes without a fault. */
   readonly draw: number;
 }
 
 const WAIT_MS = { min: 50, max: 1_000 } as const;
-/** Both sides of the election timeout (300 ms) are met often: the logarithm is uniform. */
+/**
+ * The duration of a fault is log-uniform, so that it is often shorter and often longer than the
+ * election timeout (300 ms).
+ */
 const HOLD_MS = { min: 40, max: 3_000 } as const;
 const LEADER_SHARE = 0.4;
 
@@ -43,7 +46,7 @@ export function drawFault(random: ChaosRandom, mix: readonly ChaosKind[]): Plann
   return { waitMs, kind, holdMs, aim, draw: random.fraction() };
 }
 
-/** Of the nodes that are free; undefined if none is. */
+/** Picks one of the `free` nodes (those without a fault), or undefined if there is none. */
 export function chooseVictim(
   fault: PlannedFault,
   free: readonly number[],

@@ -1,9 +1,9 @@
 /**
- * Kills and pauses nodes of a running cluster for a while, and puts everything right again.
+ * Crashes and pauses nodes of a running cluster for a while, then restores the cluster.
  *
- * As many lanes run side by side as nodes may be out at once; each waits, breaks a node, holds it so
- * and brings it back. However it ends, every node is resumed and recovered. A node that ends by
- * itself, or does not come back, is a problem: it ends the run, and the report names it.
+ * One lane runs for each node that may be out at the same time. A lane is a loop that waits,
+ * injects a fault, holds it, and brings the node back. However the run ends, every node is resumed
+ * and recovered. If a node exits on its own or does not come back, the run ends and reports it.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -29,16 +29,16 @@ import { findFailure } from './processes/node-failure.js';
 export interface ChaosOptions {
   readonly durationMs: number;
   readonly mix: readonly ChaosKind[];
-  /** A stream of its own for each lane. */
+  /** Returns an independent random stream for each lane. */
   readonly randomOf: (lane: number) => ChaosRandom;
-  /** `minority`: a quorum of nodes is never broken at the same time. */
+  /** With `minority`, enough nodes for a quorum are always left alone. */
   readonly atOnce: 'minority' | 'any';
-  /** Ends it early; everything is put right all the same. */
+  /** Ends the run early. The cluster is still restored. */
   readonly signal: AbortSignal;
   readonly onAction: (action: ChaosAction) => void;
 }
 
-/** `atMs` counts from the start. */
+/** One step of a run. `atMs` is the time since the run started. */
 export type ChaosAction = { readonly atMs: number; readonly pid: number } & (
   | { readonly kind: ChaosKind; readonly isLeader: boolean; readonly holdMs: number }
   | { readonly kind: 'resume' }
@@ -55,12 +55,12 @@ export interface ChaosReport {
   readonly elapsedMs: number;
   readonly crashCount: number;
   readonly pauseCount: number;
-  /** Of both, those that hit the leader. */
+  /** How many of the crashes and pauses hit the leader. */
   readonly leaderCount: number;
   readonly leader: number | undefined;
   readonly runningCount: number;
   readonly nodeCount: number;
-  /** The first thing that must not be; undefined: nothing. */
+  /** The first unexpected failure, or undefined if there was none. */
   readonly problem: OmnikvError | undefined;
 }
 
@@ -68,7 +68,8 @@ const ASK_MS = 250;
 const LOCK_RETRY_MS = 100;
 
 /**
- * Throws `OMNIKV_NODE_DOWN` if a node does not run, and `OMNIKV_USAGE` if no node may be broken.
+ * Throws `OMNIKV_NODE_DOWN` if a node is not running, and `OMNIKV_USAGE` if the quorum cannot spare
+ * any node.
  */
 export async function runChaos(cluster: LocalCluster, options: ChaosOptions): Promise<ChaosReport> {
   await requireRunning(cluster, (pid, kind) => {
@@ -97,7 +98,7 @@ class Chaos {
   readonly #cluster: LocalCluster;
   readonly #options: ChaosOptions;
   readonly #startedMs = nowMs();
-  /** Nodes that a lane has broken, or lost for good. */
+  /** Nodes that currently have a fault, or that did not come back from one. */
   readonly #taken = new Set<number>();
   readonly #counts = { crash: 0, pause: 0, leader: 0 };
   #problem: OmnikvError | undefined;
@@ -117,14 +118,14 @@ class Chaos {
       const free = this.#cluster.pids.filter((pid) => !this.#taken.has(pid));
       const pid = chooseVictim(fault, free, leader);
       if (pid === undefined) continue;
-      // A node that does not come back stays taken: no more nodes than allowed are out at once.
+      // A node that does not come back stays in the set, so it still counts towards the limit.
       this.#taken.add(pid);
       if (!(await this.#breakAndMend(fault, pid, pid === leader))) return;
       this.#taken.delete(pid);
     }
   }
 
-  /** All nodes run again, as far as they can. */
+  /** Resumes and recovers all nodes as far as possible, and returns the report. */
   async putRight(): Promise<ChaosReport> {
     const { pids } = this.#cluster;
     let leader: number | undefined;
@@ -152,7 +153,7 @@ class Chaos {
     };
   }
 
-  /** A node that is down now, and was not before, ended by itself. */
+  /** Reports nodes that are down although no lane crashed them. */
   async #noticeEnded(): Promise<void> {
     for (const { pid, process } of await inspectNodes(this.#cluster)) {
       if (this.#taken.has(pid) || process.kind !== 'down') continue;
@@ -160,7 +161,7 @@ class Chaos {
     }
   }
 
-  /** False if the node is lost to chaos. */
+  /** Injects one fault and undoes it. Returns false if either step failed. */
   async #breakAndMend(fault: PlannedFault, pid: number, isLeader: boolean): Promise<boolean> {
     const { kind, holdMs } = fault;
     const pids = [pid];
@@ -201,7 +202,9 @@ class Chaos {
     this.#options.onAction({ atMs: this.#elapsedMs, pid, kind: 'recover', fromIdx, toIdx, tookMs });
   }
 
-  /** If another command or lane holds the cluster's lock, that is not a problem of the node. */
+  /**
+   * Retries while another command or lane holds the cluster's lock, which is not a node failure.
+   */
   async #patiently<Result>(work: () => Promise<Result>): Promise<Result> {
     const deadlineMs = nowMs() + DEFAULT_START_TIMEOUT_MS;
     for (;;) {

@@ -1,8 +1,8 @@
 /**
- * Removes a cluster: what init and the nodes made, and nothing else.
+ * Removes the files that `init` and the nodes created, and leaves all other files alone.
  *
- * All of it, or none: what cannot be removed is found before the first node is stopped. What
- * somebody else put there stays. `finishDestroy` completes a destroy that was interrupted.
+ * Before the first node is stopped, a check makes sure that everything can be removed.
+ * `finishDestroy` completes a destroy that was interrupted.
  */
 
 import { existsSync } from 'node:fs';
@@ -22,9 +22,9 @@ import { stopNodes } from './processes/stop-nodes.js';
 
 export interface DestroyReport {
   readonly stoppedCount: number;
-  /** Found in the cluster's folders, not made by omnikv, left alone. */
+  /** Files in the cluster's directories that omnikv did not create, and therefore kept. */
   readonly keptPaths: readonly string[];
-  /** Data of nodes that `init --force`, `restore --force` or a change of members had moved aside. */
+  /** Node data that `init --force`, `restore --force` or a membership change moved aside. */
   readonly setAsidePaths: readonly string[];
 }
 
@@ -37,22 +37,25 @@ export async function destroyCluster(
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(cluster));
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
   const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
-    // Another destroy was faster.
+    // A concurrent destroy has already removed the cluster.
     if (cluster.fileSystem.status(layout.clusterFile) === undefined) return [];
     await refuseStarted(cluster);
-    // Again: a node that stops writes, and its names are others then.
+    // Plan again, because nodes create and remove files while they stop.
     const plan = await planRemoval(cluster);
     checkRemoval(plan);
     removeSocketDirectory(cluster);
     return removeAll(cluster, plan);
   });
-  // The lock lay in it until now.
+  // `run/` contained the lock until now.
   removeIfEmpty(layout.runDirectory);
   const stoppedCount = stopped.nodes.filter((node) => node.outcome !== 'alreadyDown').length;
   return { stoppedCount, keptPaths, setAsidePaths };
 }
 
-/** Undefined if no destroy was interrupted in this directory. Its nodes were stopped before it began to remove files. */
+/**
+ * Completes an interrupted destroy, or returns undefined if there was none. No node can be running,
+ * because `destroyCluster` stops them before it removes any file.
+ */
 export async function finishDestroy(directory: string): Promise<DestroyReport | undefined> {
   const fileSystem = nodeFileSystem;
   const layout = new ClusterLayout({ directory, fileSystem });
@@ -67,7 +70,10 @@ export async function finishDestroy(directory: string): Promise<DestroyReport | 
   return { stoppedCount: 0, keptPaths, setAsidePaths };
 }
 
-/** The lock was free while nodes stopped: somebody may have started some, or made another cluster here. */
+/**
+ * The lock was not held while the nodes stopped, so another command may have started nodes or
+ * created a new cluster here.
+ */
 async function refuseStarted(cluster: Cluster): Promise<void> {
   const { clusterId } = findCluster({ directory: cluster.layout.directory });
   const live = (await inspectNodes(cluster)).filter(({ process }) => isLive(process));

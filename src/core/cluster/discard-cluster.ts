@@ -1,9 +1,9 @@
 /**
- * Ends a cluster that nobody needs any more: SIGKILL, then the whole directory goes.
+ * Kills the nodes of a throwaway cluster with SIGKILL and deletes its whole directory.
  *
- * For directories that were made for one cluster and hold nothing else. It works on whatever is there,
- * also on a cluster that is half made or half removed, and takes no lock: its holder may be dead. A
- * process is signalled only after it was identified (S5), and SIGKILL ends a paused one, too.
+ * Use this only on a directory that holds nothing but the cluster. It also works on a cluster that
+ * is half created or half removed, and takes no lock because the holder may be dead. A process is
+ * signalled only after it has been identified (S5). SIGKILL also ends a paused process.
  */
 
 import { rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { processesStartedIn } from './processes/process-search.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { killProcesses } from './processes/stop-nodes.js';
 
-/** `keep` leaves the files. */
+/** With `files: 'keep'`, the nodes are killed but the directory stays. */
 export async function discardCluster(
   directory: string,
   files: 'remove' | 'keep' = 'remove',

@@ -1,8 +1,9 @@
 /**
- * Makes a cluster directory: data directories with their identities, configuration, logs, run.
+ * Creates a cluster directory with `config/`, `data/`, `logs/` and `run/`.
  *
- * `config/cluster.toml` is written last: until then the directory is no cluster, and an init that
- * was interrupted is reported and moved aside by `replace`. Old data is moved, never removed (P10).
+ * `config/cluster.toml` is written last, so an interrupted init does not leave a cluster. The next
+ * init reports the leftovers, or moves them aside in `replace` mode. Old data is never deleted
+ * (P10).
  */
 
 import { randomBytes } from 'node:crypto';
@@ -43,18 +44,18 @@ export interface InitClusterOptions {
   readonly directory: string;
   /** 1 to 9. */
   readonly nodeCount: number;
-  /** `replace`: what is there is moved aside first; refused while a node runs. */
+  /** `replace` first moves an existing cluster aside, and fails if one of its nodes is running. */
   readonly mode: 'new' | 'replace';
-  /** Default: that of the process. */
+  /** Default: the environment of the current process. */
   readonly environment?: ClusterEnvironment;
-  /** For the configuration of every node. Default: what the template says. */
+  /** Storage settings for every node. Default: those of the template. */
   readonly storage?: StorageSettings | undefined;
   /**
-   * Puts data into the new directories, before they are a cluster. If it fails, they go again.
-   * Default: none.
+   * Fills the new data directories before the marker file is written. If it fails, the new data
+   * directories and configuration files are removed.
    */
   readonly fill?: ((cluster: Cluster) => Promise<void>) | undefined;
-  /** What a person types to make this cluster, for advice. Default: `omnikv init`. */
+  /** The command that the user typed, for use in suggestions. Default: `omnikv init`. */
   readonly typed?: string | undefined;
 }
 
@@ -80,7 +81,7 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
   const clusterId = randomBytes(16).toString('hex');
   const pids = Array.from({ length: nodeCount }, (_, index) => index + 1);
   const cluster: Cluster = { layout, clusterId, pids, environment, fileSystem };
-  // Seen before anything is made: a refused init leaves no trace.
+  // Check before the lock creates `run/`, so that a rejected init leaves no files.
   if (options.mode === 'new') refuseExisting(cluster, typed);
   return await withCliLock(cluster, { anyUser: options.mode === 'new' }, async () => {
     if (options.mode === 'new') refuseExisting(cluster, typed);
@@ -93,10 +94,11 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
 }
 
 /**
- * The cluster that `start` makes for somebody who has none yet. Undefined if the directory holds
- * anything; throws `OMNIKV_CLUSTER_EXISTS` if that is of an earlier cluster: one that has lost its data
- * must be refused, never replaced by an empty store. Names that begin with a dot (.git, .envrc) are
- * about the directory, and do not count.
+ * Creates the default cluster for `start` if the directory is empty, apart from dotfiles such as
+ * `.git`. Returns undefined if it is not empty.
+ *
+ * Throws `OMNIKV_CLUSTER_EXISTS` if the directory holds files of an earlier cluster: a cluster that
+ * has lost data must never be silently replaced by an empty one.
  */
 export async function initIfEmpty(directory: string): Promise<InitReport | undefined> {
   const fileSystem = nodeFileSystem;
@@ -120,7 +122,7 @@ async function build(
   const directories = [layout.configDirectory, layout.dataDirectory, layout.logDirectory];
   for (const directory of directories) ensureDirectory(fileSystem, directory);
   await prepareSocketDirectory(cluster, { isAnyNodeRunning: false });
-  // The faults of an earlier cluster are not those of this one.
+  // Do not inherit the link faults of an earlier cluster.
   removeIfThere(fileSystem, layout.linksFile);
   removeIfThere(fileSystem, layout.destroyedFile);
   for (const pid of pids) forgetNode(cluster, pid);
@@ -145,7 +147,7 @@ async function build(
   fileSystem.syncDirectory(layout.directory);
 }
 
-/** Whoever has just had data moved must learn where they are, whatever went wrong then. */
+/** Adds the location of the old data to an error, so that the user can still find it. */
 function withOldData(error: unknown, movedTo: string): unknown {
   if (!(error instanceof OmnikvError)) return error;
   const { code, message, suggestions } = error;
@@ -184,7 +186,7 @@ function statusOf(fileSystem: Cluster['fileSystem'], path: string): boolean {
   }
 }
 
-/** Paths, relative to the cluster directory, that an init would write over. */
+/** Returns the paths that init would overwrite, relative to the cluster directory. */
 function findRemains(layout: ClusterLayout, fileSystem: Cluster['fileSystem']): readonly string[] {
   const data = listIfThere(fileSystem, layout.dataDirectory).filter((name) => /^node\d/.test(name));
   const config = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
@@ -204,7 +206,7 @@ async function replaceExisting(cluster: Cluster): Promise<string | undefined> {
   return moveAside(cluster, names);
 }
 
-/** Whatever names a node is asked: its run file may have gone. */
+/** Checks every node that has a file in `data/`, `config/` or `run/`, since any may be missing. */
 async function refuseRunning(cluster: Cluster): Promise<void> {
   const { dataDirectory, configDirectory, runDirectory } = cluster.layout;
   const names = [dataDirectory, configDirectory, runDirectory].flatMap((directory) => {

@@ -61,11 +61,11 @@ async function lockMembers({ layout, pids }: Cluster) {
 
 export interface NewNode {
   readonly pid: number;
-  /** Whom it asks first. */
+  /** The members that the new node contacts first. */
   readonly members: readonly number[];
 }
 
-/** Makes what is missing of it: a command may have died in the middle. */
+/** Creates whatever the node still lacks, because an earlier command may have died halfway. */
 export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
   const { fileSystem, layout, clusterId } = cluster;
   const path = layout.nodeDataDirectory(pid);
@@ -79,7 +79,8 @@ export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
   const hasFile = (node: number): boolean =>
     fileSystem.status(layout.nodeConfigFile(node)) !== undefined;
   if (hasFile(pid)) return;
-  // What the data was made with counts (M12): the members may have changed since.
+  // The file must list the peers stored with the data, even if the members have changed since
+  // (M12).
   const peers = readMembershipFile(fileSystem, path)?.peers ?? members;
   const like = members.find(hasFile) ?? members[0]!;
   const text = renderNodeFile({
@@ -91,7 +92,7 @@ export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
 }
 
-/** Gives where its data is now. The node must not run. */
+/** Moves a stopped node's data and configuration aside, and returns their new location. */
 export function retireNode(cluster: Cluster, pid: number): string {
   const { fileSystem, layout } = cluster;
   forgetNode(cluster, pid);
@@ -100,7 +101,10 @@ export function retireNode(cluster: Cluster, pid: number): string {
   return moveAside(cluster, configNames, isOwn);
 }
 
-/** Nodes that were made and never let in, ascending: of some only the data may be there. */
+/**
+ * Returns the nodes that were created but never became members, in ascending order. Some may have
+ * data but no configuration file.
+ */
 export function joiningPids(cluster: Cluster, inForce: Configuration): readonly number[] {
   const { layout, fileSystem, pids } = cluster;
   const names = listIfThere(fileSystem, layout.dataDirectory);

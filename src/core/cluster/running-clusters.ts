@@ -1,7 +1,7 @@
 /**
- * Which clusters run on this machine, for somebody who has forgotten where.
+ * Lists the clusters that are running on this machine.
  *
- * It begins with the processes, so a directory that is gone shows as long as its nodes run.
+ * The search starts from the processes, so a deleted directory is listed as long as its nodes run.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -19,7 +19,7 @@ export type RunningCluster =
       readonly nodeCount: number;
       readonly leader: number | undefined;
     }
-  /** Its nodes run, but no command finds them any more. */
+  /** The nodes are running, but their directory can no longer be opened as a cluster. */
   | {
       readonly kind: 'lost';
       readonly directory: string;
@@ -27,7 +27,7 @@ export type RunningCluster =
       readonly problem: string;
     };
 
-/** In the order of their directories. */
+/** Returns the clusters sorted by directory. */
 export async function runningClusters(options: StatusOptions): Promise<readonly RunningCluster[]> {
   const found = [...(await findNodesByDirectory())].sort(([a], [b]) => (a < b ? -1 : 1));
   return await Promise.all(
@@ -41,7 +41,7 @@ export async function runningClusters(options: StatusOptions): Promise<readonly 
       } catch (error) {
         if (!(error instanceof OmnikvError)) throw error;
         const osPids = processes.map(({ identity }) => identity.osPid);
-        // The working directory of a node follows a move, and its `--dir` does not.
+        // A node's working directory follows a move, but its `--dir` argument does not.
         const isMoved =
           error.code === 'OMNIKV_NOT_A_CLUSTER' && processes.some(({ place }) => place.isCluster);
         const moved = `${directory} was renamed or moved, and commands work in its new place`;

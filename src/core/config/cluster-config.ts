@@ -1,15 +1,15 @@
 /**
- * `config/cluster.toml`: the marker of a cluster directory, written once by init.
+ * Reads `config/cluster.toml`, which `init` writes once to mark a cluster directory.
  *
- * Two keys, read by hand: every put and get needs the cluster id, and need not load a TOML parser
- * for it. Comments and spaces are free; anything else is refused.
+ * The two keys are parsed without a TOML library, because every put and get needs the cluster id
+ * and should start quickly. Comments and whitespace are allowed; anything else is rejected.
  */
 
 import { OmnikvError } from '../errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
 
-/** The only format so far (D4). */
+/** The version of the cluster directory's layout. No other version exists (D4). */
 export const CLUSTER_FORMAT = 1;
 
 export interface ClusterConfig {

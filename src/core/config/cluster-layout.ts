@@ -1,9 +1,9 @@
 /**
- * Where everything of a cluster directory lies.
+ * The paths of all files in a cluster directory, for the server, the CLI and the tests.
  *
- * Paths only: nothing here makes, changes or removes a file. Server, command line and tests all
- * take their paths from here. Sockets that cannot lie in `run/` (N2) lie in a short directory that
- * `run/sockets` names; `cluster/directory/socket-directory.ts` makes it.
+ * This class never creates, changes or removes a file. If the sockets cannot be stored in `run/`
+ * (N2), `run/sockets` names a directory with a short path for them, which
+ * `cluster/directory/socket-directory.ts` creates.
  */
 
 import { unixEndpoint, type Endpoints } from '../endpoint.js';
@@ -18,7 +18,7 @@ const NODE_FILE = /^node([1-9][0-9]{0,9})\.toml$/;
 const NODE_DATA = /^node([1-9][0-9]{0,9})$/;
 
 export interface ClusterLayoutOptions {
-  /** The cluster directory, made absolute here. */
+  /** The cluster directory. A relative path is resolved against the working directory. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
   /**
@@ -30,20 +30,20 @@ export interface ClusterLayoutOptions {
 
 export class ClusterLayout {
   readonly directory: string;
-  /** The marker that the walk-up looks for. */
+  /** The marker file that identifies a cluster directory. */
   readonly clusterFile: string;
-  /** `destroy` first renames the marker to this, so that the next one can finish its work. */
+  /** `destroy` first renames the marker to this path, so that an interrupted run can be resumed. */
   readonly destroyedFile: string;
   readonly configDirectory: string;
   readonly dataDirectory: string;
   readonly logDirectory: string;
   readonly runDirectory: string;
   readonly cliLockFile: string;
-  /** Faults of the links; commands write it, nodes obey it. */
+  /** The injected link faults. Commands write this file and nodes apply it. */
   readonly linksFile: string;
-  /** Port and token of the dashboard, for its owner alone. */
+  /** The dashboard's port and token, readable only by the owner. */
   readonly dashboardFile: string;
-  /** The short directory, if sockets cannot lie in `run/`; see `socket-pointer.ts`. */
+  /** Names the socket directory if that is not `run/`. See `socket-pointer.ts`. */
   readonly socketPointerFile: string;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
@@ -64,7 +64,7 @@ export class ClusterLayout {
     this.#fileSystem = options.fileSystem;
   }
 
-  /** An absolute path in the form of this layout: relative, if it is inside a relative layout. */
+  /** Makes an absolute path relative if this layout is relative and contains the path. */
   localPath(path: string): string {
     const prefix = `${this.directory}/`;
     return path.startsWith(prefix) ? join(this.#root, path.slice(prefix.length)) : path;
@@ -78,29 +78,29 @@ export class ClusterLayout {
     return join(this.dataDirectory, `node${pid}`);
   }
 
-  /** The default, if the configuration names no other (Z8). */
+  /** The node's log file, unless its configuration names another (Z8). */
   defaultLogFile(pid: number): string {
     return join(this.logDirectory, `node${pid}.log`);
   }
 
-  /** Written by the node once it holds its data directory. */
+  /** The file that a node writes once it has locked its data directory. */
   runFile(pid: number): string {
     return join(this.runDirectory, `node${pid}.json`);
   }
 
-  /** Written by the command that spawned the node, until the node's own run file is there. */
+  /** The file in which the spawning command identifies the process before the run file exists. */
   spawnFile(pid: number): string {
     return join(this.runDirectory, `node${pid}.spawn.json`);
   }
 
-  /** Written by a node that could not start. */
+  /** The file that records why a node failed to start or exited. */
   failureFile(pid: number): string {
     return join(this.runDirectory, `node${pid}.failure.json`);
   }
 
   /**
-   * The nodes that have a configuration file, ascending; and those that lost it, but have data and a
-   * log file: they may go on running.
+   * The ids of the nodes, in ascending order. This includes a node that has lost its configuration
+   * file but has data and a log file, because that node may still be running.
    */
   pids(): readonly number[] {
     const pids = pidsIn(this.#fileSystem.list(this.configDirectory), NODE_FILE);
@@ -122,12 +122,18 @@ export class ClusterLayout {
     return Buffer.byteLength(longest) <= MAX_SOCKET_PATH_BYTES;
   }
 
-  /** `dev:inode` of the cluster directory, which a copy does not share; undefined: it is gone. */
+  /**
+   * The `dev:inode` of the cluster directory, which differs in a copy. Undefined if the directory
+   * does not exist.
+   */
   get identity(): string | undefined {
     return this.#fileSystem.status(this.#root)?.identity;
   }
 
-  /** Read anew at each call: a start may have moved it. `OMNIKV_UNREACHABLE` before the first. */
+  /**
+   * The directory of the sockets. It is looked up on each call, because a start may change it.
+   * Throws `OMNIKV_UNREACHABLE` if `run/` is too long a path and no other directory was chosen yet.
+   */
   get socketDirectory(): string {
     const pointed = this.pointedDirectory;
     if (pointed !== undefined) return pointed;
@@ -139,18 +145,18 @@ export class ClusterLayout {
     );
   }
 
-  /** The short directory that `run/sockets` names for this cluster directory and no other. */
+  /** The directory that `run/sockets` names, unless that file was copied from another cluster. */
   get pointedDirectory(): string | undefined {
     const path = this.socketPointerFile;
     const pointer = readSocketPointer({ fileSystem: this.#fileSystem, path });
     if (pointer === undefined) return undefined;
     const { directory, owner } = pointer;
-    // Earlier versions did not say whose it is, and used it only for long paths.
+    // Older versions record no owner, and use the pointer only when the path of `run/` is too long.
     const isOwn = owner === undefined ? !this.hasShortRunDirectory : owner === this.identity;
     return isOwn ? directory : undefined;
   }
 
-  /** Of all nodes that have a configuration file, whenever they are asked for. */
+  /** The endpoints of all nodes. The list and the paths are looked up on each use. */
   endpoints(): Endpoints {
     return {
       get: (pid) => () => unixEndpoint(this.socketPath(pid)),

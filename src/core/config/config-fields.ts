@@ -1,10 +1,10 @@
 /**
- * Every key of a configuration file: its name, its place, its possible values.
+ * The table of configuration keys: their names, their TOML tables and their allowed values.
  *
- * One table for both layouts. Flat, as in the seed and in omnipaxos 0.1: all keys of the protocol at
- * the top level; those of `timing` and `protocol` may stand in these tables instead, as `init` writes
- * them. Nested, as in omnipaxos 0.2: `cluster_config` and `server_config`. The tables of the server
- * (`storage`, and `tick_ms`) go with both.
+ * Two layouts are supported. In the flat layout of omnipaxos 0.1, all protocol keys are at the top
+ * level; the timing and protocol keys may instead be in `[timing]` and `[protocol]`, as `init`
+ * writes them. The nested layout of omnipaxos 0.2 uses `[cluster_config]` and `[server_config]`.
+ * The server's own settings (`[storage]` and `tick_ms`) work with both.
  */
 
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
@@ -15,9 +15,9 @@ export type Layout = 'flat' | 'nested';
 
 export interface ConfigField {
   readonly key: string;
-  /** The option it sets: a field of OmniPaxosConfigOptions or of the server's settings. */
+  /** The option that the key sets: a field of `OmniPaxosConfigOptions` or `ServerOptions`. */
   readonly option: string;
-  /** Tables where it may stand; '' is the top level. */
+  /** The tables that may contain the key in each layout. '' is the top level. */
   readonly flat: readonly string[];
   readonly nested: readonly string[];
   readonly allowed: string;
@@ -44,7 +44,7 @@ function serverField(key: string, table: string, allowed: string): ConfigField {
   return field(key, { flat: [table], nested: [table] }, allowed);
 }
 
-/** What the protocol need not know. */
+/** The settings of the server process, which the protocol does not use. */
 export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('tick_ms', 'timing', `${WHOLE} of milliseconds from 1 to 60000`),
   serverField(
@@ -88,10 +88,10 @@ export const CONFIG_FIELDS: readonly ConfigField[] = [
   ...SERVER_FIELDS,
 ];
 
-/** Inside flexible_quorum. */
+/** The keys inside `flexible_quorum`. */
 export const QUORUM_KEYS = ['read_quorum_size', 'write_quorum_size'];
 
-/** `batch_size` sets `batchSize`. */
+/** Converts a TOML key to its option name: `batch_size` becomes `batchSize`. */
 export function optionOf(key: string): string {
   return key.replaceAll(/_(.)/g, (_match, letter: string) => letter.toUpperCase());
 }
@@ -100,7 +100,7 @@ export function homesOf(field: ConfigField, layout: Layout): readonly string[] {
   return layout === 'flat' ? field.flat : field.nested;
 }
 
-/** Keys that may stand in a table of this layout. */
+/** Returns the keys that are allowed in a table of this layout. */
 export function fieldsIn(table: string, layout: Layout): readonly ConfigField[] {
   return CONFIG_FIELDS.filter((field) => homesOf(field, layout).includes(table));
 }

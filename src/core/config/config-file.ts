@@ -1,9 +1,10 @@
 /**
- * A configuration file → options, or every problem in it with line, key and what is allowed.
+ * Parses a configuration file into options, or reports each problem with its line, its key and the
+ * allowed values.
  *
- * Three stages: which layout; each key to its option (unknown and misplaced ones are refused, the
- * nearest is named); the schema over the options. Only the first stage that finds problems reports
- * them: what follows from a misspelled key is noise.
+ * The reader detects the layout, maps each key to its option (rejecting unknown and misplaced keys,
+ * with a suggestion), and validates the options against the schema. It stops after the first stage
+ * that finds problems, because the follow-up errors of a misspelled key are noise.
  */
 
 import { configError, shown, type ConfigProblem } from './config-problem.js';
@@ -54,7 +55,7 @@ class ConfigFileReader {
   readonly #layout: Layout;
   readonly #problems: ConfigProblem[] = [];
   readonly #values = new Map<string, unknown>();
-  /** option → where its key stands in the file. */
+  /** The path of each option's key in the file. */
   readonly #places = new Map<string, readonly string[]>();
 
   constructor(document: TomlDocument) {
@@ -123,7 +124,7 @@ class ConfigFileReader {
     return quorum;
   }
 
-  /** The nested layout lists all nodes, the flat one the others. */
+  /** Converts `nodes` of the nested layout (all nodes) to `peers` (all but this one). */
   #nodesToPeers(): void {
     if (this.#layout === 'flat') return;
     const nodes = this.#values.get('nodes');
@@ -139,7 +140,7 @@ class ConfigFileReader {
     } else if (nodes.indexOf(pid) !== nodes.lastIndexOf(pid)) {
       this.#refuse(path, `nodes names node ${String(pid)} twice; allowed: ${allowedOf('nodes')}`);
     } else {
-      // The schema speaks of peers; the line that it means is that of nodes.
+      // The schema knows only `peers`, so its errors must point to the line of `nodes`.
       this.#values.set(
         'peers',
         nodes.filter((node) => node !== pid),

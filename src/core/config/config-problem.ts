@@ -1,13 +1,12 @@
 /**
- * One thing that is wrong with a configuration, and the error that reports them.
- *
- * All problems are told at once: nobody likes to mend a file in five rounds.
+ * Problems in a configuration. One error reports all of them, so that the user can fix the file in
+ * a single pass.
  */
 
 import { OmnikvError } from '../errors.js';
 
 export interface ConfigProblem {
-  /** `config/node1.toml:3`, or what else was read. */
+  /** Where the problem is, such as `config/node1.toml:3` or `OmniPaxosConfig`. */
   readonly place: string;
   readonly message: string;
 }
@@ -22,7 +21,7 @@ export function configError(
   return new OmnikvError('OMNIKV_INVALID_CONFIG', lines.join('\n'), { suggestions });
 }
 
-/** A value in a message: on one line, not too long. */
+/** Shortens a value to one line of limited length, for use in a message. */
 export function shown(raw: string): string {
   const line = raw.replaceAll(/\s+/g, ' ');
   return line.length > MAX_SHOWN ? `${line.slice(0, MAX_SHOWN - 1)}…` : line;

@@ -1,8 +1,8 @@
 /**
- * What the options may be, whether they come from TOML or from a program: one zod schema.
+ * The zod schemas for options, whether they come from TOML or from a program.
  *
- * The schema judges, it never converts. Whoever asks words the problem: a program knows the option
- * by its camelCase name, a file by key and line.
+ * The schemas only validate and never convert. The caller words the error, because a program knows
+ * an option by its camelCase name and a file knows it by key and line.
  */
 
 import * as z from 'zod/mini';
@@ -10,10 +10,10 @@ import * as z from 'zod/mini';
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
 
 export interface OptionProblem {
-  /** The option, and what inside it: `['peers', 0]`. */
+  /** The option and the position inside it, such as `['peers', 0]`. */
   readonly path: readonly (string | number)[];
   readonly kind: 'missing' | 'illegal' | 'unknown';
-  /** Set if each value is legal, but not all of them together. */
+  /** Set if the values are valid individually but conflict with each other. */
   readonly reason: string | undefined;
 }
 
@@ -61,7 +61,7 @@ export function checkServerOptions(options: unknown): readonly OptionProblem[] {
   return problemsOf(serverSchema.safeParse(options), options);
 }
 
-/** What is legal one by one, but not together. */
+/** Checks the constraints that involve more than one value. */
 function checkTogether(
   options: z.infer<typeof protocolFields>,
   context: z.core.$RefinementCtx,
@@ -81,7 +81,7 @@ function checkTogether(
   if (read > nodeCount || write > nodeCount) {
     refuse(['flexibleQuorum'], `asks for more servers than there are (${nodeCount})`);
   } else if (read + write <= nodeCount) {
-    // Two such quorums need not meet: a leader could miss what was decided.
+    // Such quorums need not overlap, so a new leader could miss decided entries.
     refuse(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
   }
 }

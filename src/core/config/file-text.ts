@@ -1,11 +1,11 @@
 /**
- * The text of a file that people may have saved with any editor: a byte-order mark names its
- * encoding, and a line ends in LF or CRLF. Without a mark it is UTF-8; no other encoding is guessed.
+ * Decodes a text file saved by any editor. A byte-order mark selects the encoding, which is
+ * otherwise UTF-8. Lines may end in LF or CRLF.
  */
 
 export type FileEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** By the first two bytes. */
+/** Detects the encoding from the byte-order mark in the first two bytes. */
 export function encodingOf(bytes: Uint8Array): FileEncoding {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return 'utf-16le';
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return 'utf-16be';
@@ -13,12 +13,13 @@ export function encodingOf(bytes: Uint8Array): FileEncoding {
 }
 
 /**
- * Lines end in LF, and the mark is gone. Undefined if the bytes are not a text of that encoding.
+ * Returns the text with LF line endings and without a byte-order mark, or undefined if the bytes
+ * are not valid in the detected encoding.
  */
 export function textOfFile(bytes: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
-    // UTF-16 without a mark is UTF-8 full of zeros.
+    // UTF-16 without a byte-order mark decodes as UTF-8 that contains NUL characters.
     return text.includes('\0') ? undefined : text.replaceAll('\r\n', '\n');
   } catch {
     return undefined;

@@ -1,9 +1,9 @@
 /**
- * `run/links.json`: what is wrong on purpose with the links, set by commands, obeyed by the nodes.
+ * `run/links.json` lists the injected link faults. Commands write it and nodes apply it.
  *
- * In the directory and not in the nodes, so that it outlives a crash. Expired faults may still stand
- * in it: a reader compares with its own clock. The parser is total: a file that somebody damaged
- * reads as empty, as does one that is not there. No counter of `resets` is ever lowered.
+ * The faults are stored in a file so that they survive a node's crash. The file may still list
+ * expired faults, so each reader checks the expiry against its own clock. A damaged or missing file
+ * reads as empty. The counters in `resets` never decrease.
  */
 
 import { MAX_PID } from '../limits.js';
@@ -11,7 +11,7 @@ import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
 import { NO_FAULT, type DirectedFault, type LinkFault } from '../wire/link-fault.js';
 
-/** How often `from` was told to close its connection with `to`. */
+/** How many times node `from` was told to close its connection to node `to`. */
 export interface LinkReset {
   readonly from: number;
   readonly to: number;
@@ -19,7 +19,7 @@ export interface LinkReset {
 }
 
 export interface LinksFile {
-  /** At most one of each direction. */
+  /** At most one fault per direction of a link. */
   readonly faults: readonly DirectedFault[];
   readonly resets: readonly LinkReset[];
 }
@@ -28,7 +28,7 @@ export const NO_LINKS: LinksFile = { faults: [], resets: [] };
 
 const MAX_DELAY_MS = 24 * 3_600_000;
 
-/** What is at its default is left out, so that a person sees what is wrong. */
+/** Omits fields that have their default value, so that the file shows only the actual faults. */
 export function encodeLinksFile(file: LinksFile): Uint8Array {
   const faults = file.faults.map(({ from, to, fault, expiresAtEpochMs }) => {
     const fields = Object.entries(fault).filter(
@@ -57,7 +57,7 @@ export function parseLinksFile(bytes: Uint8Array): LinksFile {
   }
 }
 
-/** Throws only what the file system does, for a file that is there and cannot be read. */
+/** Throws only if the file exists and cannot be read. */
 export function readLinksFile(options: {
   readonly fileSystem: FileSystem;
   readonly path: string;
@@ -71,7 +71,7 @@ export function readLinksFile(options: {
   }
 }
 
-/** Never leaves this file. */
+/** Signals invalid content. `parseLinksFile` always catches it. */
 class Damaged extends Error {}
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -114,7 +114,7 @@ function optional(value: unknown, read: (value: unknown) => number): number | un
 }
 
 function numberOf(value: unknown, range: { readonly min: number; readonly max: number }): number {
-  // NaN is in no range.
+  // NaN fails both comparisons.
   if (typeof value === 'number' && value >= range.min && value <= range.max) return value;
   throw new Damaged();
 }

@@ -1,8 +1,8 @@
 /**
- * `config/nodeN.toml`: all that a node of a cluster directory is told.
+ * Loads `config/nodeN.toml`, which holds a node's protocol options and server settings.
  *
- * The protocol's options and the server's tables in one file. Every error names file, line, key
- * and what is allowed. Loads the TOML parser and zod, which a put or a get must not pay for.
+ * Every error names the file, the line, the key and the allowed values. This module imports the
+ * TOML parser and zod, so commands such as put and get must not load it.
  */
 
 import { join, resolve } from 'node:path';
@@ -18,16 +18,18 @@ import type { TomlDocument } from './toml-document.js';
 
 export interface NodeConfig {
   readonly omniPaxos: OmniPaxosConfig;
-  /** Real time of one protocol tick. */
+  /** The duration of one protocol tick. */
   readonly tickMs: number;
   readonly segmentBytes: number;
   /** `never` skips fdatasync: a power cut then loses acknowledged data. */
   readonly sync: 'always' | 'never';
-  /** The data may lie on the disk of another machine: nobody else opens it there. */
+  /**
+   * Whether the data may be on a network disk. The user promises that no other machine opens it.
+   */
   readonly isNetworkDiskAllowed: boolean;
-  /** Absolute (Z8). */
+  /** The absolute path of the node's log file (Z8). */
   readonly loggerFile: string;
-  /** Hex. Equal exactly if two files tell a node the same; comments do not count. */
+  /** A checksum of the effective settings, in hex. Comments in the file do not affect it. */
   readonly digest: string;
 }
 
@@ -55,14 +57,16 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   return {
     omniPaxos,
     ...settings,
-    // Not in the digest: it says nothing to a node that runs.
+    // This setting is not part of the digest, because it does not affect a running node.
     isNetworkDiskAllowed: file.server.allowNetworkDisk ?? false,
     loggerFile: findLoggerFile(loggerFilePath, options),
     digest: digestOf(omniPaxos, { ...settings, loggerFilePath }),
   };
 }
 
-/** A directory that exists, or a path that ends in `/`, gets `node<pid>.log` in it (Z8). */
+/**
+ * If the path is an existing directory or ends in `/`, the log is `node<pid>.log` inside it (Z8).
+ */
 function findLoggerFile(
   loggerFilePath: string,
   { fileSystem, layout, pid }: LoadNodeConfigOptions,
@@ -72,7 +76,7 @@ function findLoggerFile(
   return isDirectory ? join(path, `node${pid}.log`) : path;
 }
 
-/** The file's name is how every command finds the node: it must not lie. */
+/** Commands find a node by the name of its file, so the `pid` in the file must match the name. */
 function refuseOtherPid(document: TomlDocument, pid: number, written: number): never {
   const path = document.root.has('pid') ? ['pid'] : ['server_config', 'pid'];
   const message = `pid is ${written}, but this file is that of node ${pid}; allowed: ${pid}`;
@@ -81,8 +85,8 @@ function refuseOtherPid(document: TomlDocument, pid: number, written: number): n
 }
 
 /**
- * Eight hex digits, against accidents. A default that is written out makes no difference, and
- * neither does the order of peers.
+ * Returns a CRC-32 as eight hex digits, which is enough to detect edits. Neither the order of the
+ * peers nor an explicitly written default changes it.
  */
 function digestOf(omniPaxos: OmniPaxosConfig, settings: object): string {
   const peers = [...omniPaxos.peers].sort((a, b) => a - b);

@@ -1,8 +1,9 @@
 /**
- * OmniPaxosConfig: what an instance must know before it is built (Z3, Z4).
+ * The configuration from which an OmniPaxos instance is built (Z3, Z4).
  *
- * Immutable, and legal once it exists: the constructor and `withToml` refuse what is not, and name
- * every problem at once. Both TOML layouts of the reference load; they never mix in one file.
+ * A configuration is immutable and always valid: the constructor and `withToml` reject invalid
+ * options and report all problems at once. Both TOML layouts of the Rust library are accepted, but
+ * one file cannot mix them.
  */
 
 import {
@@ -24,19 +25,28 @@ import { configError, shown } from './config-problem.js';
 import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.js';
 import { nearestKey } from './nearest-key.js';
 
-/** What a program may add when it builds an instance. */
+/** Additional options for `OmniPaxosConfig.build`. */
 export interface BuildOptions<T> {
-  /** Whether two entries are the same. Default: their fields are. */
+  /** Tests whether two entries are equal. By default, their fields are compared. */
   readonly isEqualEntry?: ((a: T, b: T) => boolean) | undefined;
-  /** True if what comes to `handleIncoming` was checked already, as by `MessageReader`. */
+  /**
+   * Set to true if the messages passed to `handleIncoming` are already validated, for example by
+   * `MessageReader`.
+   */
   readonly areMessagesChecked?: boolean | undefined;
-  /** True for a new server of a cluster that runs: it learns from `peers`, and votes once `reconfigure` has named it. */
+  /**
+   * Set to true for a server that joins a running cluster. It copies the log from `peers`, and
+   * starts to vote once `reconfigure` has made it a member.
+   */
   readonly isJoining?: boolean | undefined;
-  /** How `reconfigure` writes its entries. Default: `{ stopSign }`. */
+  /** How `reconfigure` represents a stop sign as a log entry. Default: `{ stopSign }`. */
   readonly stopSigns?: StopSigns<T> | undefined;
 }
 
-/** The validated, immutable configuration of one server. Programs get a subclass, which builds a copying instance. */
+/**
+ * The validated, immutable configuration of one server. The package exports a subclass whose
+ * `build` returns the library's wrapper, which copies the values that it exchanges with a program.
+ */
 export class OmniPaxosConfig {
   readonly configurationId: number;
   readonly pid: number;
@@ -48,7 +58,7 @@ export class OmniPaxosConfig {
   readonly flushBatchTickTimeout: number;
   readonly batchSize: number;
   readonly bufferSize: number;
-  /** As it was written. */
+  /** The path exactly as configured; it is not resolved. */
   readonly loggerFilePath: string | undefined;
 
   /** Throws `OMNIKV_INVALID_CONFIG`, naming every problem. */
@@ -75,20 +85,21 @@ export class OmniPaxosConfig {
     Object.freeze(this);
   }
 
-  /** Reads a TOML file of either layout. A relative path counts from the working directory. */
+  /** Reads a TOML file in either layout. A relative path starts at the working directory. */
   static withToml(path: string): OmniPaxosConfig {
     const { options } = readConfigFile({ fileSystem: nodeFileSystem, path });
     return new OmniPaxosConfig(options);
   }
 
-  /** What this server and its peers must agree on. */
+  /** The settings that this server and its peers must share. */
   get membership(): Membership {
     return membershipOf(this);
   }
 
   /**
-   * An instance on this storage. If the storage was used before, the instance first finds out what it has
-   * missed. Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership.
+   * Builds an instance on `storage`. If the storage was used before, the instance first recovers
+   * the entries that it has missed. Throws `OMNIKV_CONFIG_CHANGED` if the data was written with a
+   * different membership.
    */
   build<T>(storage: Storage<T>, options: BuildOptions<T> = {}): OmniPaxos<T> {
     return new OmniPaxos<T>(Object.assign({}, this, options), storage);
@@ -96,7 +107,7 @@ export class OmniPaxosConfig {
 }
 
 function refuseIllegal(options: OmniPaxosConfigOptions): void {
-  // A program in JavaScript may leave them out.
+  // A JavaScript caller may omit the options altogether.
   if (typeof (options as unknown) !== 'object') {
     const message = 'it needs options: configurationId, pid, peers';
     throw configError([{ place: 'OmniPaxosConfig', message }], []);

@@ -1,19 +1,19 @@
 /**
- * The files in `run/` by which nodes and commands know of each other (S5).
+ * The files in `run/` through which commands find the processes of the nodes (S5).
  *
- * A run file names a process by pid, start time and boot id together, and its data by dirId: a
- * reader checks all four before it believes that the process is this node. Parsers are total: a
- * file that somebody damaged reads as absent.
+ * A run file identifies a process by its OS pid, start time and boot id, and its data by `dirId`. A
+ * reader checks all four before it treats the process as this node. The parsers never throw: a
+ * damaged file reads as absent.
  */
 
 import { EXIT, isErrorId } from '../errors.js';
 import type { ErrorId } from '../errors.js';
 
-/** What a command leaves behind between spawning a node and the node's own run file. */
+/** Identifies a node's process from its spawn until the node writes its own run file. */
 export interface SpawnFile {
   readonly pid: number;
   readonly osPid: number;
-  /** In the unit that belongs to the boot id (`platform/processes.ts`). */
+  /** The process's start time. The unit depends on the platform that produced `bootId`. */
   readonly startTime: number;
   readonly bootId: string;
 }
@@ -30,16 +30,16 @@ export interface SpawnRecord extends SpawnFile {
 export interface RunFile extends SpawnFile {
   /** 32 hex digits, from IDENTITY in the data directory. */
   readonly dirId: string;
-  /** `dev:inode` of the data directory: a copied cluster directory has others. */
+  /** The `dev:inode` of the data directory, which differs in a copy of the cluster. */
   readonly dataIdentity: string;
-  /** ISO 8601. For people. */
+  /** An ISO 8601 timestamp, for display only. */
   readonly startedAt: string;
   readonly version: string;
-  /** Of the configuration that runs, as `nodeConfigDigest` tells it. */
+  /** The `digest` of the `NodeConfig` that the node was started with. */
   readonly configDigest: string;
 }
 
-/** Why a node exited. The node writes it, or else the command that saw it die. */
+/** Why a node exited. Either the node or the command that saw it die writes this file. */
 export interface FailureFile {
   readonly code: ErrorId;
   readonly message: string;
@@ -102,7 +102,7 @@ export function parseFailureFile(bytes: Uint8Array): FailureFile | undefined {
 
 function readProcess(fields: Readonly<Record<string, unknown>>): SpawnFile | undefined {
   const { pid, osPid, startTime, bootId } = fields;
-  // A pid of 0 or 1 would signal our own process group or init.
+  // Signalling OS pid 0 or 1 would hit our own process group or init.
   if (!isNumber(pid, 1) || !isNumber(osPid, 2) || !isNumber(startTime, 0)) return undefined;
   if (typeof bootId !== 'string') return undefined;
   return { pid, osPid, startTime, bootId };

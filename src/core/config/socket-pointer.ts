@@ -1,22 +1,22 @@
 /**
- * `run/sockets`: names the directory of a cluster's sockets, if they cannot lie in `run/` (N2).
+ * `run/sockets` names the directory of a cluster's sockets if `run/` cannot hold them (N2).
  *
  *     /tmp/omnikv-0f3a…   the directory
  *     65024:10085149      device and inode of the cluster directory that it belongs to
  *
  * The second line reveals a copy, whose commands would otherwise talk to the nodes of the original.
- * A moved cluster keeps it. Files of earlier versions have one line.
+ * It stays valid when the cluster is moved. Files of older versions have only the first line.
  */
 
 import type { FileSystem } from '../platform/ports/index.js';
 
 export interface SocketPointer {
   readonly directory: string;
-  /** `dev:inode`; undefined if the file does not say. */
+  /** The `dev:inode` of the cluster directory; undefined in files of older versions. */
   readonly owner: string | undefined;
 }
 
-/** Undefined if there is no such file, or if it cannot be read. */
+/** Returns undefined if the file is missing or does not name an absolute path. */
 export function readSocketPointer(options: {
   readonly fileSystem: FileSystem;
   readonly path: string;

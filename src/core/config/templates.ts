@@ -1,8 +1,8 @@
 /**
- * The files that init writes, from `templates/`: `{{name}}` is replaced, nothing else is.
+ * Renders the files that `init` writes, by replacing each `{{name}}` in `templates/`.
  *
- * Rendered from text rather than written by a TOML library, which would lose the comments. A name
- * without a value is a bug of ours, never an empty place in a user's file.
+ * A TOML library would lose the comments. A placeholder without a value fails an assertion, so it
+ * never leaves a gap in a user's file.
  */
 
 import { assert } from '../assert.js';
@@ -26,11 +26,11 @@ const PLACEHOLDER = /\{\{([a-z_]+)\}\}/g;
 export interface RenderNodeFileOptions {
   readonly fileSystem: FileSystem;
   readonly pid: number;
-  /** All nodes, this one among them. */
+  /** The ids of all nodes, including this one. */
   readonly pids: readonly number[];
-  /** Only what differs from the defaults. */
+  /** The storage settings that differ from the defaults. */
   readonly storage?: StorageSettings | undefined;
-  /** A node of the same cluster: its timing and storage are taken over. */
+  /** Another node of the cluster, whose timing and storage settings are copied. */
   readonly like?: NodeConfig | undefined;
 }
 
@@ -51,7 +51,7 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
   }, renderDefaults(options));
 }
 
-/** Whatever is not the default, apart from what belongs to one node alone. */
+/** Returns the non-default settings, except those that are specific to one node. */
 function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed }: NodeConfig) {
   const { electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout, batchSize } =
     omniPaxos;
@@ -90,7 +90,7 @@ function renderDefaults(options: RenderNodeFileOptions): string {
   });
 }
 
-/** A key whose default stands in a comment gets a value in its place. */
+/** Replaces the commented-out default of `key` with an actual setting. */
 function withSetting(text: string, key: string, value: string): string {
   const comment = new RegExp(`^# ${key} = .*$`, 'm');
   assert(comment.test(text), `the template shows no default of ${key}`);

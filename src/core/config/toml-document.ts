@@ -1,8 +1,9 @@
 /**
- * A TOML file, parsed, with the line of every key.
+ * A parsed TOML file that knows the line of every key.
  *
- * Numbers are taken from their spelling: the parser gives 1 for `1.0`, and wraps integers beyond
- * 2^63. Here a fraction is NaN and a large integer a bigint, which no schema takes for a number.
+ * Numbers are re-read from their source text, because the parser returns 1 for `1.0` and wraps
+ * integers beyond 2^63. Here a float becomes NaN and a large integer becomes a bigint, so the
+ * schemas reject both.
  */
 
 import toml from '@iarna/toml';
@@ -14,7 +15,7 @@ import { configError } from './config-problem.js';
 import { textOfFile } from './file-text.js';
 import { scanTomlPositions, tomlPath, type TomlPosition } from './toml-positions.js';
 
-/** A configuration file is written by hand: more than this is something else. */
+/** Configuration files are written by hand, so a larger file is probably the wrong file. */
 const MAX_FILE_BYTES = 1024 * 1024;
 const INTEGER = /^[+-]?(?:0x[0-9a-f_]+|0o[0-7_]+|0b[01_]+|[0-9][0-9_]*)$/i;
 
@@ -34,7 +35,7 @@ export class TomlDocument {
     this.root = this.#readTable(parsed, []);
   }
 
-  /** `config/node1.toml:3`; without a line if the key is not in the file. */
+  /** Returns a location such as `config/node1.toml:3`, without the line if the key is absent. */
   placeOf(path: readonly (string | number)[]): string {
     for (let length = path.length; length > 0; length -= 1) {
       const position = this.#positions.get(tomlPath(path.slice(0, length)));
@@ -43,7 +44,7 @@ export class TomlDocument {
     return this.name;
   }
 
-  /** The value as it is spelled in the file, if it is there. */
+  /** Returns the source text of a value, or undefined if the key is absent. */
   rawOf(path: readonly (string | number)[]): string | undefined {
     return this.#positions.get(tomlPath(path))?.raw;
   }
@@ -98,7 +99,7 @@ export interface ReadTomlOptions {
   readonly path: string;
   /** How messages name the file; default: `path`. */
   readonly name?: string | undefined;
-  /** What helps where there is no file. */
+  /** The advice to show if the file does not exist. */
   readonly ifMissing?: string;
 }
 

@@ -1,35 +1,40 @@
 /**
- * Where each key of a TOML text stands, and how its value is spelled.
+ * Finds the line of each key in a TOML text, and the source text of its value.
  *
- * The parser tells neither: it has no positions for values, and wraps integers beyond 2^63
- * silently. This scanner only ever sees text that the parser has accepted, so it need not judge;
- * on anything else it stops early and knows fewer keys. It never throws and never recurses deeper
- * than MAX_DECODE_DEPTH.
+ * The TOML parser reports neither, and silently wraps integers beyond 2^63. This scanner sees only
+ * text that the parser has accepted, so it does not validate; on other input it stops early and
+ * finds fewer keys. It never throws, and recurses at most `MAX_DECODE_DEPTH` levels.
  */
 
 import { MAX_DECODE_DEPTH } from '../limits.js';
 
 export interface TomlPosition {
-  /** One-based. */
+  /** The line number, starting at 1. */
   readonly line: number;
-  /** The value as it is spelled; empty for a table header. */
+  /** The source text of the value; empty for a table header. */
   readonly raw: string;
 }
 
 type Path = readonly (string | number)[];
 
-/** Three quotes span lines, and the last three of a row end it. */
+/**
+ * Any TOML string. A triple-quoted string may span lines, and ends at the last three quotes of a
+ * run of quotes.
+ */
 const STRING =
   /"""(?:[^"\\]|\\[^]|"(?!""(?!")))*"""|'''(?:[^']|'(?!''(?!')))*'''|"(?:[^"\\]|\\[^])*"|'[^']*'/y;
 const SPACES = /[ \t]*/y;
-/** Between two keys or two items: blanks, comments, commas. */
+/** What separates two keys or two items: whitespace, comments and commas. */
 const GAP = /(?:[\s,]+|#.*)*/y;
 
 export function tomlPath(keys: Path): string {
   return keys.join('.');
 }
 
-/** Keyed by path: `server_config.pid`, `peers.0`. A key that stands twice keeps its first place. */
+/**
+ * Returns positions by path, such as `server_config.pid` or `peers.0`. A repeated key keeps its
+ * first position.
+ */
 export function scanTomlPositions(text: string): ReadonlyMap<string, TomlPosition> {
   const scanner = new Scanner(text);
   scanner.scan();
@@ -106,7 +111,7 @@ class Scanner {
     return taken;
   }
 
-  /** Not what the parser accepts: the rest is left. */
+  /** Skips the rest of the text, after input that the parser would not accept. */
   #end(): void {
     this.#at = this.#text.length;
   }

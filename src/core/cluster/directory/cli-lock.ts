@@ -1,9 +1,9 @@
 /**
- * One command at a time changes a cluster: a lock on `run/cli.lock` (S8).
+ * The lock `run/cli.lock` lets only one command at a time change a cluster (S8).
  *
- * Held around spawn, kill and changes of run files, never while waiting for readiness. It only
- * keeps commands from each other's feet: data is guarded by the kernel (D29), and a signal is only
- * sent after the process was identified (S5), so a lock that is lost costs nothing.
+ * It is held while spawning, killing and changing run files, but never while waiting for nodes to
+ * become ready. Safety does not depend on it: a kernel lock protects the data (D29), and a process
+ * is signalled only after it has been identified (S5). Losing the lock is therefore harmless.
  */
 
 import { statSync, utimesSync } from 'node:fs';
@@ -26,7 +26,7 @@ import type { Cluster } from './find-cluster.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { otherOwnerOf, requireOwner } from '../../platform/node/ownership.js';
 
-/** A holder that does not renew its lock loses it, whatever became of it. */
+/** A lock that has not been renewed for this long is stale, even if its holder is alive. */
 export const LOCK_STALE_MS = 10_000;
 const LOCK_UPDATE_MS = 2_000;
 const LOCK_WAIT_MS = 5_000;
@@ -38,9 +38,9 @@ const LEFTOVER = /^(?:.+\.(?:json|toml)|sockets)\.(\d+)\.tmp$|^probe(\d+)\.sock$
 type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem' | 'pids'>;
 
 export interface CliLockOptions {
-  /** How long to wait for a holder that lives. */
+  /** How long to wait for a holder that is still alive. */
   readonly lockWaitMs?: number | undefined;
-  /** For work that starts nodes: on a full disk it is refused before a node was stopped for it. */
+  /** Set for work that starts nodes, so that a full disk is reported before any node is stopped. */
   readonly needsSpace?: boolean | undefined;
   /** The work creates no file, so root may do it in the cluster of another user. */
   readonly anyUser?: boolean | undefined;
@@ -81,7 +81,7 @@ async function acquire(
     if (release !== undefined) return release;
     const waitedMs = nowMs() - startedMs;
     const holder = readHolder(cluster);
-    // One that does not say who it is was killed before it could.
+    // A holder without a holder file was presumably killed before it could write one.
     const isDead = holder === undefined || (await machine.processes.look(holder)) === undefined;
     if (isDead) expireLockOfDead(cluster);
     const waitMs = options.lockWaitMs ?? LOCK_WAIT_MS;
@@ -106,7 +106,8 @@ async function tryLock(
       lockfilePath: layout.cliLockFile,
       stale: LOCK_STALE_MS,
       update: LOCK_UPDATE_MS,
-      // A command that was stopped for long loses the lock; see the head of this file.
+      // A command that is suspended for long loses the lock, which is harmless (see the file
+      // header).
       onCompromised: () => undefined,
     });
     return async () => {
@@ -124,8 +125,9 @@ async function tryLock(
 }
 
 /**
- * Makes the lock stale, unless somebody renews it: on a full disk a living holder cannot say who it
- * is. The last renewal lies in the future where the wall clock was set back since.
+ * Marks the lock as stale unless it was renewed recently: on a full disk, a live holder cannot
+ * write its holder file and so appears dead. The last renewal can be in the future if the wall
+ * clock was set back.
  */
 function expireLockOfDead({ layout }: LockedCluster): void {
   try {
@@ -141,7 +143,7 @@ function expireLockOfDead({ layout }: LockedCluster): void {
   }
 }
 
-/** For the message of those who wait, and for knowing that a holder died. */
+/** Records this process, so that waiting commands can name the holder and detect its death. */
 function writeHolder(cluster: LockedCluster, options: CliLockOptions): void {
   const bytes = encodeRunDirectoryFile({ pid: 1, ...machine.processes.current() });
   try {
@@ -151,7 +153,10 @@ function writeHolder(cluster: LockedCluster, options: CliLockOptions): void {
   }
 }
 
-/** A full disk must not keep anyone from stopping nodes, or from destroying a cluster to free it. */
+/**
+ * Whether to go on without the lock. A full disk must not prevent stopping nodes, or destroying a
+ * cluster to free space.
+ */
 function canDoWithout(error: unknown, { needsSpace = false }: CliLockOptions): boolean {
   return !needsSpace && isOutOfSpace(error);
 }

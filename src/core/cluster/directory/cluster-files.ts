@@ -1,7 +1,7 @@
 /**
- * Writing files of a cluster directory: whole or not at all, and with an error that names the path.
+ * File helpers for a cluster directory. Writes are atomic, and errors name the path.
  *
- * Everything is 0600 and 0700 (D1). Nothing here decides what to write.
+ * Files are created with mode 0600 and directories with mode 0700 (D1).
  */
 
 import { existsSync, lstatSync, realpathSync, rmdirSync, unlinkSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { OmnikvError } from '../../errors.js';
 import type { FileSystem } from '../../platform/ports/index.js';
 import { systemError } from '../../system-error.js';
 
-/** Turns an errno of `action` into `OMNIKV_IO`; our own errors pass. */
+/** Runs `action` and wraps a system error in `OMNIKV_IO`. An `OmnikvError` passes unchanged. */
 export function reading<Result>(path: string, action: () => Result): Result {
   return guarded(`${path} cannot be read`, action);
 }
@@ -29,7 +29,7 @@ function guarded<Result>(what: string, action: () => Result): Result {
   }
 }
 
-/** Makes the directory and what is missing above it, and their names durable. */
+/** Creates the directory and any missing parents, and syncs the new directory entries. */
 export function ensureDirectory(fileSystem: FileSystem, path: string): void {
   writing(path, () => {
     const status = fileSystem.status(path);
@@ -44,14 +44,14 @@ export function ensureDirectory(fileSystem: FileSystem, path: string): void {
       fileSystem.makeDirectory(path);
     } catch (error) {
       if (!hasCode(error, 'EEXIST')) throw error;
-      // Else another command made it meanwhile.
+      // The name exists: either another command has just created it, or it is a dangling link.
       if (fileSystem.status(path) === undefined) throw lostLink(path);
     }
     syncNames(fileSystem, dirname(path));
   });
 }
 
-/** What lies on a disk that is not mounted must not be taken for what is not there. */
+/** Throws for a dangling link, so that data on an unmounted disk is not mistaken for no data. */
 export function refuseLostLink(path: string): void {
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   if (isLink && !existsSync(path)) throw lostLink(path);
@@ -67,12 +67,12 @@ function syncNames(fileSystem: FileSystem, directory: string): void {
   try {
     fileSystem.syncDirectory(directory);
   } catch (error) {
-    // One may be allowed to make names in a directory, and not to open it.
+    // A user may be allowed to create entries in a directory without being allowed to open it.
     if (!hasCode(error, 'EACCES')) throw error;
   }
 }
 
-/** Readers see the old content or the new. */
+/** Replaces the file durably. Readers see either the old content or the new, never a mix. */
 export function writeFileAtomically(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
   writing(path, () => {
     const temporary = `${path}.${process.pid}.tmp`;
@@ -101,8 +101,8 @@ export function removeIfThere(fileSystem: FileSystem, path: string): void {
 }
 
 /**
- * A link goes with the directory that it leads to. What cannot be removed (a mount point, a name in a
- * place of somebody else) stays, empty, and does no harm.
+ * Removes an empty directory. If the path is a symbolic link, both the link and its target are
+ * removed. Failures are ignored.
  */
 export function removeIfEmpty(directory: string): void {
   try {
@@ -110,7 +110,8 @@ export function removeIfEmpty(directory: string): void {
     if (lstatSync(directory, { throwIfNoEntry: false })?.isSymbolicLink() === true)
       unlinkSync(directory);
   } catch {
-    // See above.
+    // The directory is not empty, is a mount point, or has a read-only parent. Leaving it is
+    // harmless.
   }
 }
 

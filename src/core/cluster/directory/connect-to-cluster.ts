@@ -1,4 +1,4 @@
-/** A client of the cluster in this directory: its sockets, its id. Light: put and get start here. */
+/** Opens a client for the cluster. Every put and get calls this, so it must load few modules. */
 
 import type { CallOptions, Client } from '../../client/index.js';
 import type { Cluster } from './find-cluster.js';

@@ -1,9 +1,9 @@
 /**
- * What was made of a file, until the file changes: whoever looks at a cluster ten times a second should
- * not parse its configuration ten times a second.
+ * Caches the parsed content of a file until the file changes, so that polling a cluster does not
+ * parse its configuration every time.
  *
- * It is kept for as long as the `Cluster` that it was read for, and forgotten with it. What throws is not
- * kept, and neither is anything if the file system does not say when a file was changed.
+ * The cache lives as long as its `Cluster` object. Errors are not cached, and nothing is cached if
+ * the file system reports no change time.
  */
 
 import type { NodeConfig } from '../../config/node-config.js';
@@ -16,7 +16,10 @@ interface Kept {
 
 const keptOf = new WeakMap<Cluster, Map<string, Kept>>();
 
-/** `make` reads this file and nothing else. One file is made into one thing. */
+/**
+ * Returns the cached result of `make`. `make` must read only `path`, and all callers must parse a
+ * given path in the same way.
+ */
 export function untilChanged<Content>(
   cluster: Cluster,
   path: string,

@@ -1,7 +1,8 @@
 /**
- * Finds the cluster directory as git finds a repository: upwards, or where it is told.
+ * Finds the cluster directory the way git finds a repository: at an explicit path, or by searching
+ * upwards from the working directory.
  *
- * Light on purpose: every put and get comes through here. It reads `config/` and changes nothing.
+ * Every put and get runs this code, so it must stay cheap. It never writes.
  */
 
 import { existsSync } from 'node:fs';
@@ -16,7 +17,7 @@ import { socketSurroundings, workingDirectory } from '../../platform/surrounding
 import { requireSystem } from '../../platform/system.js';
 import { hasCode, reading } from './cluster-files.js';
 
-/** What surrounds the process of a command. */
+/** The parts of the process's environment that affect a cluster. */
 export interface ClusterEnvironment {
   /** `$XDG_RUNTIME_DIR`, if it is set. */
   readonly runtimeDirectory?: string | undefined;
@@ -24,7 +25,7 @@ export interface ClusterEnvironment {
   readonly temporaryDirectory: string;
   /** The program that a node runs; default: the server of this package. */
   readonly serverEntry?: string | undefined;
-  /** Default: that of the process. */
+  /** Default: `process.platform`. */
   readonly platform?: string | undefined;
 }
 
@@ -39,9 +40,9 @@ export interface Cluster {
 }
 
 export interface FindClusterOptions {
-  /** Default: that of the process, as is `environment`. */
+  /** This and `environment` default to those of the current process. */
   readonly workingDirectory?: string;
-  /** `--dir` or `OMNIKV_DIR`: no walk-up then. */
+  /** The value of `--dir` or `OMNIKV_DIR`. If it is set, parent directories are not searched. */
   readonly directory?: string | undefined;
   readonly environment?: ClusterEnvironment;
 }
@@ -66,7 +67,7 @@ export function findCluster(options: FindClusterOptions): Cluster {
   return withNodesOfNow({ layout, clusterId, pids, environment, fileSystem });
 }
 
-/** Nodes are added and removed while a command watches. */
+/** Makes `pids` read the directory on each access, because nodes can be added or removed. */
 function withNodesOfNow(cluster: Cluster): Cluster {
   let { pids } = cluster;
   return {
@@ -76,7 +77,7 @@ function withNodesOfNow(cluster: Cluster): Cluster {
         const now = cluster.layout.pids();
         if (now.length > 0) pids = now;
       } catch {
-        // Of a directory that has gone, those are told that were there.
+        // If the directory is gone, keep returning the last known nodes.
       }
       return pids;
     },
@@ -124,7 +125,10 @@ export function interruptedDestroy({ directory }: ClusterLayout, code: ErrorId):
   });
 }
 
-/** Throws `OMNIKV_IO` if `directory` is `from`, and may not be searched: it may be the cluster of another user. */
+/**
+ * Throws `OMNIKV_IO` if the starting directory `from` is itself inaccessible, because it may be
+ * another user's cluster.
+ */
 function isCluster(
   directory: string,
   { from, fileSystem }: { readonly from: string; readonly fileSystem: FileSystem },
@@ -134,7 +138,7 @@ function isCluster(
     try {
       return fileSystem.status(path)?.kind === 'file';
     } catch (error) {
-      // One above that may not be searched holds no cluster of ours.
+      // An inaccessible parent directory cannot be this user's cluster.
       const isHidden = hasCode(error, 'EACCES') && directory !== from;
       if (isHidden || hasCode(error, 'ENOTDIR') || hasCode(error, 'ELOOP')) return false;
       throw error;

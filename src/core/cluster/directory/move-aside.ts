@@ -1,9 +1,9 @@
 /**
- * Moves data in a cluster directory aside, of all nodes or of some: all that was asked for, or nothing (P10).
+ * Moves the data of some or all nodes aside, either completely or not at all (P10).
  *
- * The marker goes first, so that a half-moved directory does not count as a cluster. If a step
- * fails, the steps before it are undone. Data behind a link stays on its disk, since it cannot be
- * renamed to another.
+ * The marker file moves first, so that a half-moved directory does not count as a cluster. If a
+ * step fails, the earlier steps are undone. Data behind a symbolic link stays on its disk, because
+ * a rename cannot cross file systems.
  */
 
 import {
@@ -37,8 +37,8 @@ interface Move {
 }
 
 /**
- * `configNames`: the files in `config/` that go, for `init --force` the marker among them. `isData`: which names in
- * `data/` go. Gives where all is now.
+ * Moves the files `configNames` in `config/` and the entries of `data/` that match `isData`. For
+ * `init --force`, `configNames` includes the marker. Returns the directory that now holds them.
  */
 export function moveAside(
   cluster: Cluster,
@@ -70,12 +70,12 @@ export function moveAside(
   return target;
 }
 
-/** By its name, in a data directory that is a disk of its own. */
+/** Whether the name is `old-<timestamp>`, which set-aside data has inside a mounted `data/`. */
 export function isSetAside(path: string): boolean {
   return /^old-\d{8}T\d{6}/.test(basename(path));
 }
 
-/** Data that was moved aside, whenever that was: nothing removes it but a person. */
+/** Lists all data that was ever moved aside. omnikv never deletes it. */
 export function listSetAside({
   layout,
   fileSystem,
@@ -115,7 +115,7 @@ function moveAll(moves: readonly Move[], made: readonly string[]): void {
 
 function move({ from, to }: Move): void {
   if (lstatSync(from).isSymbolicLink()) {
-    // It leads to the same place from wherever it lies then.
+    // Recreate the link with an absolute target, so that it still works from its new location.
     symlinkSync(resolve(realpathSync(dirname(from)), readlinkSync(from)), to);
     unlinkSync(from);
     return;
@@ -123,7 +123,7 @@ function move({ from, to }: Move): void {
   try {
     renameSync(from, to);
   } catch (error) {
-    // The configuration goes to the disk of the data.
+    // A configuration file must be copied if the data is on a different file system.
     if (!hasCode(error, 'EXDEV') || !lstatSync(from).isFile()) throw error;
     writeFileAtomically(nodeFileSystem, to, readFileSync(from));
     unlinkSync(from);
@@ -135,7 +135,10 @@ function placeOf(path: string): string {
   return isLink ? realpathSync(path) : path;
 }
 
-/** On the same disk as the data: next to it, or inside it if it is a mount point. */
+/**
+ * Returns an unused path on the data's file system: next to `data/`, or inside it if it is a mount
+ * point.
+ */
 function freeName({ layout, fileSystem }: Cluster): string {
   const { dataDirectory } = layout;
   const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '');

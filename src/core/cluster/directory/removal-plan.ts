@@ -1,8 +1,8 @@
 /**
- * What a destroy removes, and whether it can: asked before anything is changed.
+ * Plans what `destroy` removes, and checks the plan before anything is changed.
  *
- * Files by name, and directories if nothing else is in them. Both may be behind a symbolic link:
- * data on another disk is the cluster's data.
+ * Files are selected by name, and directories are removed only if they end up empty. Symbolic links
+ * are followed, because data on another disk still belongs to the cluster.
  */
 
 import { accessSync, constants, lstatSync, realpathSync } from 'node:fs';
@@ -27,7 +27,7 @@ type Remains = Pick<Cluster, 'layout' | 'fileSystem'>;
 export interface RemovalPlan {
   /** The marker of the cluster comes first, if it is still there. */
   readonly files: readonly string[];
-  /** Each after what lies in it. */
+  /** Each directory is listed after its subdirectories. */
   readonly directories: readonly string[];
 }
 
@@ -59,7 +59,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
   };
 }
 
-/** Throws `OMNIKV_IO` if a part of the plan could not be removed, and names it. */
+/** Throws `OMNIKV_IO`, naming the path, if part of the plan would fail. */
 export function checkRemoval(plan: RemovalPlan): void {
   for (const directory of plan.directories) refuseLostLink(directory);
   const isMounted = machine.newMountCheck();
@@ -76,10 +76,10 @@ export function checkRemoval(plan: RemovalPlan): void {
   }
 }
 
-/** Gives what stays because somebody else has put it there. */
+/** Carries out the plan. Returns the paths that were kept because omnikv did not create them. */
 export function removeAll({ layout, fileSystem }: Remains, plan: RemovalPlan): readonly string[] {
   const { clusterFile, destroyedFile } = layout;
-  // From here on the directory is no cluster, so an interruption leaves nothing that could start.
+  // Without the marker the directory is not a cluster, so an interruption leaves nothing to start.
   if (plan.files.includes(clusterFile)) {
     writing(clusterFile, () => fileSystem.rename(clusterFile, destroyedFile));
   }
@@ -91,12 +91,12 @@ export function removeAll({ layout, fileSystem }: Remains, plan: RemovalPlan): r
     const isThere = lstatOf(directory) !== undefined;
     return (isThere ? listIfThere(fileSystem, directory) : []).map((name) => join(directory, name));
   });
-  // Old data that init --force has moved aside is kept without a word, wherever it lies.
+  // Data that was moved aside is kept too, but is not listed as foreign.
   const foreign = left.filter((path) => !plan.directories.includes(path) && !isSetAside(path));
   return foreign.map((path) => relative(layout.directory, path));
 }
 
-/** What would keep us from removing the name; undefined: nothing. */
+/** Returns the reason why the file cannot be removed, or undefined if it can. */
 function problemOf(path: string): string | undefined {
   const directory = dirname(path);
   try {
@@ -112,7 +112,7 @@ function problemOf(path: string): string | undefined {
   try {
     accessSync(path, constants.W_OK);
   } catch (error) {
-    // An immutable file. One that is only read-only can be removed.
+    // EPERM means that the file is immutable. A file that is merely read-only can be removed.
     if (hasCode(error, 'EPERM')) return (error as Error).message;
   }
   return undefined;
@@ -122,7 +122,7 @@ function lstatOf(path: string) {
   return lstatSync(path, { throwIfNoEntry: false });
 }
 
-/** Of the name itself, behind whatever links lead to it. */
+/** Resolves symbolic links in the parent directories, but not in the last component. */
 function realPathOf(path: string): string {
   return join(realpathSync(dirname(path)), path.slice(dirname(path).length + 1));
 }

@@ -1,10 +1,10 @@
 /**
- * The short directory for the sockets of a cluster whose `run/` cannot hold them (N2): it lies too
- * deep, or on a file system without sockets.
+ * Chooses a directory for the sockets if `run/` cannot hold them, because its path is too long or
+ * its file system does not support sockets (N2).
  *
- * Named after device and inode of the cluster directory, so that no two clusters ever share one, not
- * even a copy and its original. It may lie in a place where others can write: it is ours, 0700 and no
- * symbolic link, or it is refused (N1).
+ * The name is derived from the device and inode of the cluster directory, so no two clusters share
+ * it, not even a copy and its original. The parent may be world-writable, so the directory is
+ * rejected unless this user owns it, its mode is 0700 and it is not a symbolic link (N1).
  */
 
 import { createHash } from 'node:crypto';
@@ -45,7 +45,7 @@ export async function prepareSocketDirectory(
   else writePointer(cluster, chosen);
 }
 
-/** After destroy: the short directory goes with the cluster, unless it is that of the original. */
+/** Removes the socket directory, unless this cluster is a copy and the original owns it. */
 export function removeSocketDirectory({
   layout,
   fileSystem,
@@ -54,13 +54,13 @@ export function removeSocketDirectory({
   if (pointer?.owner === undefined || pointer.owner !== layout.identity) return;
   const { directory } = pointer;
   if (refusalOf(directory) !== undefined) return;
-  // By their names: whatever else the file may lead to is not ours.
+  // Remove only sockets, by name: the pointer could lead to a directory with other files.
   const sockets = listIfThere(fileSystem, directory).filter((name) => /^node\d+\.sock$/.test(name));
   for (const name of sockets) removeIfThere(fileSystem, join(directory, name));
   removeIfEmpty(directory);
 }
 
-/** Why sockets cannot lie in `run/`; undefined if they can. */
+/** Returns why `run/` cannot hold the sockets, or undefined if it can. */
 async function problemOfRunDirectory({ layout }: PlacedCluster): Promise<string | undefined> {
   const { runDirectory } = layout;
   if (!takesSockets(runDirectory)) {
@@ -90,8 +90,8 @@ function writePointer({ layout, fileSystem }: PlacedCluster, directory: string):
 }
 
 /**
- * Nodes outlive the login that started them, and XDG_RUNTIME_DIR does not; TMPDIR may belong to one
- * shell. So /tmp comes first.
+ * `/tmp` comes first, because XDG_RUNTIME_DIR is removed at logout while the nodes keep running,
+ * and TMPDIR may be specific to one shell.
  */
 function candidatesOf({ environment, layout }: PlacedCluster): readonly string[] {
   const hash = createHash('sha256').update(`${layout.identity}`).digest('hex').slice(0, 16);
@@ -103,7 +103,7 @@ function candidatesOf({ environment, layout }: PlacedCluster): readonly string[]
   return [...new Set(paths)];
 }
 
-/** For any pid. */
+/** Whether a socket path in this directory is short enough for any pid. */
 function takesSockets(directory: string): boolean {
   return Buffer.byteLength(join(directory, socketName(MAX_PID))) <= machine.maxSocketPathBytes;
 }

@@ -3,8 +3,12 @@ import { nodeConfigOf, untilChanged } from './file-cache.js';
 import type { Cluster } from './find-cluster.js';
 
 /**
- * All nodes that have a file. Quorum sizes are those that the data was written with, unless the number of nodes has
- * changed since; majorities if no file can be read: start will say so.
+ * Derives the membership from the files alone: every node that has a configuration file is a
+ * member.
+ *
+ * The quorum sizes come from the stored data, or else from a configuration file. They fall back to
+ * majorities if the number of nodes has changed since, or if no file is readable (`start` reports
+ * that error).
  */
 export async function membersByFiles(cluster: Cluster): Promise<Membership> {
   const { fileSystem, layout, pids } = cluster;

@@ -1,8 +1,9 @@
 /**
- * Every configuration file of a cluster: each by itself, all together, and each beside its data.
+ * Validates each configuration file by itself, against the other files, and against the node's
+ * data.
  *
- * Nodes that disagree on who is in the cluster would elect no leader, or two. Only the command line
- * sees all files at once.
+ * Nodes that disagree on the members could elect no leader, or two. This check belongs to the CLI
+ * because a node sees only its own file.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -13,7 +14,7 @@ import type { Cluster } from './find-cluster.js';
 export interface ConfigReport {
   readonly pid: number;
   readonly path: string;
-  /** Undefined if the file is legal. */
+  /** Undefined if the file is valid. */
   readonly error: OmnikvError | undefined;
 }
 
@@ -24,12 +25,13 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
   const attempts = pids.map((pid) => attempt(() => loadNodeConfig({ fileSystem, layout, pid })));
   const written = pids.map((pid) => {
     const stored = attempt(() => readMembershipFile(fileSystem, layout.nodeDataDirectory(pid)));
-    // Data of another node is refused by its IDENTITY, when it is opened.
+    // Another node's data is rejected later, when its IDENTITY file is checked on opening.
     return stored.result?.pid === pid ? stored : { error: stored.error };
   });
   const isJoined = (at: number): boolean => written[at]?.result?.isJoining === true;
   const ofFounder = written.find(({ result }, at) => result !== undefined && !isJoined(at))?.result;
-  // Who joined was told by the log who takes part, and asks only whom its file names (M12).
+  // Only the founding nodes' files must agree. A node that joined later learns the members from the
+  // log, and its file lists only the nodes that it contacts first (M12).
   const founders = attempts.flatMap(({ result }, at) =>
     result === undefined || isJoined(at) ? [] : [result],
   );
@@ -39,12 +41,12 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
     const { result: config, error } = attempts[at] ?? {};
     if (config === undefined) return { pid, path, error };
     const other = usual(founders) ?? config;
-    // Later the log knows who takes part, and files come and go.
+    // After the first start, the log defines the members, and files may be added or removed.
     const stray = ofFounder === undefined ? strayFile(foundingPids, config) : undefined;
     const misfit = isJoined(at) ? undefined : (stray ?? disagreement(config, other));
     const problem = misfit ?? tickDifference(config, other);
     if (problem !== undefined) return { pid, path, error: refusal(pid, problem) };
-    // A node that has promised nothing yet must fit the others all the same (M12).
+    // A node that has not stored a membership yet must still match the other nodes' data (M12).
     const stored = written[at]?.result ?? ofFounder;
     const { membership } = config.omniPaxos;
     const holder = stored && { pid: stored.pid, membership, isJoining: true };
@@ -56,7 +58,7 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
   });
 }
 
-/** Throws the errors of these nodes as one, so that nothing is begun that cannot end well. */
+/** Throws one combined error if the file of any of these nodes is invalid. */
 export async function requireValid(cluster: Cluster, pids: readonly number[]): Promise<void> {
   const reports = await validateCluster(cluster);
   const errors = reports.flatMap(({ pid, error }) => {
@@ -82,7 +84,7 @@ function attempt<Result>(action: () => Result): Attempt<Result> {
   }
 }
 
-/** The file that most others agree with: the odd one out is the one to name. */
+/** Returns the configuration that most files share, so that errors blame the odd one out. */
 function usual(configs: readonly NodeConfig[]): NodeConfig | undefined {
   const texts = configs.map((config) =>
     JSON.stringify([config.omniPaxos.membership, config.tickMs]),
@@ -91,7 +93,7 @@ function usual(configs: readonly NodeConfig[]): NodeConfig | undefined {
   return configs[counts.indexOf(Math.max(...counts))];
 }
 
-/** What a file says otherwise than the others. */
+/** Describes how the membership in `config` differs from that in `other`, if it does. */
 function disagreement(config: NodeConfig, other: NodeConfig): string | undefined {
   const difference = differenceOf(config.omniPaxos.membership, other.omniPaxos.membership);
   if (difference === undefined) return undefined;
@@ -104,7 +106,7 @@ function tickDifference(config: NodeConfig, other: NodeConfig): string | undefin
   return `tick_ms is ${config.tickMs}, that of node ${other.omniPaxos.pid} is ${other.tickMs}`;
 }
 
-/** Before the first start, the files are all there is. */
+/** Before the first start, the members in a file must be exactly the nodes that have a file. */
 function strayFile(pids: readonly number[], config: NodeConfig): string | undefined {
   const { members } = config.omniPaxos.membership;
   if (members.join() === pids.join()) return undefined;

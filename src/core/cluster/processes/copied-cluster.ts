@@ -1,9 +1,10 @@
 /**
- * May a copy of a cluster start? It was made node by node, and what ran meanwhile went on.
+ * Checks whether a copy of a running cluster is safe to start.
  *
- * Each node's copy is a state that it once had, but not all of one moment. Where a node knows as
- * decided what a quorum of the copies would not bring back, they would decide something else. So the
- * logs are compared before the first start. Run files tell a copy: they name the data of the original.
+ * Each node's copy is a state that the node once had, but the nodes were copied at different times.
+ * If a quorum of the copies lacks an entry that another copy has decided, it could decide a
+ * different one. So the logs are compared before the first start. A copy is recognized by its run
+ * files, which still name the data directories of the original.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -16,7 +17,10 @@ import { membersByFiles } from '../directory/stored-membership.js';
 
 type StoredState = LogVerification['state'];
 
-/** No node may run. Throws `OMNIKV_INCONSISTENT_COPY`; what has been judged is not judged again. */
+/**
+ * Throws `OMNIKV_INCONSISTENT_COPY`. No node may be running. A copy that passes loses its old run
+ * files, so it is checked only once.
+ */
 export async function checkCopy(cluster: Cluster): Promise<void> {
   const copied = cluster.pids.filter((pid) => isCopied(cluster, pid));
   if (copied.length === 0) return;
@@ -25,7 +29,7 @@ export async function checkCopy(cluster: Cluster): Promise<void> {
   const states = new Map<number, StoredState>();
   for (const pid of cluster.pids) {
     const path = layout.nodeDataDirectory(pid);
-    // A node without data is refused by itself (P10).
+    // A node without data is rejected separately, when it is launched (P10).
     if (fileSystem.status(`${path}/IDENTITY`) === undefined) continue;
     const { verdict, problems, state } = verifyLog({ fileSystem, path });
     if (verdict === 'corrupt') throw inconsistent(cluster, problems[0]?.what ?? 'a log is damaged');
@@ -38,7 +42,7 @@ export async function checkCopy(cluster: Cluster): Promise<void> {
 
 type States = ReadonlyMap<number, StoredState>;
 
-/** Who takes part, as the newest of the logs has it; undefined: nobody has met a change of members. */
+/** The newest configuration in any of the logs, or undefined if the members never changed. */
 function newestIn(states: States): Configuration | undefined {
   const found = [...states.values()].map(({ configuration }) => configuration);
   const changes = found.filter((configuration) => configuration !== undefined);
@@ -54,7 +58,7 @@ async function readQuorumSizeOf(cluster: Cluster, states: States): Promise<numbe
   return (newestIn(states) ?? (await membersByFiles(cluster))).readQuorumSize;
 }
 
-/** What keeps these states from being those of one cluster; undefined: nothing. */
+/** Returns why these states cannot safely form one cluster, or undefined if they can. */
 export function findMisfit(
   states: ReadonlyMap<number, StoredState>,
   readQuorumSize: number,
@@ -62,7 +66,7 @@ export function findMisfit(
   const all = [...states.values()];
   const decidedIdx = Math.max(0, ...all.map((state) => state.decidedIdx));
   for (const [pid, state] of states) {
-    // A quorum takes the log of the highest round, and of these the longest.
+    // A new leader adopts the longest log of the highest round in its quorum.
     const outdone = all.filter((other) => compareLogs(other, state) <= 0);
     if (state.acceptedIdx < decidedIdx && outdone.length >= readQuorumSize) {
       return `node ${pid} could lead with ${state.acceptedIdx} of ${decidedIdx} decided entries`;
@@ -71,13 +75,16 @@ export function findMisfit(
     const isAhead = ballots
       .filter((ballot) => ballot.pid === pid && !mayForget(state, ballot))
       .some((ballot) => compareBallots(ballot, state.promise) > 0);
-    // It would lead again in a ballot that others know already.
+    // The node could reuse a ballot that other nodes have already seen.
     if (isAhead) return `node ${pid} has forgotten a ballot in which it led`;
   }
   return undefined;
 }
 
-/** The first ballot of a configuration that it has not stored: it cannot lead with that again (M13). */
+/**
+ * A node may safely lack the first ballot of a configuration that it has not stored, because it
+ * cannot lead with that ballot again (M13).
+ */
 function mayForget({ promise }: StoredState, { n, configurationId }: Ballot): boolean {
   return n === FIRST_N && configurationId > Math.max(1, promise.configurationId);
 }

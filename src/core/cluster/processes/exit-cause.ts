@@ -10,7 +10,7 @@ import { printable } from '../../text.js';
 
 export interface ExitTraces {
   readonly pid: number;
-  /** "exit status 65" or "SIGKILL". Only the command that spawned the node knows it. */
+  /** For example "exit status 65" or "SIGKILL". Only the command that spawned the node knows it. */
   readonly how: string | undefined;
   /** The last lines of the node's log that this process wrote. Standard error goes there, too. */
   readonly lines: readonly string[];

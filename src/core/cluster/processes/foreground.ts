@@ -1,9 +1,9 @@
 /**
- * Nodes that live as long as the command that shows them (S4).
+ * Runs nodes in the foreground, so that they live only as long as the command (S4).
  *
- * They are children on an IPC channel and end when it does, so that not even a killed command leaves
- * one behind. Ctrl-C reaches this process alone (the nodes have groups of their own), and becomes one
- * polite stop.
+ * Each node exits when its IPC channel to this process closes, so even a killed command leaves no
+ * node behind. The nodes have their own process groups, so Ctrl-C reaches only this process, which
+ * then stops them gracefully.
  */
 
 import { once } from 'node:events';
@@ -22,13 +22,16 @@ import { stopNodes } from './stop-nodes.js';
 import { recordExit } from './node-failure.js';
 
 export interface ForegroundOptions extends StartOptions {
-  /** Aborted on Ctrl-C: the nodes are stopped then. */
+  /** Stops the nodes when it is aborted, as on Ctrl-C. */
   readonly signal: AbortSignal;
-  /** Called once all is up. */
+  /** Called once the nodes are ready. */
   readonly onReady?: ((report: StartReport) => void) | undefined;
 }
 
-/** Resolves when all nodes were stopped, by `signal` or `omnikv stop`. Throws `OMNIKV_NODE_EXITED` if the last one failed. */
+/**
+ * Resolves when all nodes have been stopped, by `signal` or by `omnikv stop`. Throws
+ * `OMNIKV_NODE_EXITED` if the last node to exit failed.
+ */
 export async function runInForeground(cluster: Cluster, options: ForegroundOptions): Promise<void> {
   const { onStep, signal } = options;
   const launched = await launchNodes(cluster, { ...options, purpose: 'start', channel: 'ipc' });
@@ -57,12 +60,15 @@ async function awaitUp(
     const readiness = await awaitReadiness(cluster, launched, { ...options, goal: 'leader' });
     if (!options.signal.aborted) options.onReady?.(reportReadiness(launched, readiness));
   } catch (error) {
-    // Interrupted while starting: then it is no surprise that the nodes did not come up.
+    // After an interruption, it is expected that the nodes did not come up.
     if (!options.signal.aborted) throw error;
   }
 }
 
-/** Gives the error of the last node to exit. Others may have failed long before and been recovered. */
+/**
+ * Waits for all nodes to exit, and returns the error of the last one, if any. Earlier failures are
+ * ignored, because those nodes may have been recovered since.
+ */
 async function allEnded(
   cluster: Cluster,
   launched: readonly LaunchedNode[],

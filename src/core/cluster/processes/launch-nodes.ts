@@ -1,9 +1,8 @@
 /**
- * Spawns the nodes that are down, under the cluster's lock, and tells why one ended while it started.
+ * Spawns the nodes that are down while holding the cluster's lock, and explains startup failures.
  *
- * A second command that comes at the same time finds the spawn file, and waits for the same
- * processes. A configuration that is illegal stops all before anything is spawned; a data directory
- * that is gone stops only its own node (P10).
+ * A concurrent command finds the spawn files and waits for the same processes. An invalid
+ * configuration prevents all spawns, whereas a missing data directory affects only its node (P10).
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -92,7 +91,7 @@ async function launchOne(
   return { kind: 'spawned', pid, identity: spawned.identity, spawned };
 }
 
-/** Reads the files of the nodes to spawn, and refuses all if one is illegal. */
+/** Returns the log file of each node to spawn. Throws if any of their configurations is invalid. */
 async function readLoggerFiles(
   cluster: Cluster,
   pids: readonly number[],

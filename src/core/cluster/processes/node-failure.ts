@@ -25,7 +25,9 @@ import { forgetProcess, readRunFile } from './node-process.js';
 /** V8 prints a few kilobytes when it aborts. */
 const TAIL_BYTES = 32 * 1024;
 
-/** For a node that is down. Undefined if it never ran or was stopped on purpose. Changes nothing. */
+/**
+ * Returns why a node is down, or undefined if it never ran or was stopped on purpose. Read-only.
+ */
 export async function findFailure(
   cluster: Cluster,
   pid: number,
@@ -62,7 +64,9 @@ export async function findFailure(
   });
 }
 
-/** For a process that has just exited: stores the cause for later commands, and removes its other files. */
+/**
+ * Records why a process has just exited, for later commands, and removes its run and spawn files.
+ */
 export async function recordExit(
   cluster: Cluster,
   { pid, osPid }: { readonly pid: number; readonly osPid: number },
@@ -74,7 +78,7 @@ export async function recordExit(
     try {
       writeFileAtomically(cluster.fileSystem, cluster.layout.failureFile(pid), bytes);
     } catch {
-      // The disk may be full. The files that stay lead later commands to the same cause.
+      // The disk may be full. Later commands can derive the same cause from the remaining files.
       return failure;
     }
   }
@@ -82,7 +86,10 @@ export async function recordExit(
   return failure;
 }
 
-/** Standard error stays with the file that was opened at the spawn, also when the log is rotated. */
+/**
+ * Reads the last lines that the process wrote. Standard error stays attached to the file opened at
+ * the spawn, even after log rotation, so that file is found by its inode.
+ */
 function readOutput({ layout }: Cluster, record: SpawnRecord): readonly string[] {
   const log = resolve(layout.directory, record.outputFile);
   try {

@@ -1,9 +1,9 @@
 /**
- * Is the process of a node alive, and is it really this node's (S5)?
+ * Determines whether a node's process is alive, and whether it really is that node (S5).
  *
- * A pid is believed only together with start time, boot id and the data directory that the process
- * serves. What does not match is never signalled. A zombie is dead (D30). Files in `run/` are the
- * quick way; a node that has lost them is found by the guard of its data.
+ * An OS pid is trusted only if the start time, the boot id and the open data directory match too. A
+ * process that does not match is never signalled, and a zombie counts as dead (D30). The files in
+ * `run/` are the fast path; without them, a node is found by the lock on its data directory.
  */
 
 import { parseRunFile, parseSpawnFile, type RunFile } from '../../config/run-file.js';
@@ -19,23 +19,23 @@ import { isStartedIn, checkHolder, searchProcess } from './process-search.js';
 export type NodeProcess =
   | { readonly kind: 'down' }
   | LiveProcess
-  /** A living process is in the node's way, and may not be the node. It is never signalled. */
+  /** A live process conflicts with the node but may not be the node, so it is never signalled. */
   | {
       readonly kind: 'stale';
-      /** Undefined if the system does not tell. */
+      /** Undefined if the operating system does not reveal the process. */
       readonly osPid: number | undefined;
       readonly problem: string;
     };
 
 export interface LiveProcess {
-  /** `starting`: spawned, and not yet in possession of its data directory. */
+  /** `starting` means that the process was spawned but has not locked its data directory yet. */
   readonly kind: 'starting' | 'running' | 'paused';
   readonly osPid: number;
   readonly identity: ProcessIdentity;
   readonly runFile: RunFile | undefined;
 }
 
-/** For a node that is stale. */
+/** Suggestions for a node in the `stale` state. */
 export const STALE_ADVICE: readonly string[] = [
   'Put the data directories back in their places, then try again.',
   `Who has them open: ${machine.holderCommand} (as root for all users)`,
@@ -53,7 +53,7 @@ export async function inspectNode(cluster: Cluster, pid: number): Promise<NodePr
     const problem = await dataProblem(cluster, pid, runFile);
     if (problem === undefined) return running;
     const { osPid } = runFile;
-    // In a copied cluster directory the files name nodes of the original, which are not its own.
+    // In a copy of a cluster, the run files name the original's processes, which are ignored.
     if (await isStartedIn(cluster, osPid)) return { kind: 'stale', osPid, problem };
   }
   const starting = await findSpawned(cluster, pid);
@@ -76,7 +76,7 @@ export async function inspectNodes(
   );
 }
 
-/** What a command has started, and what has not said yet that it runs. */
+/** Finds a process that a command has spawned and that has not written its run file yet. */
 async function findSpawned(cluster: Cluster, pid: number): Promise<LiveProcess | undefined> {
   const file = readIfThere(cluster.fileSystem, cluster.layout.spawnFile(pid), parseSpawnFile);
   if (file === undefined) return undefined;
@@ -90,7 +90,7 @@ interface FoundNode {
   readonly kind: 'running' | 'starting';
 }
 
-/** Undefined if the process is gone, or is not this node by its command line. */
+/** Returns undefined if the process is gone, or if its command line is not that of this node. */
 async function findLive(
   { osPid, startTime, bootId }: ProcessIdentity,
   { pid, runFile, kind }: FoundNode,
@@ -106,8 +106,8 @@ export function isLive(process: NodeProcess): process is LiveProcess {
 }
 
 /**
- * Signals the process group that was made for the node, or only the node if it has none. False if
- * the process is gone.
+ * Signals the node's process group, or only the process if it does not lead a group. Returns false
+ * if the process is gone.
  */
 export async function signalProcess(
   identity: ProcessIdentity,
@@ -129,7 +129,7 @@ export async function signalProcess(
   }
 }
 
-/** True once the process holds nothing any more: not its data, not its sockets. */
+/** Returns true once the process has exited and released its data and sockets; false on timeout. */
 export async function waitUntilGone(
   identity: ProcessIdentity,
   timeoutMs: number,
@@ -137,7 +137,7 @@ export async function waitUntilGone(
   return await waitUntil(identity, (process) => process === undefined, timeoutMs);
 }
 
-/** False if it still runs after `timeoutMs`, or is gone. */
+/** Returns true once the process is suspended; false if it is gone or the timeout expires. */
 export async function waitUntilStopped(
   identity: ProcessIdentity,
   timeoutMs: number,
@@ -146,7 +146,7 @@ export async function waitUntilStopped(
   return (await machine.processes.look(identity))?.isStopped === true;
 }
 
-/** True once it runs again, or is gone. */
+/** Returns true once the process runs again or is gone; false on timeout. */
 export async function waitUntilContinued(
   identity: ProcessIdentity,
   timeoutMs: number,
@@ -167,7 +167,7 @@ async function waitUntil(
   return true;
 }
 
-/** Removes what a process left in `run/`, unless another one has written it anew. */
+/** Removes the run and spawn files of a process, unless a newer process has replaced them. */
 export function forgetProcess(cluster: Cluster, pid: number, osPid: number): void {
   const { fileSystem, layout } = cluster;
   if (readRunFile(cluster, pid)?.osPid === osPid) removeIfThere(fileSystem, layout.runFile(pid));
@@ -175,7 +175,7 @@ export function forgetProcess(cluster: Cluster, pid: number, osPid: number): voi
   if (spawned?.osPid === osPid) removeIfThere(fileSystem, layout.spawnFile(pid));
 }
 
-/** Removes all that `run/` says about a node that no longer exists. */
+/** Removes the run, spawn and failure files of a node that no longer exists. */
 export function forgetNode({ fileSystem, layout }: Cluster, pid: number): void {
   const paths = [layout.runFile(pid), layout.spawnFile(pid), layout.failureFile(pid)];
   for (const path of paths) removeIfThere(fileSystem, path);
@@ -191,7 +191,7 @@ export function readRunFile(cluster: Cluster, pid: number): RunFile | undefined 
   return runFile?.pid === pid ? runFile : undefined;
 }
 
-/** What speaks against this process serving this data directory; undefined: nothing. */
+/** Returns evidence that the process does not serve this data directory, or undefined if none. */
 async function dataProblem(
   cluster: Cluster,
   pid: number,
@@ -201,7 +201,7 @@ async function dataProblem(
   const path = layout.nodeDataDirectory(pid);
   const status = fileSystem.status(path);
   if (status === undefined || fileSystem.status(`${path}/IDENTITY`) === undefined) {
-    // The data is gone under a running node; its command line still tells whose it is.
+    // The data was deleted under a running node, but its command line still identifies it.
     if (await isStartedIn(cluster, runFile.osPid)) return undefined;
     return `process ${runFile.osPid} serves another directory, and ${path} is gone`;
   }
@@ -220,7 +220,7 @@ async function dataProblem(
   return `process ${runFile.osPid} serves other data than ${path} holds now`;
 }
 
-/** An IDENTITY that cannot be read tells nothing against the process. */
+/** Returns undefined for an unreadable IDENTITY file, which is no evidence against the process. */
 function readDirId(read: () => string): string | undefined {
   try {
     return read();

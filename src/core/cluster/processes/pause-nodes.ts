@@ -1,8 +1,8 @@
 /**
- * Stops nodes where they stand (SIGSTOP): they keep their data, their sockets and their place.
+ * Suspends nodes with SIGSTOP. They keep their memory, their data lock and their sockets.
  *
- * To the others, a paused node has fallen silent. When it goes on, what it believed may be long out
- * of date (S3). Either all named nodes are paused, or none.
+ * To its peers, a paused node is simply silent. When it resumes, its view of the cluster may be far
+ * out of date (S3). Either all of the given nodes are paused, or none.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -21,7 +21,7 @@ import {
 import { refuseStale } from './stop-nodes.js';
 
 export interface PauseOptions {
-  /** Already resolved. */
+  /** Node ids. The caller has already resolved selectors such as `leader`. */
   readonly pids: readonly number[];
   readonly onStep?: OnStep | undefined;
 }
@@ -36,10 +36,10 @@ export interface PauseReport {
   readonly nodes: readonly PausedNode[];
 }
 
-/** The kernel stops a process when none of its threads is inside a disk operation. */
+/** SIGSTOP takes effect only once no thread of the process is inside a disk operation. */
 const STOP_PATIENCE_MS = 5_000;
 
-/** Resolves when the processes stand still. Throws `OMNIKV_NODE_DOWN`. */
+/** Resolves when the processes are suspended. Throws `OMNIKV_NODE_DOWN`. */
 export async function pauseNodes(cluster: Cluster, options: PauseOptions): Promise<PauseReport> {
   return await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     const found: (readonly [number, LiveProcess])[] = [];

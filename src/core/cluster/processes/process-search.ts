@@ -1,8 +1,8 @@
 /**
- * Finds the process of a node by what it holds and where it was started, without any file in `run/`.
+ * Finds a node's process by its data lock and its working directory, without the files in `run/`.
  *
- * Files can be removed, damaged or copied while a node runs. The guard of its data cannot (D29):
- * the process that holds it is the node, and no other is ever taken for it (S5).
+ * Those files can be removed, damaged or copied while a node runs, but the kernel's lock on the
+ * data directory cannot (D29). Only the process that holds this lock is treated as the node (S5).
  */
 
 import { join } from 'node:path';
@@ -16,10 +16,13 @@ type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 
 export type SearchResult =
   | { readonly kind: 'found'; readonly identity: ProcessIdentity }
-  /** Another process is in the way. It is never signalled. */
+  /** A process other than the node conflicts with it. That process is never signalled. */
   | { readonly kind: 'other'; readonly osPid: number | undefined; readonly problem: string };
 
-/** Undefined: nobody holds the node's data, and no process of this node holds other data. */
+/**
+ * Returns undefined if no process holds the node's data, and no process started as this node holds
+ * other data.
+ */
 export async function searchProcess(
   cluster: Cluster,
   pid: number,
@@ -33,13 +36,13 @@ export async function searchProcess(
   }
   const data = identityOf(cluster, path);
   if (data === undefined || !held.isHeld(data)) return undefined;
-  // Looked at again: a node may have ended between the two lists.
+  // Check again, because a node may have exited between listing the locks and the processes.
   if (!(await readHeld(cluster)).isHeld(data)) return undefined;
   const problem = `${path} is open in a process that is not a node of this cluster, or not yours`;
   return { kind: 'other', osPid: undefined, problem };
 }
 
-/** What a node's process is to this node, by the data that it holds; undefined: nothing. */
+/** Classifies one process by the data that it holds. Undefined if it is unrelated to this node. */
 export async function checkHolder(
   cluster: Cluster,
   pid: number,
@@ -92,14 +95,14 @@ export async function processesStartedIn(
   return nodes.filter((node) => placeOf(cluster, node) === 'here').map(({ identity }) => identity);
 }
 
-/** All nodes on this machine that we may look into, by the directory that each was started for. */
+/** Returns all node processes that this user may inspect, grouped by their `--dir`. */
 export async function findNodesByDirectory(): Promise<ReadonlyMap<string, readonly NodeCommand[]>> {
   const found = new Map<string, readonly NodeCommand[]>();
   for (const node of await machine.processes.nodes()) {
     const { identity, directory, place } = node;
     const { osPid } = identity;
     if (directory === undefined) continue;
-    // Other programs have such flags, too, and neither work in a cluster nor hold its data.
+    // Skip other programs with the same flags: they neither run in a cluster nor hold its data.
     const isOurs = place.isCluster || (await holdsData(osPid, directory));
     if (!isOurs) continue;
     found.set(directory, [...(found.get(directory) ?? []), node]);
@@ -113,9 +116,12 @@ async function holdsData(osPid: number, directory: string): Promise<boolean> {
 }
 
 /**
- * A node that a command started works in its cluster, and a working directory stays the same when
- * it is moved; its `--dir` may name a copy by then. One that was started by hand may work anywhere,
- * in another cluster, too. `unclear`: the two disagree.
+ * Decides whether a process belongs to this cluster, from its working directory and its `--dir`.
+ * Returns `unclear` if the two disagree.
+ *
+ * Neither is reliable alone. A node spawned by a command runs in its cluster directory and follows
+ * it through a move, after which `--dir` may name a copy. A node started by hand can have any
+ * working directory, even another cluster.
  */
 function placeOf(
   cluster: PlacedCluster,

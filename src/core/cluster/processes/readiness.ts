@@ -1,8 +1,8 @@
 /**
- * Waits until launched nodes are up, a leader serves, and (for recover) they have caught up.
+ * Waits until the launched nodes are up, a leader serves and, for `recover`, they have caught up.
  *
- * If a node ends in the meantime, its error is the answer, at once. Without a quorum there is no
- * leader to wait for, so nodes only need to be up.
+ * If a node exits in the meantime, its error is thrown immediately. If too few nodes run for a
+ * quorum, there is no leader to wait for, and the nodes only need to be up.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -21,18 +21,18 @@ export interface ReadinessOptions {
   /** Default: DEFAULT_START_TIMEOUT_MS. */
   readonly timeoutMs?: number | undefined;
   readonly onStep?: OnStep | undefined;
-  /** Ends the wait: what is known by then is the answer. */
+  /** Ends the wait early. The result then describes the state at that moment. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface Readiness {
-  /** Undefined: too few nodes run. */
+  /** Undefined if too few nodes run to elect a leader, or if the wait was aborted. */
   readonly leader: number | undefined;
-  /** Of the members. */
+  /** The number of members that are running. */
   readonly runningCount: number;
   readonly memberCount: number;
   readonly quorumSize: number;
-  /** Each launched node when it first answered, and now. */
+  /** The first and the latest status that each launched node reported. */
   readonly first: ReadonlyMap<number, NodeStatus>;
   readonly last: ReadonlyMap<number, NodeStatus>;
   readonly downPids: readonly number[];
@@ -55,7 +55,7 @@ class ReadinessWaiter {
   readonly #awaited: readonly LiveNode[];
   readonly #options: ReadinessOptions;
   readonly #timeoutMs: number;
-  /** As far as the nodes have said who takes part. */
+  /** The current membership, as far as the nodes have reported it. */
   #membership: Membership | undefined;
   readonly #first = new Map<number, NodeStatus>();
   readonly #last = new Map<number, NodeStatus>();
@@ -92,7 +92,7 @@ class ReadinessWaiter {
     if (failure !== undefined) throw withOthers(failure, alive);
     const refused = this.#launched.find((node) => node.kind === 'refused');
     const isRestUp = this.#awaited.every((node) => this.#first.has(node.pid));
-    // The others get the time to come up, so that what the message says of them is true.
+    // Wait for the other nodes first, because the error message says that they are running.
     if (refused?.kind === 'refused' && isRestUp) throw withOthers(refused.error, alive);
   }
 
@@ -112,7 +112,7 @@ class ReadinessWaiter {
       onStep?.(`node ${leader.pid} leads`);
     }
     this.#leader = leader?.pid;
-    // Fixed once: under load, the newcomer would never catch up with a moving leader.
+    // The target is set only once. Under load, a node might never reach a moving target.
     this.#targetIdx ??= leader?.status?.decidedIdx;
   }
 
@@ -207,7 +207,10 @@ function withOthers(error: OmnikvError, alive: readonly number[]): OmnikvError {
   return new OmnikvError(error.code, message, { suggestions: error.suggestions, cause: error });
 }
 
-/** "waiting for a quorum (1 of 3 runs); next: omnikv recover 2"; undefined if there is one. */
+/**
+ * Returns a note such as "waiting for a quorum (1 of 3 runs); next: omnikv recover 2", or undefined
+ * if there is a leader.
+ */
 export function quorumNote(readiness: Readiness): string | undefined {
   const { leader, runningCount, memberCount, quorumSize, downPids, pausedPids } = readiness;
   if (leader !== undefined) return undefined;
@@ -216,7 +219,7 @@ export function quorumNote(readiness: Readiness): string | undefined {
     return `waiting for a quorum (${runs}); next: omnikv status`;
   }
   const missingCount = Math.max(quorumSize - runningCount, 1);
-  // A paused node needs no recovery: it comes back at once.
+  // Prefer paused nodes, because they resume immediately and need no recovery.
   const [verb, pids] =
     pausedPids.length >= missingCount || downPids.length === 0
       ? ['resume', pausedPids]

@@ -1,8 +1,8 @@
 /**
- * Brings nodes back on their data and waits until they have caught up (Z7).
+ * Restarts nodes from their data and waits until they have caught up (Z7).
  *
- * Caught up means: the node has decided what the leader had decided when it was first asked.
- * Without a quorum there is no leader to catch up with; the node is up then, and that is said.
+ * A node has caught up when it has decided everything that the leader had decided at the first
+ * poll. Without a quorum there is no leader, so the report says only that the node is up.
  */
 
 import type { Cluster } from '../directory/find-cluster.js';
@@ -13,18 +13,18 @@ import { reportReadiness, type StartOptions, type StartReport } from './start-no
 export interface RecoveredNode {
   readonly pid: number;
   readonly osPid: number;
-  /** `paused`: it was left so. */
+  /** `paused` means that the node was already paused and was left alone. */
   readonly outcome: 'recovered' | 'alreadyRunning' | 'paused';
-  /** How long the log on its disk was, and what was decided when the node had caught up. */
+  /** The length of the log on the node's disk, and its decided index after it caught up. */
   readonly fromIdx: number;
   readonly toIdx: number;
-  /** What the crash left of a write that nobody was told about; it was cut off. */
+  /** The size of the incomplete, unacknowledged write that was truncated from the log. */
   readonly tornBytes: number;
 }
 
 export interface RecoverReport extends Omit<StartReport, 'nodes'> {
   readonly nodes: readonly RecoveredNode[];
-  /** "node 1 is up at 0..842, waiting for a quorum (1 of 3 runs); next: omnikv recover 2". */
+  /** Set if there is no quorum. Describes the state of the nodes and the command to run next. */
   readonly note: string | undefined;
 }
 
@@ -51,7 +51,7 @@ function describe(node: LaunchedNode, readiness: Readiness): readonly RecoveredN
       pid: node.pid,
       osPid: node.identity.osPid,
       outcome: node.kind === 'spawned' ? 'recovered' : node.kind,
-      // The disk knows late what was decided of it: counted by that, it would seem to have lost some.
+      // The decided index on disk lags behind the log, and would suggest that entries were lost.
       fromIdx: Math.min(onDisk, toIdx),
       toIdx,
       tornBytes: first?.recovered?.tornBytes ?? 0,

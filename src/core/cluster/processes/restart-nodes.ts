@@ -1,8 +1,9 @@
 /**
- * Stops and starts nodes, all at once or one after the other.
+ * Stops and starts nodes, either all at once or one at a time.
  *
- * A rolling restart keeps the quorum, if there is one: what is down comes first and the leader last, and each node
- * catches up before the next one stops. An interrupted one leaves nothing down that ran.
+ * A rolling restart preserves an existing quorum. It handles nodes that are down first and the
+ * leader last, and each node catches up before the next one stops. If it is interrupted, it still
+ * restarts the node that it has stopped.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -19,11 +20,11 @@ import { requireValid } from '../directory/validate-cluster.js';
 import { manage } from './local-cluster.js';
 
 export interface RestartOptions extends StartOptions {
-  /** `rolling`: one after the other, the leader last, each caught up before the next. */
+  /** `rolling` restarts one node at a time, the leader last, and waits for each to catch up. */
   readonly mode: 'atOnce' | 'rolling';
-  /** Aborted: what was stopped still starts, and no other node is stopped. */
+  /** After an abort, stopped nodes are still started, but no further node is stopped. */
   readonly signal?: AbortSignal | undefined;
-  /** From now on an end of the command would leave nodes down. */
+  /** Called before a node is stopped. From then on, exiting the command would leave nodes down. */
   readonly onStopping?: (() => void) | undefined;
 }
 
@@ -34,7 +35,7 @@ export async function restartNodes(
   options: RestartOptions,
 ): Promise<StartReport> {
   const { pids, onStep, onStopping } = options;
-  // A typing error must not cost a node that runs.
+  // Validate first, so that a typo in a configuration file does not take a running node down.
   await requireValid(cluster, pids);
   if (options.mode === 'atOnce' || pids.length < 2) {
     await stopNodes(cluster, { pids, onStep, onStopping, needsSpace: true });
@@ -59,12 +60,15 @@ async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<
   return [...pids].sort((a, b) => rank(a) - rank(b) || a - b);
 }
 
-/** Throws `OMNIKV_DEGRADED` where the others could go on without this node, but for those that are down. */
+/**
+ * Throws `OMNIKV_DEGRADED` if stopping this node would lose the quorum only because other nodes are
+ * not running.
+ */
 async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
   const { quorum, nodes } = await collectStatus(manage(cluster), { timeoutMs: ASK_MS });
   const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
   const members = nodes.filter(({ standing }) => standing === 'member');
-  // Else it counts for no quorum, and costs nothing to stop.
+  // A node that is not a running member contributes to no quorum, so stopping it is harmless.
   if (members.find((node) => node.pid === pid)?.state !== 'running') return;
   const others = members.filter((node) => node.pid !== pid);
   const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);

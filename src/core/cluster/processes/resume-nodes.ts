@@ -1,8 +1,8 @@
 /**
- * Lets paused nodes go on (SIGCONT). Idempotent (U7).
+ * Resumes paused nodes with SIGCONT. The operation is idempotent (U7).
  *
- * Takes no lock: the signal does no harm to a node that runs, changes no file, and must not wait
- * when it undoes what another command left.
+ * It takes no lock: the signal is harmless to a running node, no file changes, and undoing another
+ * command's pause must not have to wait for that command.
  */
 
 import type { Cluster } from '../directory/find-cluster.js';
@@ -41,7 +41,7 @@ export async function resumeNodes(cluster: Cluster, options: PauseOptions): Prom
   return { nodes };
 }
 
-/** Links may have been cut or healed while the nodes stood still and heard nothing. */
+/** Makes the nodes reload the link faults, which may have changed while they were paused. */
 async function tellOfLinks(cluster: Cluster, nodes: readonly ResumedNode[]): Promise<void> {
   const { fileSystem, layout } = cluster;
   if (fileSystem.status(layout.linksFile) === undefined) return;

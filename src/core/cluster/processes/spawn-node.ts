@@ -1,9 +1,9 @@
 /**
- * Starts the process of one node (S4).
+ * Spawns the process of one node (S4). The caller must hold the cluster's lock.
  *
- * Detached in a process group of its own, with the node's log as its output, so that it survives
- * the command and its terminal; in the foreground with an IPC channel in addition, whose end is the
- * node's end. The caller holds the cluster's lock.
+ * The process is detached into its own process group and writes its output to the node's log, so it
+ * outlives the command and the terminal. In the foreground it also gets an IPC channel, and exits
+ * when that channel closes.
  */
 
 import { spawn } from 'node:child_process';
@@ -23,25 +23,28 @@ import {
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
-/** docs/benchmark.md has the figures, under "Memory". */
+/** The V8 flags of a node. The benchmark page in docs/ has the memory measurements. */
 export const NODE_ARGUMENTS = [
-  // V8 would let the young generation grow to 2 × 16 MB, and not give that back.
+  // By default, V8 grows the young generation to 2 × 16 MB and does not release that memory.
   '--max-semi-space-size=8',
-  // Buffers count towards this limit. Left to V8 it is so low that large values cause several full collections a second.
+  // Buffers count towards this limit. With V8's low default, large values cause several full
+  // garbage collections per second.
   '--initial-old-space-size=64',
-  // One thread compiles, and the event loop collects young garbage without waiting for it (S14).
+  // Use one background thread for compilation, and do not let young-generation collections on the
+  // event loop wait for that thread (S14).
   '--v8-pool-size=1',
   '--no-parallel-scavenge',
-  // V8 takes the rows of a chunk for long-lived, and each young collection then copies what the dead ones point to (R8).
+  // V8 would allocate the rows of a snapshot chunk in the old generation. Each young collection
+  // would then copy the objects that dead rows still point to, and stall the event loop (R8).
   '--no-allocation-site-pretenuring',
 ];
-/** One arena of malloc takes less memory than one for each thread. */
+/** A single malloc arena uses less memory than one arena per thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
 /**
- * All that a node takes over from the command's environment, besides OMNIKV_…; some builds of Node do
- * not load without LD_LIBRARY_PATH. What is left out was meant for the command, and would change a
- * node for as long as it lives: NODE_OPTIONS=--inspect opens a port, and an LD_PRELOAD may turn syncs
- * off (eatmydata).
+ * The only environment variables that a node inherits, besides `OMNIKV_*`. Some builds of Node.js
+ * need LD_LIBRARY_PATH to start. Other variables are meant for the command and could affect the
+ * node for its whole life: NODE_OPTIONS=--inspect opens a port, and LD_PRELOAD can disable syncs
+ * (eatmydata).
  */
 const INHERITED = new Set([
   ...['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR', 'XDG_RUNTIME_DIR', 'LD_LIBRARY_PATH'],
@@ -49,7 +52,7 @@ const INHERITED = new Set([
 
 export interface SpawnNodeOptions {
   readonly pid: number;
-  /** Absolute. */
+  /** An absolute path. */
   readonly loggerFile: string;
   readonly purpose: 'start' | 'recover';
   readonly channel: 'none' | 'ipc';
@@ -58,7 +61,7 @@ export interface SpawnNodeOptions {
 export interface SpawnedNode {
   readonly pid: number;
   readonly identity: ProcessIdentity;
-  /** Resolves when the process has ended; never rejects. "exit status 65", "SIGKILL". */
+  /** Resolves to "exit status 65", "SIGKILL" or similar when the process exits. Never rejects. */
   readonly ended: Promise<string>;
 }
 
@@ -123,9 +126,9 @@ function nodeEnvironment(): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(inherited),
     ...NODE_ENVIRONMENT,
-    // What is meant for the nodes says so: a larger heap, for example.
+    // Options for the nodes, such as a larger heap, have their own variable.
     NODE_OPTIONS: process.env.OMNIKV_NODE_OPTIONS,
-    // Node hands this one on to every child whose environment does not name it.
+    // Node.js passes this variable to every child unless the child's environment lists it.
     NODE_V8_COVERAGE: undefined,
   };
 }
@@ -134,8 +137,8 @@ function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
   const entry = cluster.environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
   const words = [...NODE_ARGUMENTS, entry];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
-  // Identifies the directory even after a move: not every system tells the working directory of a
-  // process.
+  // This identifies the directory even after a move. Not every platform reveals the working
+  // directory of a process.
   words.push('--place', cluster.layout.identity ?? '');
   if (options.purpose === 'recover') words.push('--recover');
   if (options.channel === 'ipc') words.push('--ipc');

@@ -1,6 +1,4 @@
-/**
- * Spawns nodes and waits until a leader serves. Idempotent: what runs already is left alone.
- */
+/** Spawns nodes and waits until a leader serves. Nodes that are already running are left alone. */
 
 import { OmnikvError } from '../../errors.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
@@ -9,23 +7,23 @@ import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
 
 export interface StartOptions {
-  /** Already resolved. */
+  /** Node ids. The caller has already resolved selectors such as `leader`. */
   readonly pids: readonly number[];
   /** What to wait for. Default: `leader`. */
   readonly readiness?: 'leader' | 'caughtUp' | 'none' | undefined;
   /** Default: DEFAULT_START_TIMEOUT_MS. */
   readonly timeoutMs?: number | undefined;
   readonly onStep?: OnStep | undefined;
-  /** Ends the wait, not the nodes. */
+  /** Aborts the wait. The nodes keep running. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface StartedNode {
   readonly pid: number;
   readonly osPid: number;
-  /** `paused`: it was left so. */
+  /** `paused` means that the node was already paused and was left alone. */
   readonly outcome: 'started' | 'alreadyRunning' | 'paused';
-  /** Undefined if nobody waited for it. */
+  /** Undefined if the command did not wait for the node. */
   readonly decidedIdx: number | undefined;
 }
 
@@ -36,7 +34,7 @@ export interface StartReport {
   readonly runningCount: number;
   readonly nodeCount: number;
   readonly hasQuorum: boolean;
-  /** What to say when there is no quorum: "waiting for a quorum (1 of 3 runs); next: …". */
+  /** Set if there is no quorum. Says how many nodes run and which command to run next. */
   readonly note: string | undefined;
 }
 
@@ -48,7 +46,7 @@ export async function startNodes(cluster: Cluster, options: StartOptions): Promi
   return reportReadiness(launched, readiness);
 }
 
-/** Nobody waited: a node that could not even be spawned is all that can be told. */
+/** Builds the report without waiting, so the only detectable failure is a rejected launch. */
 function reportLaunch(cluster: Cluster, launched: readonly LaunchedNode[]): StartReport {
   for (const node of launched) if (node.kind === 'refused') throw node.error;
   return {
@@ -87,7 +85,7 @@ function startedNodes(
   });
 }
 
-/** For callers that must start afresh, as a foreground does. */
+/** Throws if a node was already running. A foreground run must spawn all of its nodes itself. */
 export function refuseRunning(launched: readonly LaunchedNode[]): void {
   const running = launched.filter(
     (node) => node.kind === 'alreadyRunning' || node.kind === 'paused',

@@ -1,8 +1,8 @@
 /**
- * Ends nodes: politely, or as a crash would.
+ * Stops nodes, either gracefully or with SIGKILL to simulate a crash.
  *
- * A node that is already down is not an error. The lock is held around signals and changes of run
- * files; a polite stop does not hold it while it waits (S8).
+ * A node that is already down is not an error. The lock is held while sending signals and changing
+ * run files, but not while a graceful stop waits for the nodes to exit (S8).
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -23,12 +23,14 @@ import {
 import type { ProcessIdentity } from '../../platform/ports/processes.js';
 
 export interface StopOptions {
-  /** Already resolved. */
+  /** Node ids. The caller has already resolved selectors such as `leader`. */
   readonly pids: readonly number[];
-  /** Until SIGKILL for `stopNodes` (default: a little more than SHUTDOWN_GRACE_MS). */
+  /** How long `stopNodes` waits before SIGKILL. Default: slightly more than SHUTDOWN_GRACE_MS. */
   readonly timeoutMs?: number | undefined;
   readonly onStep?: OnStep | undefined;
-  /** They are to be started again: then a full disk keeps them from being stopped. */
+  /**
+   * Set if the nodes will be restarted. On a full disk, the call then fails without stopping them.
+   */
   readonly needsSpace?: boolean | undefined;
   /** Called before the first signal is sent. */
   readonly onStopping?: (() => void) | undefined;
@@ -48,12 +50,12 @@ interface Target {
   readonly process: LiveProcess;
 }
 
-/** A node that ends itself at the end of its grace is not killed in the same moment. */
+/** Extra time, so that a node that exits at the very end of its grace period is not killed. */
 const EXIT_MARGIN_MS = 250;
-/** After SIGKILL only a disk that hangs keeps a process. */
+/** How long to wait after SIGKILL. Only a hung disk keeps a process alive that long. */
 const KILL_PATIENCE_MS = 5_000;
 
-/** SIGTERM, then SIGKILL after the grace (S1). */
+/** Sends SIGTERM, and SIGKILL if a node is still alive after the grace period (S1). */
 export async function stopNodes(cluster: Cluster, options: StopOptions): Promise<StopReport> {
   const onStep = options.onStep ?? (() => undefined);
   const targets = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
@@ -62,8 +64,8 @@ export async function stopNodes(cluster: Cluster, options: StopOptions): Promise
     for (const { pid, process } of found) {
       onStep(`stopping node ${pid} (process ${process.osPid})`);
       await signalProcess(process.identity, 'SIGTERM');
-      // A paused process takes its signals when it goes on. Of one that is being paused right now the
-      // system may say that it runs, and one that runs does not mind.
+      // A paused process handles SIGTERM only after it resumes. Always send SIGCONT: a process that
+      // is just being paused may still appear to run, and the signal is harmless to a running one.
       await signalProcess(process.identity, 'SIGCONT');
     }
     return found;
@@ -88,7 +90,7 @@ export async function stopNodes(cluster: Cluster, options: StopOptions): Promise
   });
 }
 
-/** SIGKILL; resolves when the processes are gone. */
+/** Sends SIGKILL to the nodes, and resolves when their processes are gone. */
 export async function crashNodes(cluster: Cluster, options: StopOptions): Promise<StopReport> {
   const onStep = options.onStep ?? (() => undefined);
   return await withCliLock(cluster, { ...options, anyUser: true }, async () => {
@@ -115,7 +117,7 @@ async function findTargets(cluster: Cluster, options: StopOptions): Promise<read
   return targets;
 }
 
-/** SIGKILL; resolves when the processes are gone. */
+/** Sends SIGKILL, and resolves when the processes are gone. */
 export async function killProcesses(identities: readonly ProcessIdentity[]): Promise<void> {
   await Promise.all(identities.map((identity) => signalProcess(identity, 'SIGKILL')));
   for (const identity of identities) {
