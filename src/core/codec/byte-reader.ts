@@ -1,10 +1,10 @@
 /**
- * Reads what `ByteWriter` wrote, from bytes that may be anything (N10).
+ * Reads the encoding of `ByteWriter` from untrusted bytes (N10).
  *
- * Every violation throws `DecodeFailure`, which `decodeAll` catches. A length is checked against
- * its limit and against the bytes left before anything is allocated. Only the shortest form of a
- * number is accepted, so that a value has one encoding. No format of this room nests, so nothing
- * here recurses (N10).
+ * Malformed input throws `DecodeFailure`, which `decodeAll` catches. A length is checked against
+ * its limit and against the remaining bytes before anything is allocated. Only the shortest form of
+ * a number is accepted, so that each value has one encoding. No format is recursive, so input
+ * cannot overflow the stack.
  */
 
 import { readUtf8 } from './utf8.js';
@@ -13,7 +13,7 @@ import { DecodeFailure } from './decode-failure.js';
 const wideBytes = new Uint8Array(8);
 const wide = new DataView(wideBytes.buffer);
 
-/** What `bytes` gives. Views cost less, and keep all of the source alive. */
+/** What `bytes()` returns. Views are cheaper than copies, but keep the whole source alive. */
 export type BytesAs = 'copies' | 'views';
 
 export class ByteReader {
@@ -39,7 +39,7 @@ export class ByteReader {
     return byte === 1;
   }
 
-  /** At most 2^53 - 1 (N10). */
+  /** Reads a LEB128 integer of at most 2^53 - 1 (N10). */
   uint(): number {
     let byte = this.u8();
     if (byte < 0x80) return byte;
@@ -49,7 +49,7 @@ export class ByteReader {
       byte = this.u8();
       if (byte < 0x80) {
         if (byte === 0) throw new DecodeFailure('a number that is not in its shortest form');
-        // Seven bytes hold 49 bits; four are left.
+        // The first seven bytes hold 49 of the 53 bits, so the eighth may hold only four.
         if (length === 8 && byte > 0x0f) break;
         return value + byte * scale;
       }
@@ -59,7 +59,7 @@ export class ByteReader {
     throw new DecodeFailure('a number above 2^53 - 1');
   }
 
-  /** At most `max`; `what` names it in the error. */
+  /** Reads an integer of at most `max`. `what` names the field in the error message. */
   uintUpTo(max: number, what: string): number {
     const value = this.uint();
     if (value > max) throw new DecodeFailure(`${what} ${value} is above ${max}`);
@@ -73,7 +73,7 @@ export class ByteReader {
     return wide.getBigUint64(0, true);
   }
 
-  /** A copy: the caller may keep it without keeping the frame. */
+  /** Returns a copy, so the caller can keep the bytes without keeping the frame alive. */
   fixedBytes(count: number): Uint8Array {
     this.#expectBytes(count);
     const from = this.#position;
@@ -86,7 +86,7 @@ export class ByteReader {
     return this.fixedBytes(this.uintUpTo(maxBytes, `${what} length`));
   }
 
-  /** As `bytes`, but never a copy. */
+  /** Like `bytes()`, but always returns a view of the source. */
   view(maxBytes: number, what: string): Uint8Array {
     const count = this.uintUpTo(maxBytes, `${what} length`);
     this.skip(count);
@@ -102,7 +102,7 @@ export class ByteReader {
     return text;
   }
 
-  /** The offset in the source, for a caller that makes views of its own. */
+  /** The read position in `source`, for callers that create their own views. */
   get offset(): number {
     return this.#position;
   }

@@ -1,9 +1,9 @@
 /**
- * Writes bytes into one buffer that grows by doubling; with a true size hint it never grows.
+ * Writes values into a buffer that doubles in size when it is full.
  *
- * Unsigned integers up to 2^53 - 1 are LEB128 in their shortest form, so that equal values have
- * equal bytes; a full u64 value is eight bytes, little-endian. A value that cannot be written
- * exactly is a bug of the caller: it fails an assertion and is never truncated (R5).
+ * Unsigned integers up to 2^53 - 1 are written as LEB128 in their shortest form, so that equal
+ * values have equal bytes. A u64 is eight bytes, little-endian. Passing a value that cannot be
+ * written exactly is a bug in the caller: it fails an assertion and is never truncated (R5).
  */
 
 import { assert } from '../assert.js';
@@ -19,7 +19,7 @@ export class ByteWriter {
   #buffer: Uint8Array;
   #size = 0;
 
-  /** The first buffer. It belongs to the writer until the writer is done or needs a larger one. */
+  /** The writer owns `buffer` until it finishes or replaces the buffer with a larger one. */
   constructor(buffer: Uint8Array) {
     this.#buffer = buffer;
   }
@@ -28,28 +28,31 @@ export class ByteWriter {
     return this.#size;
   }
 
-  /** What was written, as a view: the writer must not be used afterwards. */
+  /** Returns a view of the written bytes. The writer must not be used afterwards. */
   finish(): Uint8Array {
     return this.#size === this.#buffer.length ? this.#buffer : this.#buffer.subarray(0, this.#size);
   }
 
-  /** What was written from here on, as a copy without slack; the writer may be used again. */
+  /** Returns a copy of the bytes written since offset `from`. The writer remains usable. */
   copy(from = 0): Uint8Array {
     return this.#buffer.slice(from, this.#size);
   }
 
-  /** The same without a copy, if the writer is not rewound and nobody changes the bytes. */
+  /**
+   * Like `copy()`, but returns a view. The view is valid until the writer is rewound or the bytes
+   * are modified.
+   */
   view(from: number): Uint8Array {
     return this.#buffer.subarray(from, this.#size);
   }
 
-  /** Forgets everything behind `sizeBytes`. */
+  /** Discards everything after the first `sizeBytes` bytes. */
   rewind(sizeBytes: number): void {
     assert(sizeBytes <= this.#size, 'ByteWriter: rewound forward');
     this.#size = sizeBytes;
   }
 
-  /** Leaves room that the caller fills in later. */
+  /** Skips `count` bytes, which the caller fills in later. */
   leave(count: number): void {
     this.#reserve(count);
     this.#size += count;
@@ -69,7 +72,7 @@ export class ByteWriter {
     this.#reserve(MAX_UINT_BYTES);
     const buffer = this.#buffer;
     let rest = value;
-    // The bit operators would cut a number beyond 31 bits.
+    // Bitwise operators would truncate a number of more than 31 bits.
     while (rest > 0x7fffffff) {
       buffer[this.#size++] = (rest % 128) | 0x80;
       rest = Math.floor(rest / 128);
@@ -81,7 +84,7 @@ export class ByteWriter {
     buffer[this.#size++] = rest;
   }
 
-  /** Exact over the whole range of a u64 (Z2). */
+  /** Writes eight bytes, without losing precision anywhere in the u64 range (Z2). */
   u64(value: bigint): void {
     assert(value >= 0n && value <= 0xffff_ffff_ffff_ffffn, 'ByteWriter: not an unsigned 64-bit');
     this.#reserve(8);
@@ -90,20 +93,20 @@ export class ByteWriter {
     this.#size += 8;
   }
 
-  /** A length the reader knows. */
+  /** Writes bytes without a length prefix. The reader must know the length. */
   fixedBytes(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#buffer.set(bytes, this.#size);
     this.#size += bytes.length;
   }
 
-  /** Length, then the bytes. */
+  /** Writes the length, followed by the bytes. */
   bytes(bytes: Uint8Array): void {
     this.uint(bytes.length);
     this.fixedBytes(bytes);
   }
 
-  /** Byte length, then UTF-8. Lone surrogates must have been refused before. */
+  /** Writes the byte length, followed by UTF-8. The caller must reject lone surrogates first. */
   text(text: string): void {
     const sizeBytes = utf8ByteLength(text);
     assert(sizeBytes >= 0, 'ByteWriter: text with a lone surrogate');
@@ -122,7 +125,7 @@ export class ByteWriter {
   }
 }
 
-/** Little-endian, as everything on the wire and on the disk. */
+/** Writes a u32 in little-endian order, like all fixed-width numbers on the wire and on disk. */
 export function writeU32(target: Uint8Array, offset: number, value: number): void {
   target[offset] = value;
   target[offset + 1] = value >>> 8;

@@ -1,15 +1,16 @@
 /**
  * CRC-32 (the zlib polynomial) for frames and records.
  *
- * Invariant: the two ways of computing it agree bit for bit; the self-test below runs when the
- * module is loaded, so a program with a wrong checksum never writes or reads a byte (D13).
+ * Short inputs use a lookup table and long ones use zlib, so the two must agree bit for bit. A
+ * self-test runs when this module is loaded, which stops a process with a faulty implementation
+ * before it reads or writes any data (D13).
  */
 
 import { crc32 as nativeCrc32 } from 'node:zlib';
 
 import { assert } from '../assert.js';
 
-/** Below this a call into zlib (about 190 ns) costs more than a table in JavaScript. */
+/** Below this size, a call into zlib (about 190 ns) costs more than the JavaScript table. */
 const NATIVE_FROM_BYTES = 64;
 
 const POLYNOMIAL = 0xedb88320;
@@ -22,14 +23,14 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return remainder;
 });
 
-/** CRC-32 of `bytes`, as an unsigned 32-bit integer. `seed`: the CRC of what comes before. */
+/** Returns the CRC-32 of `bytes` as a u32. `seed` is the CRC of any preceding bytes. */
 export function crc32(bytes: Uint8Array, seed = 0): number {
   return bytes.length < NATIVE_FROM_BYTES
     ? tableCrc32(bytes, 0, bytes.length, seed)
     : nativeCrc32(bytes, seed);
 }
 
-/** The same for a part; a short one without making a view of it. */
+/** Returns the CRC-32 of `bytes[from, to)`. Short ranges do not allocate a view. */
 export function crc32OfRange(bytes: Uint8Array, from: number, to: number, seed = 0): number {
   return to - from < NATIVE_FROM_BYTES
     ? tableCrc32(bytes, from, to, seed)
@@ -37,17 +38,17 @@ export function crc32OfRange(bytes: Uint8Array, from: number, to: number, seed =
 }
 
 /**
- * The CRC of two parts in a row, from the CRC of each, so that a part that many messages share is
- * read only once. As polynomials: head · x^(8 · tailBytes) + tail.
+ * Computes the CRC of two concatenated parts from the CRC of each, so that a part shared by many
+ * messages is read only once. In polynomial terms, the result is head · x^(8 · tailBytes) + tail.
  */
 export function joinCrc32(head: number, tail: number, tailBytes: number): number {
   return (product(head, zeroBytes(tailBytes)) ^ tail) >>> 0;
 }
 
-/** x^0: the highest bit is the lowest power. */
+/** The polynomial x^0. Bits are reflected: the highest bit is the lowest power. */
 const ONE = 0x80000000;
 
-/** x^(8 · 2^i). */
+/** `POWERS[i]` is the polynomial x^(8 · 2^i). */
 const POWERS = new Int32Array(32);
 let power = 0x00800000;
 for (let i = 0; i < POWERS.length; i++) {
@@ -59,8 +60,8 @@ let lastCount = 0;
 let lastZeros = ONE;
 
 /**
- * x^(8 · count), by which `count` more zero bytes multiply a CRC. Cached, as the parts of a turn
- * have the same length.
+ * Returns x^(8 · count), the factor by which appending `count` zero bytes multiplies a CRC. The
+ * last result is cached, because the messages of one event loop turn share the same tail.
  */
 function zeroBytes(count: number): number {
   if (count === lastCount) return lastZeros;
@@ -90,7 +91,10 @@ function tableCrc32(bytes: Uint8Array, from: number, to: number, seed: number): 
   return ~crc >>> 0;
 }
 
-/** Checks known answers, seeding, and that both ways agree (D13). Throws if they do not. */
+/**
+ * Throws unless known inputs, seeding and joining give the right CRC, and table and zlib agree
+ * (D13).
+ */
 export function checkChecksum(): void {
   const check = Uint8Array.from('123456789', (digit) => digit.charCodeAt(0));
   const long = Uint8Array.from({ length: 2 * NATIVE_FROM_BYTES }, (_, i) => (i * 7) & 0xff);

@@ -1,6 +1,6 @@
 /**
- * How a decoder gives up in the middle: thrown by `ByteReader` and the codecs, caught by
- * `decodeAll`. Never leaves the wire room (N10).
+ * Aborts decoding of malformed input. `ByteReader` and the codecs throw it, and `decodeAll` and
+ * `decodeEach` turn it into an error value, so their callers never see it (N10).
  */
 
 export class DecodeFailure extends Error {

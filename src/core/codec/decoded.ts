@@ -1,9 +1,9 @@
 /**
- * The result of a decoder: a value, or a typed error, for any bytes (N10).
+ * Decoding any bytes yields either a value or a typed error (N10).
  *
- * Inside a decoder a violation is thrown as `DecodeFailure`; `decodeAll` is the boundary that
- * turns it into an answer. Nothing else is caught there: any other exception is a bug of ours, and
- * the mutation tests would show it.
+ * A decoder throws `DecodeFailure` for malformed input, and the functions here turn that into a
+ * result. They catch nothing else: any other exception is a bug, which the tests that decode
+ * mutated input should expose.
  */
 
 import { ByteReader, type BytesAs } from './byte-reader.js';
@@ -22,8 +22,9 @@ export function protocolError(reason: string): ProtocolError {
 }
 
 /**
- * Decodes item after item to the end of `bytes`, at least one, and hands each on as soon as it is whole:
- * those before a violation have been taken when the error comes back.
+ * Decodes one or more items until `bytes` is exhausted, and passes each to `take` as soon as it is
+ * complete. If an error is returned, the items before the malformed one have already been passed
+ * on.
  */
 export function decodeEach<T>(
   bytes: Uint8Array,

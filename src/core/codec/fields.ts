@@ -1,8 +1,9 @@
 /**
- * The fields of a value in the order of their bytes: said once, for the writer and the reader.
+ * Field codecs, which declare the byte layout of a value once for both writing and reading.
  *
- * For what goes over a socket a few times in a turn. Requests and their answers are written out by
- * hand, as a loop over fields takes longer than the same calls in a row.
+ * They suit messages that are sent a few times per event loop turn. Codecs on the hot path of
+ * requests and responses are written by hand, because a loop over fields is slower than direct
+ * calls.
  */
 
 import { MAX_PID } from '../limits.js';
@@ -12,11 +13,13 @@ import { DecodeFailure } from './decode-failure.js';
 
 export interface Field<T> {
   write(writer: ByteWriter, value: T): void;
-  /** Throws `DecodeFailure`. */
+  /** Throws `DecodeFailure` if the input is malformed. */
   read(reader: ByteReader): T;
 }
 
-/** In the order in which they are written. */
+/**
+ * A codec for each property of `T`. Properties are encoded in the order in which they are listed.
+ */
 export type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
 
 export const u8: Field<number> = {
@@ -41,7 +44,7 @@ export function noFields(): void {
   // There is nothing to write.
 }
 
-/** `what` names it in the error. */
+/** An integer of at most `max`. `what` names the field in error messages. */
 export function uintUpTo(max: number, what: string): Field<number> {
   return {
     write: (writer, value) => writer.uint(value),
@@ -49,7 +52,7 @@ export function uintUpTo(max: number, what: string): Field<number> {
   };
 }
 
-/** One of a few names, each with a number of its own. */
+/** An enumeration, encoded as one byte. `numbers` maps each name to its byte. */
 export function oneOf<Name extends string>(
   numbers: Readonly<Record<Name, number>>,
   what: string,
@@ -67,7 +70,7 @@ export function oneOf<Name extends string>(
   };
 }
 
-/** Whether it is there, then the field itself. */
+/** A presence flag, followed by the field if it is present. */
 export function optional<T>(field: Field<T>): Field<T | undefined> {
   return {
     write: (writer, value) => {
@@ -78,7 +81,7 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
   };
 }
 
-/** The number of elements, then the elements. */
+/** The number of elements, followed by the elements. */
 export function list<T>(field: Field<T>, maxLength: number): Field<readonly T[]> {
   return {
     write: (writer, items) => {

@@ -1,16 +1,15 @@
 /**
- * A few ASCII bytes as a string, in one step.
+ * Decodes a short ASCII string with a single call to `String.fromCharCode`.
  *
- * Each further step would create another string, and a call into the engine's decoder takes longer
- * than all of this. Keys of the usual length are decoded twice as fast as four characters at a
- * time.
+ * Concatenating pieces would allocate intermediate strings, and `TextDecoder` is slower still. For
+ * keys of typical length this is twice as fast as decoding four characters at a time.
  */
 
 const { fromCharCode } = String;
 
 export const MAX_SHORT_ASCII = 12;
 
-/** The `length` bytes from `from` on: a character for each. Quick for up to `MAX_SHORT_ASCII` bytes. */
+/** Decodes `length` ASCII bytes at offset `from`. Fast for up to `MAX_SHORT_ASCII` bytes. */
 export function shortAscii(bytes: Uint8Array, from: number, length: number): string {
   const b = (i: number): number => bytes[from + i]!;
   switch (length) {

@@ -1,12 +1,12 @@
 /**
- * Copies of byte ranges that share slabs, because a separate allocation outside V8's heap takes
- * several times as long as the copy.
+ * Copies byte ranges into shared slabs, because a separate allocation outside V8's heap takes
+ * several times as long as the copy itself.
  *
- * Every copy keeps its whole slab alive, so use it for copies that are released together.
+ * Every copy keeps its whole slab alive, so use this only for copies that are released together.
  */
 
 const SLAB_BYTES = 64 * 1024;
-/** Up to here V8 keeps the bytes in its own heap. */
+/** V8 stores typed arrays up to this size in its own heap, where allocation is cheap. */
 const MAX_HEAP_BYTES = 64;
 const MAX_SLAB_COPY_BYTES = SLAB_BYTES / 8;
 

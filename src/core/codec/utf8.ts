@@ -1,9 +1,10 @@
 /**
- * Keys and texts as UTF-8: their bytes, and their size and order without encoding them.
+ * Encodes and decodes UTF-8, and computes the UTF-8 size and order of strings without encoding
+ * them.
  *
- * A string with a lone surrogate has no UTF-8 form; it is refused rather than replaced. Keys are
- * ordered by their UTF-8 bytes, which is the order of code points and not JavaScript's `<`: that one
- * compares UTF-16 units and puts U+10000 and above before U+E000 to U+FFFF.
+ * A string with a lone surrogate has no UTF-8 form, and is rejected rather than repaired. Keys are
+ * ordered by their UTF-8 bytes, which is code point order. JavaScript's `<` differs: it compares
+ * UTF-16 code units, and so puts U+10000 and above before U+E000 to U+FFFF.
  */
 
 import { utf8ByteLength } from '../text.js';
@@ -13,18 +14,18 @@ const encoder = new TextEncoder();
 /** `ignoreBOM` keeps a leading U+FEFF, which is part of the key. */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Up to here, a loop writes ASCII faster than a call into the engine's encoder. */
+/** Up to this length, a loop writes ASCII faster than `TextEncoder` does. */
 const SHORT = 64;
 const FIRST_SURROGATE = 0xd800;
 const AFTER_SURROGATES = 0xe000;
 
-/** The length in UTF-8; undefined if the text has a lone surrogate. */
+/** Returns the UTF-8 length in bytes, or undefined if `text` contains a lone surrogate. */
 export function utf8SizeBytes(text: string): number | undefined {
   const sizeBytes = utf8ByteLength(text);
   return sizeBytes === -1 ? undefined : sizeBytes;
 }
 
-/** Negative, zero or positive, by UTF-8 bytes. Both strings are valid Unicode. */
+/** Compares two well-formed strings by their UTF-8 bytes, for use as a sort comparator. */
 export function compareKeys(a: string, b: string): number {
   if (a === b) return 0;
   const shared = Math.min(a.length, b.length);
@@ -36,13 +37,13 @@ export function compareKeys(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Surrogates stand for code points above U+FFFF: they move behind U+E000 to U+FFFF. */
+/** Ranks surrogates after U+E000 to U+FFFF, because they encode code points above U+FFFF. */
 function rank(unit: number): number {
   if (unit < FIRST_SURROGATE) return unit;
   return unit >= AFTER_SURROGATES ? unit - 0x800 : unit + 0x2000;
 }
 
-/** Writes `text`, whose byte length the caller has measured and made room for. */
+/** Writes `text`, whose UTF-8 length is `sizeBytes`. The caller ensures that it fits. */
 export function writeUtf8(
   text: string,
   sizeBytes: number,
@@ -56,7 +57,7 @@ export function writeUtf8(
   }
 }
 
-/** The text of a range; undefined if the bytes are not UTF-8. */
+/** Decodes `bytes[from, to)`. Returns undefined if the range is not valid UTF-8. */
 export function readUtf8(bytes: Uint8Array, from: number, to: number): string | undefined {
   if (to - from <= MAX_SHORT_ASCII && isAscii(bytes, from, to)) {
     return shortAscii(bytes, from, to - from);
@@ -69,7 +70,7 @@ export function readUtf8(bytes: Uint8Array, from: number, to: number): string | 
   }
 }
 
-/** Makes no string of ASCII. */
+/** Validates UTF-8. ASCII input is checked without allocating a string. */
 export function isUtf8(bytes: Uint8Array): boolean {
   return isAscii(bytes, 0, bytes.length) || readUtf8(bytes, 0, bytes.length) !== undefined;
 }

@@ -1,8 +1,9 @@
 /**
- * A client's connection to one node: dials, shakes hands, then sends requests and hands out answers.
+ * A client's connection to one node. It dials, performs the handshake, and then sends requests and
+ * delivers responses.
  *
- * Knows nothing of sessions, leaders or repetition. But it tells the client whether the handshake
- * was done before the connection ended, because nothing was sent before it (C4).
+ * Sessions, leader discovery and retries are left to the client. The connection does report whether
+ * the handshake completed, because no request can have been sent before that (C4).
  */
 
 import { OmnikvError, type ErrorId } from '../errors.js';
@@ -47,7 +48,7 @@ export class ClientConnection {
   #isClosedHere = false;
   #isWaitingForDrain = false;
 
-  /** Dials at once. Throws `OMNIKV_PATH_TOO_LONG`. */
+  /** Starts dialling immediately. Throws `OMNIKV_PATH_TOO_LONG`. */
   constructor(options: ClientConnectionOptions) {
     this.#options = options;
     this.#cancelDial = dial(
@@ -72,14 +73,15 @@ export class ClientConnection {
     );
   }
 
-  /** What both ends speak; 0 before it is open. */
+  /** The negotiated protocol version, or 0 until the connection is open. */
   get version(): number {
     return this.#version;
   }
 
   /**
-   * Queues a request while open. False: taken, but wait for `drained` with the next. Throws if it
-   * cannot be encoded, and then it was not taken.
+   * Queues a request on an open connection. As with a Node stream, false means that the request was
+   * queued but the caller should wait for `drained` before sending more. Throws, without queueing
+   * the request, if it cannot be encoded.
    */
   send(request: ClientRequest): boolean {
     if (this.#socket === undefined) return false;
@@ -91,7 +93,7 @@ export class ClientConnection {
     return !this.#isWaitingForDrain;
   }
 
-  /** Sends what is queued, and ends; no handler is called any more. */
+  /** Flushes queued requests and closes the connection. No handler is called afterwards. */
   close(): void {
     if (this.#isClosedHere) return;
     this.#isClosedHere = true;
@@ -102,7 +104,8 @@ export class ClientConnection {
   #opened(socket: FrameSocket, server: Acceptance): void {
     this.#socket = socket;
     this.#version = server.version;
-    // Whoever waits for an answer keeps the process alive by the timer of its deadline.
+    // An idle connection must not keep the process alive. A pending request does so through its
+    // deadline timer.
     socket.unref();
     socket.setLimits({
       maxBodyBytes: MAX_CLIENT_FRAME_BYTES,
@@ -135,13 +138,15 @@ export class ClientConnection {
     if (error !== undefined) this.#reject(error.reason);
   }
 
-  /** The requests that wait become a frame. */
+  /** Packs the queued requests into a frame. */
   #sealRequests(): void {
     const frame = this.#requests.take();
     if (frame !== undefined) this.#socket?.queue(frame);
   }
 
-  /** Closes the connection over a frame that is not an answer (N5). `closed` follows. */
+  /**
+   * Closes the connection because of an invalid frame (N5). The `closed` handler is called later.
+   */
   #reject(reason: string): void {
     this.#socket?.close({ kind: 'protocolError', detail: reason });
   }
@@ -166,7 +171,9 @@ export class ClientConnection {
   }
 }
 
-/** Node.js repeats the path behind these. */
+/**
+ * Matches connect errors that mean no server is listening. Node's text for them repeats the path.
+ */
 const NOBODY_LISTENS = /\b(?:ECONNREFUSED|ENOENT)\b/;
 
 const ERROR_OF_FAILURE = {

@@ -1,11 +1,11 @@
 /**
  * The server's end of a client connection.
  *
- * Every request gets exactly one answer, so requests in flight can be counted. At the limit,
- * nothing more is read until half of them are answered: a client that asks too fast waits in its
- * own socket (R1). Reading also stops when 2 MiB of answers are unread, so that a client that does
- * not read costs no work. A client that takes nothing for a while is disconnected, and so is one
- * whose unread answers pass 4 MiB (R4). The answers of a turn leave as one frame.
+ * Every request gets exactly one response, so requests in flight can be counted. At the limit,
+ * reading pauses until half of them are answered, and further requests back up in the client's own
+ * socket (R1). Reading also pauses while 2 MiB of responses are unread, so that a client that does
+ * not read causes no work. A client is disconnected if it reads nothing for too long, or if its
+ * unread responses exceed 4 MiB (R4). The responses of one event loop turn are sent as one frame.
  */
 
 import {
@@ -24,12 +24,12 @@ import type { Reservation, ReceiveBudget } from './receive-budget.js';
 import type { UnreadAnswers } from './unread-answers.js';
 import { isHandledBy } from '../wire/requests.js';
 
-/** More than the kernel takes at once: from here on the client has to read. */
+/** More than the kernel buffers. Above this backlog, progress depends on the client reading. */
 const UNREAD_BYTES = 256 * 1024;
-/** Smaller requests need no reservation (R9). This is what Node reads at a time. */
+/** Requests up to this size, which Node reads in one chunk, need no memory reservation (R9). */
 const LARGE_REQUEST_BYTES = 64 * 1024;
 
-/** What the clients of a node share. */
+/** The resources that all client connections of a node share. */
 export interface ClientShares {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -39,7 +39,7 @@ export interface ClientShares {
 
 export interface ClientGatewayHandlers {
   onRequest(request: ReceivedRequest): void;
-  /** Once; nothing can be sent any more. */
+  /** Called once, when the connection has closed and nothing more can be sent. */
   onClose(): void;
 }
 
@@ -49,17 +49,20 @@ export class ClientGatewayConnection {
   #handlers: ClientGatewayHandlers | undefined;
   readonly #replies = serverReplyBatch();
   #inFlight = 0;
-  /** The ids of unanswered watches and lock waiters, which would otherwise block the connection (W4). */
+  /**
+   * The ids of unanswered watches and lock waiters. They do not count as in flight, because they
+   * would otherwise block the connection (W4).
+   */
   readonly #longPolls = new Set<number>();
   #lastAskedAtMs: number;
-  /** Nothing more is read. */
+  /** True while reading from the socket is paused. */
   #isHeld = false;
   readonly #patienceWithReader: Patience;
   readonly #patienceWithSender: Patience;
-  /** Of the large request that is being received. */
+  /** The memory reserved for the large request that is being received, if any. */
   #reservation: Reservation | undefined;
 
-  /** `id` is unique within the server. `version` is the protocol version that both ends speak. */
+  /** `id` is unique within the server. `version` is the negotiated protocol version. */
   constructor(
     readonly id: number,
     readonly version: number,
@@ -90,12 +93,14 @@ export class ClientGatewayConnection {
     });
   }
 
-  /** The client has so much left to read that no value should be added (R4). */
+  /** Whether this client has so much unread data that no more values should be sent to it (R4). */
   get isClogged(): boolean {
     return this.unreadBytes > MAX_CLIENT_SEND_BUFFER_BYTES / 2;
   }
 
-  /** All clients together have so much left to read that nothing large should be added (R9). */
+  /**
+   * Whether all clients together have so much unread data that large responses are rejected (R9).
+   */
   get areAllClogged(): boolean {
     return this.#shares.unread.isHigh;
   }
@@ -105,19 +110,19 @@ export class ClientGatewayConnection {
     return this.#socket.waitingBytes + this.#replies.sizeBytes;
   }
 
-  /** A large request, of which nothing keeps the rest from coming. */
+  /** Whether a large request is partly received and the server is ready to read the rest. */
   get #isReceiving(): boolean {
     return this.#reservation !== undefined && !this.#isHeld;
   }
 
-  /** Call this as soon as you get the connection: requests may be there already. */
+  /** Call this as soon as you get the connection, because requests may already have arrived. */
   setHandlers(handlers: ClientGatewayHandlers): void {
     this.#handlers = handlers;
   }
 
   /**
-   * Nothing is under way, so the client can be closed: it connects again when it has something to
-   * ask.
+   * Whether nothing is in progress and no request has arrived after `timeMs`. Such a connection can
+   * be closed safely, because the client reconnects for its next request.
    */
   isIdleSince(timeMs: number): boolean {
     const isAtRest =
@@ -131,24 +136,24 @@ export class ClientGatewayConnection {
     return this.#socket.isClosed;
   }
 
-  /** Answers one request. Does nothing after the end of the connection. */
+  /** Sends the response to one request. Does nothing if the connection is closed. */
   reply(reply: ServerReply): void {
     this.queue(reply);
     this.#socket.flushLater();
   }
 
-  /** As `reply`, for an owner that calls `flush` soon. */
+  /** Like `reply()`, but the caller must call `flush()` soon. */
   queue(reply: ServerReply): void {
     if (this.isClosed) return;
     if (this.#longPolls.size === 0 || !this.#longPolls.delete(reply.id)) this.#inFlight--;
     const full = this.#replies.add(reply);
     if (full !== undefined) this.#socket.queue(full);
-    // A large answer is counted before the next one is made, not at the end of the turn.
+    // Count a large response against the limits now, before the next one is produced.
     if (this.#replies.sizeBytes > UNREAD_BYTES) this.sealReplies();
     if (this.#isHeld) this.#readOn();
   }
 
-  /** Writes now what was queued in this turn. */
+  /** Writes the queued responses immediately. */
   flush(): void {
     this.#socket.flush();
   }
@@ -157,7 +162,7 @@ export class ClientGatewayConnection {
     this.#socket.closeAfterFlush({ kind: 'closedHere' });
   }
 
-  /** For `SocketServer`, whose handlers these pass through. */
+  /** Called by `SocketServer` for each frame that arrives. */
   receive(kind: number, body: Uint8Array): void {
     this.#lastAskedAtMs = this.#shares.clock.nowMs();
     this.#releaseReservation();
@@ -170,7 +175,7 @@ export class ClientGatewayConnection {
     else if (this.isClogged) this.#hold();
   }
 
-  /** For `SocketServer`: there is more of the request to come. */
+  /** Called by `SocketServer` when only part of a frame of `frameBytes` bytes has arrived. */
   requestBegan(frameBytes: number): void {
     if (this.#reservation !== undefined || frameBytes <= LARGE_REQUEST_BYTES) return;
     this.#reservation = this.#shares.receiving.reserve(frameBytes, () => this.#readOn());
@@ -178,19 +183,19 @@ export class ClientGatewayConnection {
     else this.#hold();
   }
 
-  /** For `SocketServer`: all that waited was taken by the kernel. */
+  /** Called by `SocketServer` when the kernel has accepted all buffered output. */
   drained(): void {
     if (this.#isHeld) this.#readOn();
   }
 
-  /** For `SocketServer`: the answers that wait become a frame. */
+  /** Packs the queued responses into a frame. `SocketServer` calls this before each flush. */
   sealReplies(): void {
     const frame = this.#replies.take();
     if (frame !== undefined) this.#socket.queue(frame);
     if (this.#socket.waitingBytes > UNREAD_BYTES) this.#patienceWithReader.begin();
   }
 
-  /** For `SocketServer`. */
+  /** Called by `SocketServer` when the socket has closed. */
   ended(): void {
     this.#patienceWithReader.end();
     this.#patienceWithSender.end();
@@ -198,7 +203,7 @@ export class ClientGatewayConnection {
     this.#handlers?.onClose();
   }
 
-  /** What came in one frame is taken as a whole: the limit may be passed by that much. */
+  /** All requests of a frame are accepted, so the in-flight limit can be exceeded by one frame. */
   #take(request: ReceivedRequest): void {
     const isLongPoll = isHandledBy(request.body, 'longPolls') && !this.#longPolls.has(request.id);
     if (isLongPoll) this.#longPolls.add(request.id);
@@ -228,12 +233,12 @@ export class ClientGatewayConnection {
     this.#shares.receiving.release(reservation);
   }
 
-  /** For `UnreadAnswers`. */
+  /** Disconnects a client that does not read its responses. `UnreadAnswers` also calls this. */
   giveUp(detail: string): void {
     this.#socket.close({ kind: 'sendBufferFull', detail });
   }
 
-  /** Closes the connection over a frame that is not a request (N5). */
+  /** Closes the connection because of a frame that is not a valid request (N5). */
   #reject(reason: string): void {
     this.#socket.close({ kind: 'protocolError', detail: reason });
   }

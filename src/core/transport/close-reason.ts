@@ -1,21 +1,19 @@
-/**
- * Why a connection ended. Every end has a kind that is counted; nothing ends silently.
- */
+/** Why a connection closed. Every close has a reason, so that it can be counted and logged. */
 
 export type CloseReason =
-  /** The other end closed, or its process died: ordinary. */
+  /** The other end closed the connection or its process died. This is not an error. */
   | { readonly kind: 'disconnected'; readonly detail: string | undefined }
-  /** Bytes that are not a frame, or a frame that does not belong here (N5). */
+  /** The other end sent a malformed frame, or a kind of frame that is not allowed here (N5). */
   | { readonly kind: 'protocolError'; readonly detail: string }
-  /** More was waiting to be sent than is allowed (R3, R4). */
+  /** The other end read too slowly, and too much output was buffered for it (R3, R4). */
   | { readonly kind: 'sendBufferFull'; readonly detail: string }
   /** The client began a request and did not finish it (R4). */
   | { readonly kind: 'requestStalled'; readonly detail: string }
-  /** No answer in time, or a rejection (N6). */
+  /** The handshake timed out or was rejected (N6). */
   | { readonly kind: 'handshakeFailed'; readonly detail: string }
-  /** A newer connection took its place (N8). */
+  /** A newer connection from the same peer replaced this one (N8). */
   | { readonly kind: 'replaced' }
-  /** A fault that was set on purpose. */
+  /** The link was reset deliberately, for example by fault injection. */
   | { readonly kind: 'reset' }
   | { readonly kind: 'closedHere' };
 

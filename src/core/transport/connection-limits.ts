@@ -1,10 +1,12 @@
 /**
- * How many connections a node may accept, so that its log can always open a file (R9).
+ * Limits the connections that a node accepts, so that its log can always open a file (R9).
  *
- *     ulimit -n ─┬─ the node's own: the log, its directory, status files     RESERVED_FILES
- *                ├─ each peer: a link in and one out, each with its successor  RESERVED_FILES_PER_PEER
- *                └─ connections ─┬─ in the handshake, or hearing why not      an eighth, at most 256
- *                                └─ clients                                   the rest, at most 1,024
+ * The open file limit (`ulimit -n`) is divided as follows:
+ * - RESERVED_FILES for the node's log, data directory and status files.
+ * - RESERVED_FILES_PER_PEER for each peer: one connection per direction, and a replacement for
+ *   each.
+ * - The rest for accepted connections. An eighth of those (at most 256) may be in the handshake or
+ *   being rejected, and the others (at most 1,024) may be clients.
  */
 
 import {
@@ -15,9 +17,9 @@ import {
 } from '../limits.js';
 
 export interface ConnectionLimits {
-  /** All that were accepted and are not closed. */
+  /** The limit on all accepted connections that are still open. */
   readonly connections: number;
-  /** Of those, that have not said yet who they are (N6). */
+  /** The limit on connections that have not sent their hello yet (N6). */
   readonly handshakes: number;
   readonly clients: number;
 }

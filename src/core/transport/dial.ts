@@ -1,9 +1,9 @@
 /**
- * Connects to a node and shakes hands: used by peers and by clients alike.
+ * Connects to a node and performs the handshake. Both peers and clients use this.
  *
- * The dialler checks the answer as the server checks the hello (N6): a socket file may lead to
- * another cluster, or to another node. A server that was stopped by a signal still accepts
- * connections (N4), so an answer in time is what counts, not the connect.
+ * The dialler validates the reply just as the server validates the hello (N6), because a socket
+ * file may lead to another cluster or another node. The kernel still accepts connections for a
+ * server that is suspended by a signal (N4), so only a timely reply counts as success.
  */
 
 import { createConnection } from 'node:net';
@@ -22,7 +22,7 @@ import { checkSocketPath } from './unix-address.js';
 export interface DialOptions {
   readonly endpoint: Endpoint;
   readonly hello: Hello;
-  /** The node that answers must have the same one (M12). Undefined for clients. */
+  /** The membership that the remote node must also have (M12). Undefined for clients. */
   readonly membership?: Membership | undefined;
   readonly scheduler: Scheduler;
   readonly timeoutMs?: number | undefined;
@@ -37,13 +37,19 @@ export type DialFailure =
   | { readonly kind: 'protocolError'; readonly detail: string };
 
 export interface DialHandlers {
-  /** The receiver sets handlers and limits of its own before it returns. */
+  /**
+   * Called after a successful handshake. It must set the socket's handlers and limits before it
+   * returns.
+   */
   onOpen(socket: FrameSocket, server: Acceptance): void;
-  /** Once, instead of `onOpen`; never from inside `dial`. */
+  /** Called once if the dial fails, and never synchronously from `dial()`. */
   onFailed(failure: DialFailure): void;
 }
 
-/** Throws `OMNIKV_PATH_TOO_LONG`; every other failure is an event. Call the result to give up. */
+/**
+ * Starts dialling and returns a function that cancels the attempt. Throws `OMNIKV_PATH_TOO_LONG`;
+ * every other failure is reported through `onFailed`.
+ */
 export function dial(options: DialOptions, handlers: DialHandlers): () => void {
   const { path } = options.endpoint;
   checkSocketPath(path);
@@ -83,7 +89,7 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
   };
 }
 
-/** What the answer to our hello means. */
+/** Validates the server's reply to our hello. */
 function judge(options: DialOptions, kind: number, body: Uint8Array): Acceptance | DialFailure {
   const { hello, membership } = options;
   if (kind !== FRAME_KIND.helloReply) {
@@ -104,7 +110,7 @@ function judge(options: DialOptions, kind: number, body: Uint8Array): Acceptance
   if (reply.version < hello.lowestVersion || reply.version > hello.highestVersion) {
     return { kind: 'protocolError', detail: `protocol version ${reply.version} was not offered` };
   }
-  // A node of an earlier version does not say its membership, and is let in.
+  // An older node does not report its membership, and is accepted without the check.
   const theirs = reply.membership ?? membership;
   const difference = membership && theirs && differenceOf(membership, theirs);
   if (difference === undefined) return reply;

@@ -1,11 +1,10 @@
 /**
- * One direction of a link with faults set on purpose: what is sent into it comes out late, twice, out
- * of order or not at all.
+ * Injects faults into one direction of a link: frames are delayed, duplicated, reordered or
+ * dropped.
  *
- * Heartbeats and data are treated alike, as both are frames. Frames come out in the order in which
- * they went in, except for those that are chosen to be overtaken. The queue is bounded, and drops
- * frames when it is full, as a network does (R1). A frame that comes out takes the connection that
- * is open then.
+ * Heartbeats and data are treated alike. Frames are delivered in the order in which they were sent,
+ * except for those that are chosen for reordering. The queue is bounded and drops frames when it is
+ * full, as a network does (R1). A delayed frame uses whichever connection is open when it is due.
  */
 
 import { MAX_PEER_SEND_BUFFER_BYTES } from '../limits.js';
@@ -17,7 +16,7 @@ export interface FaultyDirectionOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
-  /** A frame comes out. */
+  /** Called for each frame when it is due. */
   readonly deliver: (frame: Uint8Array) => void;
 }
 
@@ -26,17 +25,17 @@ interface HeldFrame {
   readonly dueMs: number;
 }
 
-/** An overtaken frame comes this much later, at least. */
+/** The minimum extra delay of a reordered frame. */
 const REORDER_MS = 20;
 
 export class FaultyDirection {
   readonly #options: FaultyDirectionOptions;
-  /** By time, and then in the order of sending. */
+  /** The delayed frames, sorted by due time and then by the order in which they were sent. */
   #held: HeldFrame[] = [];
   #heldBytes = 0;
-  /** When the last frame that keeps its order comes out. */
+  /** The due time of the last frame that was not reordered. */
   #lastDueMs = -Infinity;
-  /** When the last byte sent so far has left, at the rate of the link. */
+  /** When the rate-limited link will have transmitted everything that was sent so far. */
   #freeAtMs = -Infinity;
   #timer: Timer | undefined;
 
@@ -48,7 +47,7 @@ export class FaultyDirection {
     return this.#options.fault.isCut;
   }
 
-  /** What has not left yet at the rate of the link. */
+  /** The bytes that the rate-limited link has not transmitted yet. */
   get waitingBytes(): number {
     const { clock, fault } = this.#options;
     const { bytesPerSecond = 0 } = fault;
@@ -66,7 +65,7 @@ export class FaultyDirection {
     if (this.#chance(fault.duplicateProbability)) this.#hold(frame);
   }
 
-  /** The fault is over: what was held comes out now, in order. */
+  /** Ends the fault and delivers all delayed frames immediately, in order. */
   end(): void {
     this.#timer?.cancel();
     const held = this.#held;
@@ -75,7 +74,7 @@ export class FaultyDirection {
     for (const { frame } of held) this.#options.deliver(frame);
   }
 
-  /** What is held is lost, as by a cut. */
+  /** Drops all delayed frames, as a cut link would. */
   discard(): void {
     this.#timer?.cancel();
     this.#held = [];
@@ -106,7 +105,7 @@ export class FaultyDirection {
     }
     const jitter = jitterMs === 0 ? 0 : (2 * this.#options.random.fraction() - 1) * jitterMs;
     dueMs += Math.max(0, delayMs + jitter);
-    // An overtaken frame delays no other, and no other delays it.
+    // A reordered frame neither delays other frames nor waits for them.
     if (this.#chance(reorderProbability)) return dueMs + REORDER_MS + delayMs;
     this.#lastDueMs = Math.max(dueMs, this.#lastDueMs);
     return this.#lastDueMs;
@@ -122,7 +121,7 @@ export class FaultyDirection {
 
   #release(): void {
     const nowMs = this.#options.clock.nowMs();
-    // Timers are as fine as a millisecond: what is due within the next comes with this one.
+    // Timers have a resolution of 1 ms, so also deliver the frames due in the next millisecond.
     let count = 0;
     while (count < this.#held.length && this.#held[count]!.dueMs < nowMs + 1) count++;
     for (const { frame } of this.#held.splice(0, count)) {

@@ -1,13 +1,13 @@
 /**
- * One Unix socket that carries frames, whoever is at the other end.
+ * A Unix socket that carries frames, to either a peer or a client.
  *
- * Sending: the frames of one turn of the event loop become one write; what waits is bounded, and
- * beyond the bound this connection is given up (R3, R4), never another one. Receiving: bytes go
- * through a `FrameReader`; the first bad frame closes the connection, nothing is resynchronised
- * (N5). Reading can be paused, also between two frames of one chunk.
+ * The frames that are sent in one event loop turn become one write. The send buffer is bounded, and
+ * an overflow closes this connection without affecting others (R3, R4). Received bytes go through a
+ * `FrameReader`. The first bad frame closes the connection; the stream is never resynchronised
+ * (N5). Reading can be paused, even between two frames of one chunk.
  *
- * Invariant: `onClose` is called exactly once, never from inside a call of the owner, and after
- * `close` or `onClose` no other callback comes.
+ * Invariant: `onClose` is called exactly once, and never synchronously from a method call. No other
+ * handler is called after `close()` or `onClose`.
  */
 
 import type { Socket } from 'node:net';
@@ -18,24 +18,26 @@ import type { FrameKind } from '../wire/index.js';
 import { FrameReader } from '../wire/index.js';
 import type { CloseReason } from './close-reason.js';
 
-/** Below this the frames of a turn are copied into one buffer; above, the kernel gathers them. */
+/**
+ * Up to this total size, frames are copied into one buffer. Larger flushes use a vectored write.
+ */
 const COALESCE_BYTES = 64 * 1024;
 
 export interface FrameSocketHandlers {
   onFrame(kind: FrameKind, body: Uint8Array): void;
   onClose(reason: CloseReason): void;
-  /** Everything that waited has been handed to the kernel. */
+  /** Called when the kernel has accepted all buffered output. */
   onDrain?(): void;
-  /** A frame of so many bytes has begun, and there is more of it to come. */
+  /** Called when only part of a frame has arrived. `frameBytes` is the size of the whole frame. */
   onPartFrame?(frameBytes: number): void;
-  /** What was queued is about to be written: the last moment to `queue` more of it. */
+  /** Called just before a flush. Frames that the handler queues are included in that flush. */
   onFlush?(): void;
 }
 
 export interface FrameLimits {
   readonly maxBodyBytes: number;
   readonly maxSendBufferBytes: number;
-  /** Told how many more bytes wait to be sent now; negative: fewer (R9). */
+  /** Called with every change in the number of buffered output bytes, positive or negative (R9). */
   readonly countWaiting?: (changeBytes: number) => void;
 }
 
@@ -43,7 +45,7 @@ export interface FrameSocketOptions extends FrameLimits {
   readonly scheduler: Scheduler;
 }
 
-/** Of this socket, handshake included. */
+/** The traffic of one socket, including the handshake. */
 export interface TrafficCounters {
   bytesSent: number;
   bytesReceived: number;
@@ -58,7 +60,7 @@ export class FrameSocket {
   readonly #reader: FrameReader;
   readonly #scheduler: Scheduler;
   #limits: FrameLimits;
-  /** What `countWaiting` has heard of and that still waits. */
+  /** The buffered bytes that have been reported to `countWaiting` and not yet subtracted. */
   #countedBytes = 0;
   #handlers: FrameSocketHandlers | undefined;
   #pending: Uint8Array[] = [];
@@ -77,17 +79,17 @@ export class FrameSocket {
     socket.on('data', (chunk: Uint8Array) => this.#receive(chunk));
     socket.on('drain', () => this.#handlers?.onDrain?.());
     socket.on('error', (error) => this.close({ kind: 'disconnected', detail: error.message }));
-    // The other end has finished: nothing here is half-open, what waits could reach nobody.
+    // Half-open connections are not used: once the other end finishes, buffered output is useless.
     socket.on('end', () => this.close({ kind: 'disconnected', detail: undefined }));
     socket.on('close', () => this.#closed());
   }
 
-  /** May be called again: the handshake hands the socket on, with its unread frames. */
+  /** Replaces the handlers, for example after the handshake. Unread frames go to the new ones. */
   setHandlers(handlers: FrameSocketHandlers): void {
     this.#handlers = handlers;
   }
 
-  /** After the handshake a connection gets the limits of its role (N5, N6). */
+  /** Replaces the handshake's limits with the limits for a peer or a client (N5, N6). */
   setLimits(limits: FrameLimits): void {
     this.#reader.setMaxBodyBytes(limits.maxBodyBytes);
     this.#limits = limits;
@@ -97,24 +99,27 @@ export class FrameSocket {
     return this.#reason !== undefined;
   }
 
-  /** Bytes that the kernel has not taken yet. */
+  /** The output bytes that the kernel has not accepted yet. */
   get waitingBytes(): number {
     return this.#pendingBytes + this.#socket.writableLength;
   }
 
-  /** Of all that was flushed, what the kernel has taken. */
+  /** The total output bytes that the kernel has accepted. */
   get takenBytes(): number {
     return this.traffic.bytesSent - this.#socket.writableLength;
   }
 
-  /** As `queue`, and flushes at the end of this turn. */
+  /** Like `queue()`, but also schedules a flush for the end of this event loop turn. */
   send(frame: Uint8Array): boolean {
     const isTaken = this.queue(frame);
     if (isTaken) this.flushLater();
     return isTaken;
   }
 
-  /** Takes a whole frame for the next flush. False: the connection is closed, or is given up now. */
+  /**
+   * Queues a frame for the next flush. Returns false if the connection is closed, or if this frame
+   * overflows the send buffer and closes it.
+   */
   queue(frame: Uint8Array): boolean {
     if (this.#reason !== undefined) return false;
     const waitingBytes = this.waitingBytes + frame.length;
@@ -130,7 +135,7 @@ export class FrameSocket {
     return !this.isClosed;
   }
 
-  /** At the end of this turn; `onFlush` is asked for more then. */
+  /** Schedules a flush for the end of this event loop turn. */
   flushLater(): void {
     if (this.#isFlushDeferred) return;
     this.#isFlushDeferred = true;
@@ -140,7 +145,7 @@ export class FrameSocket {
     });
   }
 
-  /** One write for all frames of this turn. */
+  /** Writes all queued frames in one system call. */
   flush(): void {
     if (this.#reason !== undefined) return;
     this.#handlers?.onFlush?.();
@@ -164,7 +169,7 @@ export class FrameSocket {
     }
   }
 
-  /** No frame is handed out until `resume`; the kernel's buffer then stops the sender. */
+  /** Stops delivering frames until `resume()`. The kernel's buffer then applies backpressure. */
   pause(): void {
     if (this.#isPaused) return;
     this.#isPaused = true;
@@ -175,16 +180,18 @@ export class FrameSocket {
     if (!this.#isPaused || this.#reason !== undefined) return;
     this.#isPaused = false;
     this.#socket.resume();
-    // Frames of a chunk that was cut short by the pause; not from inside the caller's call.
+    // Deliver the frames that were already buffered, but not synchronously from this call.
     this.#scheduler.defer(() => this.#pump());
   }
 
-  /** From now on, an open connection alone does not keep the process alive. */
+  /** Lets the process exit even though this connection is open. */
   unref(): void {
     this.#socket.unref();
   }
 
-  /** Closes at once; what waits is lost (N9). `onClose` follows, with this reason. */
+  /**
+   * Closes immediately and discards buffered output (N9). `onClose` is called later with `reason`.
+   */
   close(reason: CloseReason): void {
     this.#reason ??= reason;
     this.#pending = [];
@@ -207,13 +214,13 @@ export class FrameSocket {
   #receive(chunk: Uint8Array): void {
     if (this.#reason !== undefined) return;
     this.traffic.bytesReceived += chunk.length;
-    // Node gives a Buffer, whose parts would be Buffers, too: several times as dear to make.
+    // Use a plain Uint8Array, because subarrays of a Buffer are several times slower to create.
     this.#reader.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     this.#pump();
   }
 
   #pump(): void {
-    // A handler that pauses and resumes must not deliver frames out of order.
+    // Guard against re-entry, so that a handler that pauses and resumes cannot reorder frames.
     if (this.#isPumping) return;
     this.#isPumping = true;
     try {
@@ -241,7 +248,10 @@ export class FrameSocket {
     this.#limits.countWaiting(changeBytes);
   }
 
-  /** By the kernel; a write that ends with its socket says so too, when nothing counts any more. */
+  /**
+   * Records a completed write. Node also calls back after the socket has closed, when the count has
+   * already been reset.
+   */
   #taken(sizeBytes: number): void {
     if (this.#countedBytes > 0) this.#count(-sizeBytes);
   }

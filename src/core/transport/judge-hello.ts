@@ -1,16 +1,16 @@
 /**
- * Who may connect (N6): one decision, first row that fits.
+ * Decides whether to accept a connection (N6). The first matching row applies:
  *
- *     no protocol version in common   unsupportedVersion; of peers, a cluster whose members have changed asks more (M6)
- *     another cluster                 wrongCluster
- *     meant for another node          wrongTarget
- *     the node is stopping            shuttingDown
- *     a peer that says it is us       unknownPeer
- *     a client, and the node is full  tooManyConnections
- *     otherwise                       accepted, with the highest common version
+ *     no protocol version in common     unsupportedVersion
+ *     another cluster                   wrongCluster
+ *     addressed to another node         wrongTarget
+ *     this node is stopping             shuttingDown
+ *     a peer with this node's own pid   unknownPeer
+ *     a client, and this node is full   tooManyConnections
+ *     otherwise                         accepted, with the highest common version
  *
- * Any other node of the cluster may connect, a member or not. The dialling node judges the membership, from the
- * reply (M12).
+ * After a membership change, peers need a higher minimum version (M6). Any node of the cluster may
+ * connect, even if it is not a member. The dialling node checks the membership in the reply (M12).
  */
 
 import { hasEqualBytes } from '../bytes.js';
@@ -23,7 +23,7 @@ export interface Host {
   readonly clusterId: Uint8Array;
   readonly isStopping: boolean;
   readonly isFull: boolean;
-  /** Of peers; clients may be older. */
+  /** The lowest protocol version that a peer may use. Clients may use older ones. */
   readonly lowestPeerVersion: number;
 }
 

@@ -1,9 +1,10 @@
 /**
- * The current faults of a node's links. What the node sends meets the faults of its own directions.
- * If either direction is cut, no connection is made, because a handshake needs both.
+ * The faults that are currently injected into a node's links. A node applies faults to the frames
+ * that it sends. If either direction of a link is cut, no new connection is opened, because a
+ * handshake needs both.
  *
- * They are set all at once, and an unchanged fault keeps the frames that it holds. A fault with an
- * end is over by itself.
+ * All faults are replaced together, and an unchanged fault keeps its delayed frames. A fault with a
+ * duration expires automatically.
  */
 
 import type { Pid } from '../omnipaxos/model/ballot.js';
@@ -16,7 +17,7 @@ export interface ActiveFault {
   readonly from: Pid;
   readonly to: Pid;
   readonly fault: LinkFault;
-  /** Undefined: until it is set anew. */
+  /** The time until the fault expires, or undefined if it lasts until it is replaced. */
   readonly remainingMs: number | undefined;
 }
 
@@ -25,9 +26,9 @@ export interface LinkFaultsOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
-  /** A frame to this peer has come through. */
+  /** Sends a frame that has passed through the fault to its peer. */
   readonly deliver: (to: Pid, frame: Uint8Array) => void;
-  /** Neither direction of the link to this peer is cut any more. */
+  /** Called when neither direction of the link to `peer` is cut any longer. */
   readonly onUnblocked: (peer: Pid) => void;
 }
 
@@ -39,7 +40,7 @@ interface Outgoing {
 export class LinkFaults {
   readonly #options: LinkFaultsOptions;
   readonly #outgoing = new Map<Pid, Outgoing>();
-  /** Peers that cannot be heard. */
+  /** The peers whose direction towards this node is cut. */
   #cutOff: ReadonlySet<Pid> = new Set();
   #faults: readonly ActiveFault[] = [];
   #setAtMs = 0;
@@ -49,7 +50,7 @@ export class LinkFaults {
     this.#options = options;
   }
 
-  /** Undefined: what is sent there goes as it is. */
+  /** Returns the fault on frames sent to `peer`, or undefined if there is none. */
   faultTo(peer: Pid): LinkFault | undefined {
     return this.#outgoing.get(peer)?.fault;
   }
@@ -58,12 +59,15 @@ export class LinkFaults {
     return this.#cutOff.has(peer) || this.faultTo(peer)?.isCut === true;
   }
 
-  /** What waits before the connection to this peer. */
+  /** Returns the bytes for this peer that a rate limit is holding back. */
   waitingBytes(to: Pid): number {
     return this.#outgoing.get(to)?.direction.waitingBytes ?? 0;
   }
 
-  /** False if there is no fault: the caller then sends the frame itself. */
+  /**
+   * Passes a frame through the link's fault. Returns false if there is no fault, in which case the
+   * caller sends the frame itself.
+   */
   take(to: Pid, frame: Uint8Array): boolean {
     const outgoing = this.#outgoing.get(to);
     if (outgoing === undefined) return false;
@@ -71,7 +75,7 @@ export class LinkFaults {
     return true;
   }
 
-  /** Replaces all faults that were set before. Ignores those of links between other nodes. */
+  /** Replaces all faults. Faults on links between other nodes are ignored. */
   set(faults: readonly ActiveFault[]): void {
     const { pid, clock } = this.#options;
     this.#setAtMs = clock.nowMs();

@@ -1,8 +1,8 @@
 /**
- * Warnings about what others send: at most one a minute for each source (N5), so that a broken peer
- * cannot fill the log. The next warning says how many were held back.
+ * Logs at most one warning per minute for each source of bad input (N5), so that a broken peer
+ * cannot fill the log. The next warning reports how many were suppressed.
  *
- * Sources are pids and a few fixed names, never text from the wire: the map stays small.
+ * A source is a pid or one of a few fixed names, never text from the wire, so the map stays small.
  */
 
 import { BAD_INPUT_LOG_INTERVAL_MS } from '../limits.js';

@@ -1,5 +1,6 @@
 /**
- * Waits for the other end as long as something moves, however slowly.
+ * Detects a stalled transfer: one that moves no bytes at all for a whole timeout period. A slow
+ * transfer never times out.
  */
 
 import type { Scheduler, Timer } from '../platform/ports/index.js';
@@ -7,7 +8,7 @@ import type { Scheduler, Timer } from '../platform/ports/index.js';
 export interface PatienceOptions {
   readonly scheduler: Scheduler;
   readonly patienceMs: number;
-  /** Bytes that have moved so far; undefined: there is nothing to wait for. */
+  /** Returns the bytes transferred so far, or undefined if no transfer is in progress. */
   readonly movedBytes: () => number | undefined;
   readonly stalled: () => void;
 }
@@ -20,13 +21,13 @@ export class Patience {
     this.#options = options;
   }
 
-  /** Ends by itself when there is nothing to wait for any more. */
+  /** Starts watching the transfer. The timer stops by itself when no transfer is in progress. */
   begin(): void {
     const { scheduler, patienceMs, movedBytes, stalled } = this.#options;
     const before = movedBytes();
     if (this.#timer !== undefined || before === undefined) return;
     this.#timer = scheduler.after(patienceMs, () => {
-      // A process that was stopped itself finds out first what has come meanwhile.
+      // If this process was suspended, pending I/O must be handled before progress is checked.
       scheduler.defer(() => {
         if (this.#timer === undefined) return;
         this.#timer = undefined;

@@ -1,21 +1,22 @@
 /**
- * The link to one peer: a connection that we dialled and send on, and one that the peer dialled
- * and we receive on (N8: at most one live connection per direction).
+ * The link to one peer. It consists of an outbound connection, which this node dials and sends on,
+ * and an inbound one, which the peer dials. At most one per direction is live (N8).
  *
- * Up and down are told so that every loss is followed by `onDown`, and every repair by `onUp`:
+ * Every loss is followed by `onDown` and every recovery by `onUp`, and the two alternate:
  *
- *     event                         told down before?   then
- *     our connection is accepted    -                   onUp, unless up
- *     our connection ends           -                   onDown if up; dial again after a back-off
- *     the peer's connection ends    -                   onDown if up; ours, if open, stays in use
- *     the peer connects             ours is open        onUp, unless up
- *     the peer connects             ours is not open    dial now: the peer is certainly there
- *     the peer connects anew (N8)   -                   the older one ends: onDown if up; as above
+ *     event                                 action
+ *     outbound connection opens             onUp
+ *     outbound connection closes            onDown; redial after a back-off
+ *     inbound connection closes             onDown; the outbound one stays in use
+ *     peer connects, outbound is open       onUp
+ *     peer connects, outbound is not open   dial now, since the peer is known to be running
+ *     peer connects a second time (N8)      close the older connection; onDown; then as above
  *
- * While a fault cuts the link nothing is dialled, and the end of a connection is not told: behind a
- * silent cut nobody hears that a process died. It is told when the cut is over.
+ * While an injected fault cuts the link, nothing is dialled and a closed connection is not reported
+ * until the cut ends. A real partition would also hide that the peer has died.
  *
- * Messages may be lost at any of these; `reconnected` in the protocol repairs that (N9).
+ * Messages may be lost at any of these events. The protocol's `reconnected()` recovers from that
+ * (N9).
  */
 
 import {
@@ -39,7 +40,7 @@ import type { FrameSocket } from './frame-socket.js';
 import type { LogThrottle } from './log-throttle.js';
 
 export interface PeerLinkOptions {
-  /** Asked at each dial: a node may listen elsewhere by then. */
+  /** Called for each dial, because the peer's address can change. */
   endpoint(): Endpoint;
   readonly hello: Omit<Hello, 'lowestVersion'>;
   readonly lowestVersion: () => number;
@@ -48,9 +49,11 @@ export interface PeerLinkOptions {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly log: LogThrottle;
-  /** False: a lost connection is made again only while the peer is connected. */
+  /**
+   * Whether to keep the link up. If not, it is redialled only while the peer is connected to us.
+   */
   isKept(): boolean;
-  /** A fault cuts one of the directions. */
+  /** Whether an injected fault cuts either direction. */
   isBlocked(): boolean;
   onFrame(from: Pid, body: Uint8Array): void;
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
@@ -80,7 +83,7 @@ export class PeerLink {
   #outbound: Outbound = { kind: 'idle' };
   #inbound: FrameSocket | undefined;
   #isToldUp = false;
-  /** Behind a cut: a loss that nobody has been told of. */
+  /** A connection loss during a cut, which is reported when the cut ends. */
   #untoldLoss: CloseReason | undefined;
   #isClosed = false;
   #failureCount = 0;
@@ -94,7 +97,7 @@ export class PeerLink {
     return this.#isToldUp;
   }
 
-  /** What both ends speak; 0 without a connection to send on. */
+  /** The negotiated protocol version, or 0 if the outbound connection is not open. */
   get version(): number {
     return this.#outbound.kind === 'open' ? this.#outbound.version : 0;
   }
@@ -111,12 +114,12 @@ export class PeerLink {
     if (this.#outbound.kind === 'open') this.#outbound.socket.flush();
   }
 
-  /** Bytes that wait in the connection we send on. */
+  /** The bytes that are buffered in the outbound connection. */
   get waitingBytes(): number {
     return this.#outbound.kind === 'open' ? this.#outbound.socket.waitingBytes : 0;
   }
 
-  /** Dials now, unless a connection is open or on its way, or a cut is in the way. */
+  /** Dials now, unless the outbound connection is open or being dialled, or the link is cut. */
   connect(): void {
     if (this.#isClosed || this.#outbound.kind === 'open' || this.#outbound.kind === 'dialling')
       return;
@@ -135,7 +138,7 @@ export class PeerLink {
     this.#outbound = { kind: 'dialling', cancel };
   }
 
-  /** The cut is over. */
+  /** Called when the cut ends. Reports any loss that the cut hid, and reconnects. */
   unblocked(): void {
     const loss = this.#untoldLoss;
     this.#untoldLoss = undefined;
@@ -144,14 +147,14 @@ export class PeerLink {
     else if (this.#inbound !== undefined) this.#tellUp();
   }
 
-  /** Ends both connections, and says so even behind a cut. */
+  /** Closes both connections. The loss is reported even while the link is cut. */
   reset(): void {
     const reason: CloseReason = { kind: 'reset' };
     if (this.#outbound.kind === 'open') this.#outbound.socket.close(reason);
     this.#inbound?.close(reason);
   }
 
-  /** The peer has connected and shaken hands. */
+  /** Adopts an inbound connection whose handshake is complete. */
   accept(socket: FrameSocket): void {
     if (this.#isClosed || this.#options.isBlocked()) {
       socket.close({ kind: 'closedHere' });
@@ -176,12 +179,12 @@ export class PeerLink {
     else this.connect();
   }
 
-  /** A message of this peer could not be decoded (N5). */
+  /** Closes the inbound connection because a message could not be decoded (N5). */
   rejectFrame(reason: string): void {
     this.#inbound?.close({ kind: 'protocolError', detail: reason });
   }
 
-  /** Silent: the owner is closing, nobody has to be told. */
+  /** Closes the link for good, without calling `onDown`. */
   close(): void {
     this.#isClosed = true;
     if (this.#outbound.kind === 'waiting') this.#outbound.timer.cancel();
@@ -201,7 +204,7 @@ export class PeerLink {
       socket.close({ kind: 'protocolError', detail: `a frame of kind ${kind} from a peer` });
       return;
     }
-    // A node may speak only for itself (N6).
+    // A peer may send messages only under the pid that it gave in the handshake (N6).
     const from = peekPeerSender(body);
     if (from !== this.#pid) {
       const detail = `a message of node ${from ?? 'unknown'} on the link of node ${this.#pid}`;
@@ -213,7 +216,7 @@ export class PeerLink {
 
   #opened(socket: FrameSocket, version: number): void {
     if (this.#options.isBlocked()) {
-      // It was on its way when the link was cut.
+      // The link was cut while the dial was in progress.
       socket.close({ kind: 'closedHere' });
       this.#outbound = { kind: 'idle' };
       return;
@@ -222,7 +225,7 @@ export class PeerLink {
     socket.setLimits(PEER_LIMITS);
     socket.setHandlers({
       onFrame: (kind) => {
-        // What a peer has to say comes over the connection that it dialled.
+        // The outbound connection is send-only: a peer sends on the connection that it dialled.
         const detail = `a frame of kind ${kind} on our own connection`;
         socket.close({ kind: 'protocolError', detail });
       },
@@ -257,10 +260,11 @@ export class PeerLink {
     this.#dialLater();
   }
 
-  /** Exponential, with jitter: all nodes see a restart at the same moment. */
+  /** Backs off exponentially, with jitter because all nodes notice a restart at the same moment. */
   #dialLater(): void {
     const { random, scheduler } = this.#options;
-    // A peer whose own connection stands sees nothing wrong, and would wait for answers for ever.
+    // Always redial a peer that is still connected to us. Such a peer sees no failure, and would
+    // wait for responses forever.
     if (!this.#options.isKept() && this.#inbound === undefined) return;
     const exponent = Math.min(this.#failureCount, 16);
     const fullMs = Math.min(RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS * 2 ** exponent);

@@ -1,15 +1,15 @@
 /**
- * All links of a node: frames out to a pid, frames in from a pid, and who can be reached.
+ * All links between a node and its peers. This class sends and receives frames by pid and reports
+ * which peers are reachable. It reads nothing from a frame except the sender.
  *
- * Moves frames and understands none, apart from who sent them. One slow or broken peer never holds
- * up another (R3): each link has its own bounded buffer. Delivery is FIFO within a connection and
- * may lose everything at a break (N9).
+ * Each link has its own bounded buffer, so a slow or broken peer never delays another (R3).
+ * Delivery is FIFO within a connection, and any buffered frame may be lost when it breaks (N9).
  *
- * Faults that were set on purpose act in `send`, which everything passes that leaves for a peer.
- * Each node applies them to what it sends, so the two ends of a link cover both directions.
+ * Injected faults apply in `send()` and `queue()`, which all outgoing frames pass through. Each
+ * node applies them to what it sends, so the two ends of a link cover both directions.
  *
- * Nodes come and go: `keepWith` says with whom links are kept up. Any other node of the cluster may
- * connect, and gets a link back for as long as it does.
+ * `keepWith()` names the nodes to stay connected to. Any other node of the cluster may connect, and
+ * this node dials it back for as long as it stays connected.
  */
 
 import type { Endpoint } from '../endpoint.js';
@@ -24,24 +24,26 @@ import { LogThrottle } from './log-throttle.js';
 import { PeerLink } from './peer-link.js';
 
 export interface PeerLinksHandlers {
-  /** A body for `decodePeerMessage`; `from` is who shook hands, and who the body says (N6). */
+  /** Delivers a body for `decodePeerMessage`. Both the handshake and the body name `from` (N6). */
   onFrame(from: Pid, body: Uint8Array): void;
-  /** A body for `decodeRelay` (X7). */
+  /** Delivers a body for `decodeRelay` (X7). */
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
-  /** `reconnected(pid)`: can be sent to; what was sent before may be lost. */
+  /**
+   * The peer is reachable, but earlier frames may be lost. Maps to the protocol's `reconnected()`.
+   */
   onUp(pid: Pid): void;
-  /** `disconnected(pid)`: a direction was lost after `onUp`. */
+  /** A connection was lost after `onUp`. Maps to the protocol's `disconnected()`. */
   onDown(pid: Pid): void;
 }
 
 export interface PeerLinksOptions {
   readonly pid: Pid;
   readonly clusterId: Uint8Array;
-  /** What the node began with; undefined: it joined a running cluster. */
+  /** The node's initial membership, or undefined if it joined a running cluster. */
   readonly membership: Membership | undefined;
-  /** Of peers that may be linked now. */
+  /** Returns the lowest protocol version that a peer may currently use. */
   readonly lowestVersion: () => number;
-  /** Asked for each connection: a node may listen elsewhere by then. */
+  /** Called for each dial, because a peer's address can change. */
   readonly endpointOf: (pid: Pid) => Endpoint;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -54,14 +56,14 @@ export class PeerLinks {
   readonly #options: PeerLinksOptions;
   readonly #links = new Map<Pid, PeerLink>();
   #kept: ReadonlySet<Pid> = new Set();
-  /** Have frames for the next `flush`; one may be there twice. */
+  /** The links with frames for the next `flush()`. A link may be listed more than once. */
   readonly #queued: PeerLink[] = [];
   readonly #faults: LinkFaults;
   readonly #log: LogThrottle;
   #isStarted = false;
   #isClosed = false;
 
-  /** Throws `OMNIKV_PATH_TOO_LONG` at `start`, not here. */
+  /** Does not check socket paths: `start()` throws `OMNIKV_PATH_TOO_LONG` if one is too long. */
   constructor(options: PeerLinksOptions) {
     this.#options = options;
     const { pid: ownPid, clock, scheduler, random } = options;
@@ -80,27 +82,29 @@ export class PeerLinks {
     return this.#options.lowestVersion();
   }
 
-  /** Begins to dial; from now on links are kept up until `close`. */
+  /** Starts dialling. Lost connections are redialled until `close()`. */
   start(): void {
     this.#isStarted = true;
     this.#dialKept();
   }
 
-  /** From now on links are kept up with these nodes, and with others only while they connect themselves. */
+  /**
+   * Sets the nodes to stay connected to. Others are dialled only while they are connected to us.
+   */
   keepWith(pids: readonly Pid[]): void {
     this.#kept = new Set(pids.filter((pid) => pid !== this.#options.pid));
     if (this.#isStarted) this.#dialKept();
   }
 
   /**
-   * Queues a whole frame; all frames of one turn become one write. False if there is no connection.
-   * Then the frame is lost, which the protocol tolerates (N9).
+   * Queues a frame. All frames of one event loop turn become one write. Returns false if there is
+   * no connection; the frame is then lost, which the protocol tolerates (N9).
    */
   send(pid: Pid, frame: Uint8Array): boolean {
     return this.#faults.take(pid, frame) || (this.#links.get(pid)?.send(frame) ?? false);
   }
 
-  /** As `send`, for an owner that calls `flush` in this turn. */
+  /** Like `send()`, but the caller must call `flush()` in the same event loop turn. */
   queue(pid: Pid, frame: Uint8Array): boolean {
     if (this.#faults.take(pid, frame)) return true;
     const link = this.#links.get(pid);
@@ -109,33 +113,33 @@ export class PeerLinks {
     return true;
   }
 
-  /** Writes now what was queued: for an owner that knows that its turn is over. */
+  /** Writes the frames from `queue()` immediately. */
   flush(): void {
     for (const link of this.#queued) link.flush();
     this.#queued.length = 0;
   }
 
-  /** Faults take the place of those set before; those of links between others are passed over. */
+  /** Replaces all injected faults. Faults on links between other nodes are ignored. */
   setFaults(faults: readonly ActiveFault[]): void {
     this.#faults.set(faults);
   }
 
-  /** Undefined: what is sent there goes as it is. */
+  /** Returns the fault on frames sent to `pid`, or undefined if there is none. */
   faultTo(pid: Pid): LinkFault | undefined {
     return this.#faults.faultTo(pid);
   }
 
-  /** Closes the connections to this peer, as a network does that says so. */
+  /** Closes both connections to this peer, like a TCP reset that both ends notice. */
   reset(pid: Pid): void {
     this.#links.get(pid)?.reset();
   }
 
-  /** Closes the connections to all peers that speak an older protocol version. */
+  /** Closes the connections to all peers whose protocol version is below `version`. */
   resetBelow(version: number): void {
     for (const link of this.#links.values()) if (link.isUp && link.version < version) link.reset();
   }
 
-  /** Bytes that wait on their way to this peer. */
+  /** Returns the bytes that are buffered for this peer, including any held by a rate limit. */
   waitingBytes(pid: Pid): number {
     return this.#faults.waitingBytes(pid) + (this.#links.get(pid)?.waitingBytes ?? 0);
   }
@@ -144,23 +148,23 @@ export class PeerLinks {
     return this.#links.get(pid)?.isUp ?? false;
   }
 
-  /** The version that both ends speak; 0 if nothing can be sent. */
+  /** Returns the negotiated protocol version, or 0 if there is no outbound connection. */
   versionOf(pid: Pid): number {
     return this.#links.get(pid)?.version ?? 0;
   }
 
-  /** Closes the connection over which a body came that cannot be decoded (N5). */
+  /** Closes the peer's inbound connection because a body could not be decoded (N5). */
   rejectFrame(from: Pid, reason: string): void {
     this.#links.get(from)?.rejectFrame(reason);
   }
 
-  /** For `SocketServer`: a peer has connected and shaken hands. */
+  /** Called by `SocketServer` when a peer has completed its handshake. */
   acceptInbound(from: Pid, socket: FrameSocket): void {
     if (this.#isClosed) socket.close({ kind: 'closedHere' });
     else this.#linkWith(from).accept(socket);
   }
 
-  /** Ends everything; no handler is called any more. */
+  /** Closes all links. No handler is called afterwards. */
   close(): void {
     this.#isClosed = true;
     this.#faults.close();

@@ -1,9 +1,9 @@
 /**
- * Limits how many bytes of large requests a node receives side by side, so that half a request from
- * each client cannot use up its memory (R9).
+ * Limits the total size of the large requests that a node receives concurrently, so that many
+ * partly sent requests cannot exhaust its memory (R9).
  *
- * Room for the whole request is reserved when it begins, so that each one that was let in can
- * finish. The others wait in order, unread, in the buffers of their senders.
+ * The full size of a request is reserved when its first bytes arrive, so every admitted request can
+ * complete. The others wait in FIFO order, unread, in their senders' socket buffers.
  */
 
 import { MAX_RECEIVING_BYTES } from '../limits.js';
@@ -11,7 +11,7 @@ import { MAX_RECEIVING_BYTES } from '../limits.js';
 export interface Reservation {
   readonly sizeBytes: number;
   isGranted: boolean;
-  /** Called when it is granted later, not at once. */
+  /** Called when a reservation that had to wait is granted. Not called for an immediate grant. */
   readonly granted: () => void;
 }
 

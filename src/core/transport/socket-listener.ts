@@ -1,15 +1,15 @@
 /**
- * How a Unix socket comes to be at a path, and goes away again (N1 to N3).
+ * Binds a Unix socket to a path, and removes a stale socket file first (N1 to N3).
  *
- * The caller holds the data-directory guard from before `listenAt` until after the server is
- * closed. Only that makes it safe to unlink a file that a killed process left: two servers can be
- * "listening" on one path, and the close of the older would delete the file of the newer.
+ * The caller must hold the data directory guard from before `listenAt` until after the server has
+ * closed. Without the guard, unlinking would be unsafe: two servers could listen on one path, and
+ * closing the older one would delete the newer one's file.
  *
- *     at the path                    what is done
- *     nothing                        listen
- *     a socket, connect is refused   unlink, listen: a killed process left it
- *     a socket, somebody answers     OMNIKV_DATA_IN_USE
- *     anything else                  OMNIKV_IO, never removed: it is not ours
+ *     found at the path                   action
+ *     nothing                             listen
+ *     a socket that refuses connections   unlink it and listen; a killed process left it
+ *     a socket that accepts connections   OMNIKV_DATA_IN_USE
+ *     any other file                      OMNIKV_IO; the file is never removed
  */
 
 import type { Server } from 'node:net';
@@ -30,7 +30,7 @@ export async function listenAt(server: Server, path: string, files: SocketFiles)
   await new Promise<void>((resolve, reject) => {
     const onError = (error: NodeJS.ErrnoException): void => reject(listenError(path, error));
     server.once('error', onError);
-    // Bound within this call, so the umask of N1 covers it and nothing else.
+    // `listen` binds synchronously, so the restrictive umask applies to this file only (N1).
     files.privately(() =>
       server.listen({ path }, () => {
         server.off('error', onError);
@@ -40,7 +40,7 @@ export async function listenAt(server: Server, path: string, files: SocketFiles)
   });
 }
 
-/** In a directory that others may write, somebody could replace the socket file (N1). */
+/** Rejects a directory that other users can write to, as they could replace the socket (N1). */
 function checkDirectory(path: string, files: SocketFiles): void {
   const mode = onDisk(path, () => files.directoryMode(path));
   if ((mode & WRITABLE_BY_OTHERS) === 0) return;
@@ -58,7 +58,10 @@ async function clearStaleSocket(path: string, files: SocketFiles): Promise<void>
   });
 }
 
-/** `stale`: only the socket of a killed process is there. Rejects if it is anything else. */
+/**
+ * Resolves to `empty` if nothing is at `path`, or to `stale` if a killed process left its socket
+ * there. Rejects in every other case.
+ */
 export async function checkIsFree(path: string, files: SocketFiles): Promise<'empty' | 'stale'> {
   const kind = onDisk(path, () => files.kindOf(path));
   if (kind === undefined) return 'empty';
@@ -82,7 +85,7 @@ function onDisk<T>(path: string, action: () => T): T {
   }
 }
 
-/** The error of a connect; undefined if somebody accepts. */
+/** Tries to connect. Resolves to the error code, or to undefined if a server accepts. */
 function probe(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = createConnection(path);

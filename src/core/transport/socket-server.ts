@@ -1,13 +1,14 @@
 /**
- * The listening socket of a node: accepts, shakes hands, and hands peers to `PeerLinks` and clients
- * to the gateway.
+ * The listening socket of a node. It accepts connections, performs the handshake, and passes peers
+ * to `PeerLinks` and clients to the gateway.
  *
- * Until its hello is accepted a connection costs at most 4 KiB and two seconds (N6). Garbage closes
- * that connection, is counted, and is logged once a minute (N5); nothing that comes over a socket
- * ends the process. Connections are counted, so that the log never lacks a file descriptor (R9). If
- * they run out all the same, the node accepts none for a moment (R7).
+ * Until its hello is accepted, a connection may use at most 4 KiB and two seconds (N6). Malformed
+ * input closes that connection, is counted, and is logged at most once a minute (N5). No input can
+ * crash the process. Connections are limited so that the log always has file descriptors (R9). If
+ * descriptors run out anyway, the node briefly stops accepting (R7).
  *
- * The caller holds the data-directory guard from before `listen` until `close` has resolved (N3).
+ * The caller must hold the data directory guard from before `listen()` until `close()` has resolved
+ * (N3).
  */
 
 import type { Server, Socket } from 'node:net';
@@ -41,32 +42,34 @@ export interface SocketServerOptions {
   readonly path: string;
   readonly pid: Pid;
   readonly clusterId: Uint8Array;
-  /** What the node began with; undefined: it joined a running cluster. */
+  /** The node's initial membership, or undefined if it joined a running cluster. */
   readonly membership: Membership | undefined;
   readonly socketFiles: SocketFiles;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** Takes the inbound connections of peers. */
+  /** Receives the inbound connections of peers. */
   readonly links: PeerLinks;
   readonly limits: ConnectionLimits;
   readonly handshakeTimeoutMs?: number;
   readonly idleClientMs?: number;
-  /** What a hello is answered with. `leader` 0: not known. */
+  /** Returns the node's state for the handshake reply. `leader` is 0 if no leader is known. */
   describe(): { readonly appliedIdx: number; readonly leader: Pid };
   onClient(connection: ClientGatewayConnection): void;
 }
 
 export interface SocketServerCounters {
   accepted: number;
-  /** Closed at once: too many, or accepting rests. */
+  /** Connections that were closed immediately, because of a limit or while accepting was paused. */
   turnedAway: number;
   acceptErrors: number;
   handshakeFailures: number;
   rejections: number;
-  /** Bad frames of clients, and of connections without a handshake (N5). */
+  /**
+   * Malformed frames from clients, or from connections that had not completed the handshake (N5).
+   */
   protocolErrors: number;
-  /** Given up because they did not read, or began a request and sent no more of it (R4). */
+  /** Clients that were disconnected for not reading, or for stalling in mid-request (R4). */
   slowClients: number;
 }
 
@@ -92,7 +95,7 @@ export class SocketServer {
   #isResting = false;
   #isStopping = false;
   #path: string;
-  /** Of the socket file, as it was made. */
+  /** Identifies the socket file that this server created, to detect that it was replaced. */
   #fileIdentity: string | undefined;
   #moving: Promise<unknown> = Promise.resolve();
 
@@ -111,14 +114,17 @@ export class SocketServer {
     this.#fileIdentity = this.#options.socketFiles.identityOf(this.#path);
   }
 
-  /** Whether the socket file that was made at `path` is still there. */
+  /** Whether this server listens at `path` and its socket file has not been removed or replaced. */
   isAt(path: string): boolean {
     if (path !== this.#path || !this.#server.listening) return false;
     const found = this.#options.socketFiles.identityOf(path);
     return found !== undefined && found === this.#fileIdentity;
   }
 
-  /** Listens anew, at `path`; connections stay. Rejects as `listen` does, and may be tried again. */
+  /**
+   * Starts listening at `path` instead, and keeps existing connections open. Rejects like
+   * `listen()`, and may be retried.
+   */
   async moveTo(path: string): Promise<void> {
     const moving = this.#listenAnew(path);
     this.#moving = moving.catch(() => undefined);
@@ -127,9 +133,10 @@ export class SocketServer {
 
   async #listenAnew(path: string): Promise<void> {
     const { socketFiles } = this.#options;
-    // What stands there now is somebody else's: it is looked at again when it changes.
+    // Remember the foreign file at this path, so that `isAt()` triggers a retry only once it
+    // changes.
     if (path === this.#path) this.#fileIdentity = socketFiles.identityOf(path);
-    // Before closing, which removes whatever stands at the old path.
+    // Check before closing, because closing removes whatever file is at the old path.
     await checkIsFree(path, socketFiles);
     if (this.#isStopping) return;
     this.#server.close();
@@ -145,17 +152,17 @@ export class SocketServer {
     return { ...this.#tally };
   }
 
-  /** New connections are told that the node is stopping. The others go on (S1). */
+  /** Rejects new connections with `shuttingDown`. Existing connections stay open (S1). */
   stopAccepting(): void {
     this.#isStopping = true;
   }
 
-  /** Closes everything and removes the socket file. Only then may the guard be released (N3). */
+  /** Closes all connections and removes the socket file. Release the guard only afterwards (N3). */
   async close(): Promise<void> {
     this.#isStopping = true;
     await this.#moving;
     this.#options.links.close();
-    // Clients still get the answers that are on their way.
+    // Flush first, so that clients receive the responses that are already queued.
     for (const socket of this.#sockets) socket.closeAfterFlush({ kind: 'closedHere' });
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
@@ -167,7 +174,7 @@ export class SocketServer {
       this.#pendingHandshakes >= limits.handshakes || this.#sockets.size >= limits.connections;
     if (this.#isResting || isFull) {
       this.#tally.turnedAway++;
-      // Nobody listens to this socket: an error of it must not become an exception.
+      // Without a listener, an error on this socket would be an uncaught exception.
       raw.on('error', () => undefined);
       raw.destroy();
       return;
@@ -202,7 +209,7 @@ export class SocketServer {
   }
 
   #shakeHands(socket: FrameSocket, kind: number, body: Uint8Array): void {
-    // The handshake is settled; what follows here ends it, one way or the other.
+    // Replace the handlers, so that a later frame or close does not settle the handshake twice.
     socket.setHandlers({
       onFrame: () => undefined,
       onClose: (reason) => this.#noteEnd('handshake', reason),
@@ -228,12 +235,15 @@ export class SocketServer {
     else this.#acceptHello(socket, hello.value, verdict.version);
   }
 
-  /** Idle clients must not keep others out, least of all a person who looks for a fault (R9). */
+  /**
+   * Whether another client can be admitted. If the node is full, this evicts an idle client, so
+   * that idle connections cannot lock out others, such as an operator (R9).
+   */
   #hasRoomForClient(): boolean {
     if (this.#clients.size < this.#options.limits.clients) return true;
     const idleMs = this.#options.idleClientMs ?? IDLE_CLIENT_MS;
     const sinceMs = this.#options.clock.nowMs() - idleMs;
-    // Of the last ones alone: a crowd must not push out those who were there before.
+    // Evict only among the newest clients, so that a burst cannot displace long-standing ones.
     const last = [...this.#clients].slice(-VISITOR_PLACES);
     const idle = last.findLast((client) => client.isIdleSince(sinceMs));
     idle?.close();
@@ -257,7 +267,7 @@ export class SocketServer {
     const { appliedIdx, leader } = this.#options.describe();
     const said = { version, clusterId, pid, appliedIdx, leader, membership };
     socket.send(encodeHelloReply({ kind: 'accepted', ...said }));
-    // First, so that nothing that is said because of this connection overtakes it.
+    // Flush now, so that no message triggered by this connection overtakes the reply.
     socket.flush();
     if (hello.role === 'peer') links.acceptInbound(hello.from, socket);
     else this.#acceptClient(socket, version);
@@ -295,8 +305,9 @@ export class SocketServer {
   }
 
   /**
-   * The process has run out of file descriptors (R7). Usually libuv itself closes a connection that
-   * it cannot accept, with a descriptor kept for that. If it has none left, the error comes here.
+   * Pauses accepting when the process has run out of file descriptors (R7). libuv normally uses a
+   * spare descriptor to close a connection that it cannot accept, and reports the error here only
+   * when it has none left.
    */
   readonly #acceptFailed = (error: Error): void => {
     this.#tally.acceptErrors++;

@@ -1,12 +1,12 @@
 /**
- * Paths of Unix sockets, checked before every listen and connect (N2). Linux takes 107 bytes, and
- * Node cuts a longer path silently: two nodes would end up on one socket, or a client on none.
+ * Checks the length of a Unix socket path before every listen and connect (N2). Linux allows 107
+ * bytes, and Node silently truncates a longer path, so two nodes could end up sharing one socket.
  */
 
 import { OmnikvError } from '../errors.js';
 import { MAX_SOCKET_PATH_BYTES } from '../limits.js';
 
-/** Throws `OMNIKV_PATH_TOO_LONG`. */
+/** Throws `OMNIKV_PATH_TOO_LONG` if the path exceeds the limit. */
 export function checkSocketPath(path: string): void {
   const sizeBytes = Buffer.byteLength(path);
   if (sizeBytes <= MAX_SOCKET_PATH_BYTES) return;

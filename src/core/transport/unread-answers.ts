@@ -1,9 +1,9 @@
 /**
- * Counts what all clients of a node together have not read, so that it cannot use up the node's
- * memory (R9).
+ * Tracks the total size of the responses that a node's clients have not read, so that slow clients
+ * cannot exhaust its memory (R9).
  *
- * From half of the bound on, large answers are refused (`isHigh`) and small ones still given; at the
- * bound the client with the most unread is given up.
+ * Above half of the limit (`isHigh`), large responses are rejected and small ones are still sent.
+ * Above the limit, the client with the most unread bytes is disconnected.
  */
 
 import { MAX_UNREAD_ANSWER_BYTES } from '../limits.js';

@@ -1,8 +1,9 @@
 /**
- * What a client and a server say to each other, after the handshake.
+ * The requests and responses that a client and a server exchange after the handshake.
  *
- * Every request carries an id that the answer repeats; answers come in any order. Deadlines are
- * relative: milliseconds that the client still waits when it sends.
+ * Every request has an id, which its response repeats. Responses may arrive in any order. A
+ * deadline is relative: it is the number of milliseconds that remain when the client sends the
+ * request.
  */
 
 import type { ErrorId } from '../errors.js';
@@ -16,9 +17,9 @@ export type Consistency = 'linearizable' | 'local';
 
 export interface ScanRange {
   readonly prefix: string;
-  /** First key, inclusive; undefined: from the start. */
+  /** The inclusive lower bound, or undefined for no lower bound. */
   readonly from: string | undefined;
-  /** Last key, exclusive; undefined: to the end. */
+  /** The exclusive upper bound, or undefined for no upper bound. */
   readonly to: string | undefined;
   readonly limit: number;
   readonly isReverse: boolean;
@@ -33,8 +34,8 @@ export type ClientRequestBody =
   | { readonly kind: 'get'; readonly key: string; readonly consistency: Consistency }
   | { readonly kind: 'scan'; readonly range: ScanRange; readonly consistency: Consistency }
   /**
-   * Reads several keys from one state, with their TTLs. Without keys it only reports the applied index,
-   * which is then above that of every write that was acknowledged before.
+   * Reads several keys and their TTLs from one state. With no keys it reports only the applied
+   * index, which is above the index of every write that was acknowledged before the request.
    */
   | {
       readonly kind: 'getMany';
@@ -54,24 +55,29 @@ export type ClientRequestBody =
     }
   /** Waits up to `waitMs` until the ticket holds its lock or is gone. */
   | { readonly kind: 'ticket'; readonly ticket: number; readonly waitMs: number }
-  /** Hand over the lead (E8). `to` 0: to the node that can take it soonest. */
+  /**
+   * Transfers leadership (E8). If `to` is 0, the leader picks the node that can take over soonest.
+   */
   | { readonly kind: 'handOver'; readonly to: number }
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
-  /** Read `run/links.json` again. */
+  /** Makes the node reload its injected faults from `run/links.json`. */
   | { readonly kind: 'reloadFaults' }
-  /** Have a snapshot of everything that was acknowledged before. */
+  /** Requests a snapshot that includes every write acknowledged so far. */
   | { readonly kind: 'snapshot' }
-  /** Make a digest when so many entries are applied; `status` will show it. */
+  /** Makes the node compute a digest once it has applied `atIdx` entries. `status` reports it. */
   | { readonly kind: 'digest'; readonly atIdx: number }
-  /** Propose other members (M6). */
+  /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 
-/** Other members, in place of those of one configuration: if that has ended meanwhile, nothing is proposed. */
+/**
+ * A membership change that replaces the configuration whose id is `ends`. If that configuration has
+ * already ended, nothing is proposed.
+ */
 export interface Reconfiguration {
   readonly ends: number;
   readonly members: readonly number[];
-  /** Default: majorities. */
+  /** The quorum sizes, or undefined for majority quorums. */
   readonly flexibleQuorum: FlexibleQuorum | undefined;
 }
 
@@ -80,7 +86,8 @@ export interface ClientRequest {
   readonly deadlineMs: number;
   readonly body: ClientRequestBody;
   /**
-   * The client cannot reach the leader, so this node may pass the request on (X7). Since version 4.
+   * Set if the client cannot reach the leader, to let this node forward the request (X7). Requires
+   * protocol version 4.
    */
   readonly isRelayable?: boolean;
 }
@@ -101,7 +108,7 @@ export interface ListedTicket extends Omit<Ticket, 'expiry'> {
 
 export type ServerReplyBody =
   | { readonly kind: 'executed'; readonly reply: CommandReply }
-  /** `appliedIdx`: the state the answer was read from. */
+  /** `appliedIdx` identifies the state that the value was read from. */
   | {
       readonly kind: 'value';
       readonly found: VersionedValue | undefined;
@@ -111,7 +118,7 @@ export type ServerReplyBody =
       readonly kind: 'items';
       readonly items: readonly ScanItem[];
       readonly appliedIdx: number;
-      /** True if the answer ended at a limit: continue from the last key. */
+      /** True if a limit truncated the result. The client continues from the last key. */
       readonly hasMore: boolean;
     }
   /** `found` has one element for each key of the request. */
@@ -128,24 +135,29 @@ export type ServerReplyBody =
   /** All selected changes from the request's `since` up to, but not including, `next`. See `decodeChanges`. */
   | { readonly kind: 'changes'; readonly changes: Uint8Array; readonly next: number }
   | { readonly kind: 'ticket'; readonly state: TicketState }
-  /** UTF-8 JSON of `NodeStatus` (node-status.ts): for people, off the hot path. */
+  /** `json` is a serialised `NodeStatus`. JSON is acceptable because this is not a hot path. */
   | { readonly kind: 'status'; readonly json: string }
   | { readonly kind: 'pong' }
-  /** Another node leads, this one is in step with it. */
+  /** `leader` has taken over, and this node is synchronised with it. */
   | { readonly kind: 'handedOver'; readonly leader: number }
   | { readonly kind: 'faultsReloaded' }
-  /** It is whole, on the disk of this node. */
+  /** The snapshot is complete and stored on the disk of `node`. */
   | { readonly kind: 'snapshotMade'; readonly node: number; readonly snapshotIdx: number }
-  /** It was proposed: the configuration in force tells whether it was decided. */
+  /**
+   * The change was proposed. The client polls the configuration to learn whether it was decided.
+   */
   | { readonly kind: 'reconfiguring' }
-  /** Certainly not applied by this request. `leader`: where to go (0: not known). */
+  /**
+   * The request was rejected and definitely had no effect. `leader` is the node to try next, or 0
+   * if no leader is known.
+   */
   | {
       readonly kind: 'refused';
       readonly code: ErrorId;
       readonly message: string;
       readonly leader: number;
     }
-  /** Proposed, and the server cannot say what became of it. */
+  /** The request was proposed, but the server does not know whether it will be applied. */
   | { readonly kind: 'unknown'; readonly message: string };
 
 /** A successful response. `refused` and `unknown` can follow any request. */

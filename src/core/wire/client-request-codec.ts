@@ -32,12 +32,15 @@ for (const spec of Object.values(REQUESTS)) SPECS_BY_CODE[spec.code] = spec;
  */
 const copies = new SlabCopies();
 
-/** A request as a server got it. */
+/** A request as decoded by a server. */
 export interface ReceivedRequest<
   Body extends ClientRequestBody = ClientRequestBody,
 > extends ClientRequest {
   readonly body: Body;
-  /** For `execute` only: the same bytes as from `encodeCommand`. A copy that may be kept. */
+  /**
+   * The encoded command of an `execute` request, identical to the output of `encodeCommand`. The
+   * bytes are a copy, so the caller may keep them.
+   */
   readonly commandBytes: Uint8Array | undefined;
 }
 
@@ -48,14 +51,17 @@ export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRe
   return !isHandledBy(request.body, 'gateway');
 }
 
-/** One request as a frame of its own. Throws what the batch throws. */
+/** Encodes one request as a frame of its own. Throws the same errors as `clientRequestBatch`. */
 export function encodeClientRequest(request: ClientRequest): Uint8Array {
   const writer = beginFrame(TYPICAL_REQUEST_BYTES);
   writeRequest(writer, request);
   return endFrame(writer, FRAME_KIND.clientRequest, MAX_CLIENT_FRAME_BYTES);
 }
 
-/** `add` throws the errors of `encodeCommand`, and `OMNIKV_VALUE_TOO_LARGE` (N5). */
+/**
+ * Creates a batch whose `add()` throws the errors of `encodeCommand`, and `OMNIKV_VALUE_TOO_LARGE`
+ * if a request does not fit in a frame (N5).
+ */
 export function clientRequestBatch(): FrameBatch<ClientRequest> {
   return new FrameBatch({
     frameKind: FRAME_KIND.clientRequest,
@@ -68,7 +74,7 @@ export function decodeClientRequest(body: Uint8Array): Decoded<ReceivedRequest> 
   return decodeAll(body, readRequest);
 }
 
-/** The requests of one frame, in order. */
+/** Decodes the requests of one frame and passes them to `take` in order. */
 export function decodeClientRequests(
   body: Uint8Array,
   take: (request: ReceivedRequest) => void,
@@ -76,7 +82,7 @@ export function decodeClientRequests(
   return decodeEach(body, { read: readRequest, maxItems: MAX_ITEMS_PER_FRAME }, take);
 }
 
-/** `maxBytes` is a little larger for a relayed request, which has another id in front (X7). */
+/** A relaying node passes a slightly larger `maxBytes`, because its own id may be longer (X7). */
 export function writeRequest(
   writer: ByteWriter,
   request: ClientRequest,
@@ -91,7 +97,7 @@ export function writeRequest(
   spec.write(writer, request.body);
   const sizeBytes = writer.sizeBytes - from;
   if (sizeBytes <= maxBytes) return;
-  // An operation may carry two values, or many keys.
+  // Individually valid fields can still exceed the limit, as with two values or many keys.
   throw new OmnikvError(
     'OMNIKV_VALUE_TOO_LARGE',
     `The request has ${sizeBytes} bytes; ${MAX_CLIENT_FRAME_BYTES} are allowed.`,

@@ -1,28 +1,33 @@
 /**
- * What a connection to a node tells a client. Types only: the published types of the client stand on
- * them, and on nothing of the transport.
+ * The events that a connection reports to a client. They are declared here so that the client's
+ * published types do not depend on the transport.
  */
 
 import type { OmnikvError } from '../errors.js';
 import type { ServerReply } from './client-messages.js';
 
 export interface NodeHello {
-  /** The node's applied index: a floor for one-shots that are sent after this. */
+  /**
+   * The node's applied index. Requests with an idempotency key (one-shots) that are sent later use
+   * it as their floor: a lower bound on the log index at which they can be applied.
+   */
   readonly appliedIdx: number;
-  /** The leader it follows; 0: it knows none. */
+  /** The leader that the node follows, or 0 if it knows of none. */
   readonly leader: number;
 }
 
 export interface ConnectionHandlers {
-  /** The handshake is done: requests may be sent. */
+  /** Called when the handshake is complete and requests may be sent. */
   opened(hello: NodeHello): void;
   replied(reply: ServerReply): void;
   /**
-   * Once, unless `close` was called; never from inside a call. If it was not opened, nothing was
-   * sent. `OMNIKV_UNREACHABLE`, `OMNIKV_WRONG_CLUSTER`, `OMNIKV_PROTOCOL`, `OMNIKV_OVERLOADED` or
-   * `OMNIKV_SHUTTING_DOWN`.
+   * Called once when the connection fails or closes, unless the client called `close()`. It is
+   * never called synchronously. If `opened` was not called first, no request was sent.
+   *
+   * `cause` is `OMNIKV_UNREACHABLE`, `OMNIKV_WRONG_CLUSTER`, `OMNIKV_PROTOCOL`,
+   * `OMNIKV_TOO_MANY_CLIENTS` or `OMNIKV_SHUTTING_DOWN`.
    */
   closed(cause: OmnikvError): void;
-  /** The connection takes requests again after `send` said false. */
+  /** Called when the connection can accept requests again after `send()` returned false. */
   drained(): void;
 }

@@ -1,16 +1,15 @@
 /**
- * Requests or answers of one turn of the event loop as few frames: one header and one checksum for
- * many of them, written one behind the other into one buffer.
+ * Packs the requests or responses of one event loop turn into as few frames as possible, so that
+ * many items share one header, checksum and buffer.
  *
- * A frame is closed at about 64 KiB or MAX_ITEMS_PER_FRAME items, whichever comes first; an item
- * that is larger has a frame to itself. If an item cannot be written, the ones before it are not
- * affected.
+ * A frame ends at about 64 KiB or MAX_ITEMS_PER_FRAME items, whichever comes first. A larger item
+ * gets a frame of its own. If an item cannot be encoded, the items before it are not affected.
  */
 
 import type { ByteWriter } from '../codec/byte-writer.js';
 import { beginFrame, endFrame, frameBodyBytes, type FrameKind } from './frame.js';
 
-/** Both ends check it, which bounds what one frame can ask of a server (R1). */
+/** Both ends enforce this limit, which bounds the work that one frame can cause a server (R1). */
 export const MAX_ITEMS_PER_FRAME = 1_024;
 const TARGET_BODY_BYTES = 64 * 1024;
 const FIRST_GUESS_BYTES = 112;
@@ -58,7 +57,7 @@ export class FrameBatch<Item> {
     return full;
   }
 
-  /** The frame of everything added since the last one; undefined if there is nothing. */
+  /** Returns a frame of all items added since the last frame, or undefined if there are none. */
   take(): Uint8Array | undefined {
     const writer = this.#writer;
     if (writer === undefined || this.#count === 0) return undefined;

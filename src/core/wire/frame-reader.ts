@@ -1,15 +1,14 @@
 /**
- * Cuts a stream of bytes into frames. Any bytes in; frames or one typed error out (N5, N10).
+ * Splits a stream of untrusted bytes into frames (N5, N10).
  *
- * After the first error, every call returns that error again: a stream is never resynchronised. The
- * limit is checked before any memory is allocated, and memory is allocated only for what has
- * arrived. So a frame that is announced but never sent costs nothing.
+ * After the first error, every call returns that same error: a stream is never resynchronised. The
+ * size limit is checked before any memory is allocated, and memory is allocated only for bytes that
+ * have arrived. A frame that is announced but never sent therefore costs nothing.
  *
- * A frame that lies in one chunk is a view of it, not a copy. A body therefore keeps its chunk (up
- * to 64 KiB as Node reads them) alive while it is kept itself: decoders copy what outlives the
- * call (see `peer-codec.ts` for entries). A frame that spans chunks is gathered in a buffer that
- * at most doubles what has arrived, so the work stays linear even for one-byte chunks. Bytes that
- * were given out are never overwritten.
+ * A frame within a single chunk is returned as a view, which keeps the whole chunk (up to 64 KiB)
+ * alive. Decoders therefore copy any data that outlives the call; see `peer-codec.ts` for entries.
+ * A frame that spans chunks is gathered in a buffer that grows by doubling, so the work stays
+ * linear even for one-byte chunks. Bytes that have been returned are never overwritten.
  */
 
 import { crc32OfRange } from '../codec/checksum.js';
@@ -34,13 +33,13 @@ const UNKNOWN = -1;
 
 export class FrameReader {
   #maxBodyBytes: number;
-  /** The bytes that no frame has taken yet: [start, end) of `buffer`. */
+  /** The unconsumed bytes are `buffer[start, end)`. */
   #buffer: Uint8Array = EMPTY;
   #start = 0;
   #end = 0;
-  /** True if `buffer` is our own and has room after `end`. */
+  /** True if this reader allocated `buffer`, and may therefore append to it after `end`. */
   #isGathered = false;
-  /** Header to trailer, once the header has been checked. */
+  /** The size of the current frame including header and trailer, once its header is validated. */
   #frameBytes = UNKNOWN;
   #failure: Extract<FrameResult, { kind: 'error' }> | undefined;
 
@@ -48,7 +47,7 @@ export class FrameReader {
     this.#maxBodyBytes = maxBodyBytes;
   }
 
-  /** Sets another limit from the next frame on. It is small until the handshake is done (N6). */
+  /** Changes the limit, starting with the next frame. It is small during the handshake (N6). */
   setMaxBodyBytes(maxBodyBytes: number): void {
     this.#maxBodyBytes = maxBodyBytes;
   }
@@ -57,7 +56,7 @@ export class FrameReader {
     return this.#end - this.#start;
   }
 
-  /** The size of the frame that is arriving, header included; 0 until its header is there. */
+  /** The full size of the partly received frame, or 0 until its header has arrived. */
   get openFrameBytes(): number {
     return this.#frameBytes === UNKNOWN ? 0 : this.#frameBytes;
   }
@@ -77,7 +76,9 @@ export class FrameReader {
     }
   }
 
-  /** The next frame, the error that ended the stream, or undefined: more bytes are needed. */
+  /**
+   * Returns the next frame, the error that ended the stream, or undefined if more bytes are needed.
+   */
   next(): FrameResult | undefined {
     if (this.#failure !== undefined) return this.#failure;
     if (this.#frameBytes === UNKNOWN) {
@@ -95,7 +96,7 @@ export class FrameReader {
     const frameKind = this.#buffer[this.#start + 3] as FrameKind;
     this.#start += this.#frameBytes;
     this.#frameBytes = UNKNOWN;
-    // Not to keep a chunk alive that has been read to its end.
+    // Release a fully consumed chunk so that it can be garbage collected.
     if (this.#start === this.#end) this.#clear();
     return { kind: 'frame', frameKind, body };
   }
@@ -120,7 +121,10 @@ export class FrameReader {
     return undefined;
   }
 
-  /** Copies the rest and the chunk into a buffer with room, but never more than the frame needs. */
+  /**
+   * Copies the unconsumed bytes and `chunk` into a new buffer. Spare capacity never extends beyond
+   * the current frame.
+   */
   #gather(chunk: Uint8Array): void {
     const rest = this.bufferedBytes;
     const needed = rest + chunk.length;

@@ -1,13 +1,13 @@
 /**
- * Frames: how messages lie in a stream of bytes (N5). All numbers little-endian.
+ * The frame format, which delimits messages in a byte stream (N5). All numbers are little-endian.
  *
  *     0        2         3      4          8            12        12+length   16+length
  *     | magic  | version | kind |  length  | headerCrc  |  body   |  bodyCrc  |
  *       u16      u8        u8      u32        u32           …          u32
  *
- * headerCrc covers bytes 0 to 7, so a length is believed only after its checksum and its limit
- * have been checked. A frame is written straight into one buffer: `beginFrame` leaves room for the
- * header, the codec writes the body behind it, `endFrame` fills in the rest.
+ * headerCrc covers bytes 0 to 7, so a reader can verify the length before it trusts it. A frame is
+ * written directly into one buffer: `beginFrame` reserves the header, a codec appends the body, and
+ * `endFrame` fills in the header and the trailer.
  */
 
 import { assert } from '../assert.js';
@@ -39,28 +39,25 @@ export function isFrameKind(kind: number): kind is FrameKind {
   return kind >= 1 && kind <= HIGHEST_KIND;
 }
 
-/**
- * `bodyBytes` is a guess of the body's size. If it is too small, that costs a copy and nothing
- * else.
- */
+/** Starts a frame. `bodyBytes` is an estimate; one that is too low only costs a copy. */
 export function beginFrame(bodyBytes: number): ByteWriter {
   const writer = new ByteWriter(frameBuffer(FRAME_HEADER_BYTES + bodyBytes + FRAME_TRAILER_BYTES));
   writer.leave(FRAME_HEADER_BYTES);
   return writer;
 }
 
-/** The body written so far. */
+/** Returns the size of the body written so far. */
 export function frameBodyBytes(writer: ByteWriter): number {
   return writer.sizeBytes - FRAME_HEADER_BYTES;
 }
 
-/** The end of a body whose checksum is known. */
+/** The last `sizeBytes` bytes of a body, whose checksum is already known. */
 export interface CheckedTail {
   readonly sizeBytes: number;
   readonly crc: number;
 }
 
-/** The whole frame. `maxBodyBytes` is the limit that the other end will check. */
+/** Completes and returns the frame. `maxBodyBytes` is the limit that the receiver enforces. */
 export function endFrame(
   writer: ByteWriter,
   kind: FrameKind,
@@ -69,7 +66,7 @@ export function endFrame(
 ): Uint8Array {
   const length = frameBodyBytes(writer);
   assert(length <= maxBodyBytes, `a frame body of ${length} bytes, ${maxBodyBytes} allowed`);
-  // Must come before the view is taken, because the buffer may grow.
+  // Reserve the trailer before `finish()`, because reserving may reallocate the buffer.
   writer.leave(FRAME_TRAILER_BYTES);
   const frame = writer.finish();
   frame[0] = FRAME_MAGIC & 0xff;
@@ -96,9 +93,9 @@ let slab = new Uint8Array(0);
 let slabUsed = 0;
 
 /**
- * Most frames share a slab, as an allocation for each would cost more than everything else. Frames
- * live only until they are written to a socket, and the slab is released with the last of them. No
- * part of a slab is used twice.
+ * Allocates small frames from a shared slab, because a separate allocation would dominate the cost
+ * of encoding. Frames live only until they are written to a socket, and the slab is freed with the
+ * last of them. No part of a slab is reused.
  */
 function frameBuffer(sizeBytes: number): Uint8Array {
   if (sizeBytes > MAX_SLAB_FRAME_BYTES) return new Uint8Array(sizeBytes);

@@ -1,16 +1,16 @@
 /**
- * The first frame in each direction of a connection: who is there, and whether they understand each
- * other (N6).
+ * The handshake: the first frame in each direction, which identifies both ends and negotiates the
+ * protocol version (N6).
  *
  *     hello: lowest version | highest version | cluster id (16 bytes) | from | to | role |
  *            configuration id
- *     reply: 1 accepted | version | cluster id | pid | applied index | leader (0: not known) |
- *              from version 5 on: count of members (0: none told) | members | configuration id |
+ *     reply: 1 accepted | version | cluster id | pid | applied index | leader (0 if unknown) |
+ *              since version 5: member count (0 if omitted) | members | configuration id |
  *              read quorum size | write quorum size
  *            2 rejected | reason | message
  *
- * Both sides check: the server the hello, the dialler the reply. Each of two nodes dials the other,
- * so both see what only the reply contains (M12).
+ * The server validates the hello and the dialler validates the reply. Only the reply contains the
+ * membership, but two peers dial each other, so both get to check it (M12).
  */
 
 import { assert } from '../assert.js';
@@ -28,16 +28,20 @@ import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
 import { BASE_LEVEL } from '../kv/model/format-constants.js';
 
 /**
- * What this program speaks: an inclusive range. 3 adds the hand-over of the lead (E8), 4 relayed
- * requests (X7) and link faults, 5 the membership in the reply (M12), 6 snapshots (P9) and members that change (M6),
- * 7 the request for a digest (D38), 8 feature level 2, watches and reads of several keys.
+ * The inclusive range of protocol versions that this build supports. Each version adds:
+ * - 3: leadership transfer (E8)
+ * - 4: relayed requests (X7) and link faults
+ * - 5: the membership in the handshake reply (M12)
+ * - 6: snapshots (P9) and membership changes (M6)
+ * - 7: the digest request (D38)
+ * - 8: feature level 2, watches and multi-key reads
  */
 export const PROTOCOL_VERSIONS = { lowest: 2, highest: 8 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
 export const SNAPSHOT_VERSION = 6;
-/** Log and handshake know of members that come and go. */
+/** The first version whose log and handshake support membership changes. */
 export const MEMBERS_VERSION = 6;
 export const DIGEST_VERSION = 7;
 export const COORDINATION_VERSION = 8;
@@ -55,12 +59,12 @@ export interface Hello {
   readonly lowestVersion: number;
   readonly highestVersion: number;
   readonly clusterId: Uint8Array;
-  /** The dialling node; 0 for a client. */
+  /** The pid of the dialling node, or 0 for a client. */
   readonly from: Pid;
-  /** The node that the dialler wants. */
+  /** The pid of the node that the dialler expects to reach. */
   readonly to: Pid;
   readonly role: ConnectionRole;
-  /** Announced, not checked; 0 for a client. */
+  /** Informational only: the server does not check it. A client sends 0. */
   readonly configurationId: ConfigurationId;
 }
 
@@ -77,11 +81,14 @@ export interface Acceptance {
   readonly version: number;
   readonly clusterId: Uint8Array;
   readonly pid: Pid;
-  /** The floor of one-shot requests that are sent over this connection. */
+  /**
+   * The node's applied index. Requests with an idempotency key (one-shots) on this connection use
+   * it as a lower bound on the log index at which they can be applied.
+   */
   readonly appliedIdx: LogIndex;
-  /** A hint; 0 if the node knows no leader. */
+  /** A hint at the current leader, or 0 if the node knows of none. */
   readonly leader: Pid;
-  /** What a node from version 5 on tells a peer. */
+  /** Sent only to peers, and only since protocol version 5. */
   readonly membership?: Membership | undefined;
 }
 

@@ -1,8 +1,9 @@
 /**
- * The door of the wire room: bytes ↔ values. Any bytes in, a value or a typed error out (N10).
+ * The entry point of the wire module, which converts between values and bytes.
  *
- * Encoders give whole frames (or, for a command, the bytes of a log entry) and refuse what breaks
- * a limit; decoders take the body of a frame and never throw.
+ * Encoders return whole frames (or, for a command, the bytes of a log entry) and reject values that
+ * exceed a limit. Decoders accept any bytes as a frame body and return a value or a typed error;
+ * they never throw (N10).
  */
 
 export type { ByteReader } from '../codec/byte-reader.js';

@@ -1,22 +1,22 @@
 /**
- * What can be wrong with one direction of a link on purpose: set by commands, kept in `run/links.json`,
- * obeyed by the node that sends, shown by `status`.
+ * A fault that is injected into one direction of a link. Commands store faults in `run/links.json`,
+ * the sending node applies them, and `status` shows them.
  *
- * A cut swallows frames in silence; the connection stays open and gives no hint.
+ * A cut drops frames silently: the connection stays open and reports no error.
  */
 
 export interface LinkFault {
   readonly isCut: boolean;
-  /** Of each frame, one way. */
+  /** The one-way delay of each frame. */
   readonly delayMs: number;
-  /** Uniform, added to or taken from the delay. */
+  /** The delay varies uniformly by up to this much in either direction. */
   readonly jitterMs: number;
-  /** Of each frame, 0 to 1. */
+  /** The probability, from 0 to 1, that a frame is dropped. */
   readonly dropProbability: number;
   readonly duplicateProbability: number;
-  /** A frame may be overtaken by others, even by frames of a later connection. */
+  /** The probability that a frame is overtaken by later ones, even those of a later connection. */
   readonly reorderProbability: number;
-  /** Undefined: as fast as the socket allows. */
+  /** The bandwidth limit, or undefined for no limit. */
   readonly bytesPerSecond: number | undefined;
 }
 
@@ -32,11 +32,13 @@ export const NO_FAULT: LinkFault = {
 
 export const CUT: LinkFault = { ...NO_FAULT, isCut: true };
 
-/** What node `from` sends to node `to` meets this fault. */
+/** A fault on the frames that node `from` sends to node `to`. */
 export interface DirectedFault {
   readonly from: number;
   readonly to: number;
   readonly fault: LinkFault;
-  /** Wall clock; undefined: until it is healed. */
+  /**
+   * The wall-clock time at which the fault expires, or undefined if it lasts until it is healed.
+   */
   readonly expiresAtEpochMs: number | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * What a running node says about itself: the JSON of a `status` answer, for people and for the
- * commands. Off the hot path. Fields are only ever added; ballots are text, as people read them.
+ * The status that a running node reports, as the JSON of a `status` response. Fields may be added
+ * but never removed. Ballots are formatted as human-readable strings.
  */
 
 import type { Configuration } from '../membership.js';
@@ -8,14 +8,14 @@ import type { LinkFault } from './link-fault.js';
 
 export interface NodeStatus {
   readonly pid: number;
-  /** The process id of the operating system. */
+  /** The operating system's process id, as opposed to the node id `pid`. */
   readonly osPid: number;
   readonly state: 'running';
   readonly role: 'leader' | 'follower';
   readonly phase: 'none' | 'prepare' | 'accept' | 'recover';
-  /** The server that this node follows; null if it knows none. */
+  /** The node that this node follows, or null if it knows of no leader. */
   readonly leader: number | null;
-  /** A leader that is ready and has its accept quorum. */
+  /** True if this node is a leader that is ready and has an accept quorum. */
   readonly isServing: boolean;
   /** The highest ballot that the node has promised to follow. */
   readonly ballot: string;
@@ -26,46 +26,58 @@ export interface NodeStatus {
   readonly compactedIdx: number;
   readonly appliedIdx: number;
   readonly uptimeMs: number;
-  /** Of the program. */
+  /** The version of omnikv that the node runs. */
   readonly version: string;
   readonly links: Readonly<Record<string, LinkStatus>>;
   /**
-   * Digest of the configuration file that the node started with. Another one now means that the
-   * file was edited.
+   * The digest of the configuration file at startup. If the file's digest differs now, it has been
+   * edited since.
    */
   readonly configDigest: string;
-  /** This node's own part in the election. */
+  /** This node's own leader election state. */
   readonly election?: HeartbeatStatus & {
-    /** As a leader: an accept quorum followed it in the last round. */
+    /** True if this node leads and an accept quorum followed it in the last heartbeat round. */
     readonly hasQuorum: boolean;
   };
-  /** The neighbour through which it serves its clients; null if it needs none or has none (X7). */
+  /**
+   * The peer that relays this node's client requests to the leader, or null if no relay is needed
+   * or available (X7).
+   */
   readonly relaysThrough?: number | null;
-  /** Who takes part, as far as this node knows; null if it joins and does not know yet (M7). */
+  /**
+   * The latest configuration known to this node, or null if it is joining and has none yet (M7).
+   */
   readonly configuration?: Configuration | null;
-  /** While it fetches a snapshot: how much of the log that has brought, from 0 to 1; else null. */
+  /** The progress of a snapshot download from 0 to 1, or null if none is in progress. */
   readonly fetched?: number | null;
-  /** It needs a snapshot of this size, and waits for room on its disk (X13). */
+  /** Set while the node waits for enough disk space to fetch a snapshot of this size (X13). */
   readonly noRoomForBytes?: number;
-  /** It loads a snapshot, which ends at `appliedIdx`. Absent in earlier versions. */
+  /**
+   * True while the node loads a snapshot that ends at `appliedIdx`. Older nodes omit this field.
+   */
   readonly isLoading?: boolean;
-  /** What the node found on the disk when it started; null if the storage was new. */
+  /** What the node recovered from disk at startup, or null if its storage was new. */
   readonly recovered: RecoveredStatus | null;
-  /** It is absent while a snapshot loads, and on nodes before protocol version 8. */
+  /** Absent while a snapshot loads, and on nodes before protocol version 8. */
   readonly store?: StoreStatus | undefined;
-  /** The disk is nearly full, and new writes are refused (D19). */
+  /** True if the disk is nearly full, so that new writes are rejected (D19). */
   readonly isDiskFull: boolean;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
-  /** Of the disk that holds the data, as last seen; below the reserve it counts as full. */
+  /**
+   * The last measurement of the data disk. It counts as full when free space is below the reserve.
+   */
   readonly disk?: DiskSpace;
-  /** How late the event loop was in the last minute (R8). */
+  /** The event loop delay during the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
-  /** Fingerprint of a small state at `appliedIdx`. Equal on all nodes that have applied as much, in any version. */
+  /**
+   * A fingerprint of the state at `appliedIdx`, reported only for small states. It is equal on all
+   * nodes with the same applied index, whatever their version.
+   */
   readonly digest?: string;
-  /** Absent in earlier versions. */
+  /** The digests of recent snapshots. Older nodes omit this field. */
   readonly snapshotDigests?: SnapshotDigestsStatus;
-  /** The entries below are in its snapshot; 0: it has none. Absent in earlier versions. */
+  /** The snapshot covers all entries below this index; 0 if there is none. Older nodes omit it. */
   readonly snapshotIdx?: number;
 }
 
@@ -78,7 +90,7 @@ export interface SnapshotDigest {
 export interface SnapshotDigestsStatus {
   readonly format: number;
   readonly made: readonly SnapshotDigest[];
-  /** Of the one that was requested, and is being made or lies ahead. */
+  /** The index of a requested digest that is not finished yet, or null if there is none. */
   readonly comingIdx: number | null;
 }
 
@@ -89,21 +101,23 @@ export interface DiskSpace {
 
 export interface LinkStatus {
   readonly state: 'connected' | 'down';
-  /** What the leader knows of this follower. */
+  /** The follower's accepted index, as known to the leader. */
   readonly acceptedIdx?: number;
-  /** It answered this node's last full heartbeat round: both directions of the link work. */
+  /** True if the peer answered the last complete heartbeat round, so both directions work. */
   readonly isHeard?: boolean;
-  /** What it last answered, with ballots as text; absent if it has not answered yet. */
+  /** The peer's last heartbeat reply. Absent if it has not replied yet. */
   readonly heartbeat?: HeartbeatStatus;
-  /** What this node does to what it sends there. */
+  /** The fault that is injected into the frames that this node sends to the peer. */
   readonly fault?: LinkFault;
 }
 
-/** The election as one node sees it (E3). */
+/** One node's leader election state (E3). */
 export interface HeartbeatStatus {
-  /** Its own ballot, as `c1.n4.p0@2`; n is 0 if it has not tried to lead since its start. */
+  /**
+   * The node's own ballot, such as `c1.n4.p0@2`. n is 0 if it has not tried to lead since startup.
+   */
   readonly ballot: string;
-  /** The ballot that it follows. */
+  /** The ballot that the node follows. */
   readonly leader: string;
   readonly isHappy: boolean;
 }
@@ -111,7 +125,7 @@ export interface HeartbeatStatus {
 export interface RecoveredStatus {
   readonly decidedIdx: number;
   readonly acceptedIdx: number;
-  /** Bytes of a torn last record that were cut (kept in a `.torn` file). */
+  /** The bytes of a torn last record that recovery truncated and saved in a `.torn` file. */
   readonly tornBytes: number;
 }
 
@@ -119,9 +133,9 @@ export interface StoreStatus {
   readonly level: number;
   readonly keyCount: number;
   readonly expiringKeyCount: number;
-  /** The holders and waiters of all locks. */
+  /** The number of holders and waiters of all locks. */
   readonly ticketCount: number;
-  /** The watches and lock waiters that are waiting on this node. */
+  /** The number of watches and lock waiters that are pending on this node. */
   readonly longPollCount: number;
   readonly usedBytes: number;
   readonly quotaBytes: number | null;

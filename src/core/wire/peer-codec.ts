@@ -1,18 +1,19 @@
 /**
- * Messages between nodes as frames. Decoding is total (N10).
+ * Encodes and decodes the protocol messages between nodes. Any input decodes to a message or a
+ * typed error (N10).
  *
  *     message: from | kind | to | configuration id | the fields of the kind
  *     ballot:  configuration id | n | priority | pid
  *     entries: count, then per entry: entry kind (0 normal) | length | bytes
  *
- * `from` comes first so that the link can compare it with the handshake without decoding (N6).
- * Entries are opaque here, and the last field of every message that has them. An AcceptDecide of a
- * thousand entries is one allocation and one pass.
+ * `from` comes first so that the link can compare it with the handshake without decoding the rest
+ * (N6). Entries are opaque here, and are always the last field of a message. Encoding an
+ * AcceptDecide with a thousand entries takes one allocation and one pass.
  *
- * Decoded entries are views, not copies, of one buffer per message. What they keep alive: the log's tail
- * holds entries for minutes, and a view of a shared 64 KiB chunk would hold all of it. So a body
- * that is less than half of its buffer is copied first, once: whatever stays in memory is at most
- * twice the bytes of the message it came with, and entries of one message live and go together.
+ * Decoded entries are views of one buffer per message. The in-memory tail of the log holds entries
+ * for minutes, and a view of a shared 64 KiB chunk would keep the whole chunk alive. A body that is
+ * less than half of its buffer is therefore copied first, so entries retain at most twice the size
+ * of their message.
  */
 
 import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../limits.js';
@@ -38,7 +39,7 @@ import { beginFrame, endFrame, FRAME_KIND, type CheckedTail } from './frame.js';
 type Body = MessageBody<Uint8Array>;
 type Kind = Body['kind'];
 
-/** Numbers are never used twice. An unknown one is a typed error, not a guess (D4, N10). */
+/** Codes are never reused. An unknown code is a decoding error (D4, N10). */
 const kind = oneOf<Kind>(
   {
     prepare: 1,
@@ -62,7 +63,7 @@ const kind = oneOf<Kind>(
   'message kind',
 );
 
-/** Room for stop signs: today there is only the normal entry of the owner. */
+/** The only entry kind. Stop signs are encoded as normal entries, and other values are reserved. */
 const NORMAL_ENTRY = 0;
 
 const ballot: Field<Ballot> = {
@@ -82,7 +83,7 @@ const ballot: Field<Ballot> = {
 
 const slice: Fields<LogSlice<Uint8Array>> = {
   firstIdx: uint,
-  // `encodePeerMessage` writes them, behind all other fields.
+  // `encodePeerMessage` writes the entries itself, after all other fields.
   entries: { write: () => undefined, read: readEntries },
 };
 
@@ -135,17 +136,15 @@ const FIELDS: { readonly [K in Kind]: Fields<Omit<Extract<Body, { kind: K }>, 'k
 
 const BODIES = Object.fromEntries(
   Object.entries(FIELDS).map(([name, fields]) => {
-    // The envelope has it.
+    // The kind is encoded in the envelope, so this field takes no bytes.
     const ofEnvelope = { write: () => undefined, read: () => name };
     return [name, record({ kind: ofEnvelope, ...fields } as Fields<Body>)];
   }),
 ) as Readonly<Record<Kind, Field<Body>>>;
 
-/**
- * Room for the envelope and all fields but entries. Rarely too small, and then the buffer grows.
- */
+/** A size estimate for the envelope and all fields except entries. The buffer grows if needed. */
 const FIELDS_BYTES = 96;
-/** Entry kind and a length of up to 2 MiB. */
+/** The size of an entry's kind and of a length of up to 2 MiB. */
 const ENTRY_OVERHEAD_BYTES = 4;
 /** An entry takes at least a kind and a length. */
 const MIN_ENTRY_BYTES = 2;
@@ -153,8 +152,8 @@ const MIN_ENTRY_BYTES = 2;
 const MIN_TAIL_BYTES = 1_024;
 
 /**
- * The entries that were written last. Followers in step are sent the same array: its bytes are copied
- * for the next one, not written again, and their checksum is made once. For the messages of one turn.
+ * Caches the most recently encoded entries during one event loop turn. Up-to-date followers are all
+ * sent the same array, so it is encoded and checksummed once and then copied for each of them.
  */
 export class WrittenEntries {
   #entries: readonly Uint8Array[] | undefined;
@@ -178,7 +177,7 @@ export class WrittenEntries {
     if (this.#bytes.length >= MIN_TAIL_BYTES) this.#crc = crc32(this.#bytes);
   }
 
-  /** The size of these entries, but at most this much. */
+  /** Estimates the encoded size of `entries`, for allocating the frame. */
   sizeOf(entries: readonly Uint8Array[]): number {
     if (this.#entries === entries) return this.#bytes.length;
     let sizeBytes = 0;
@@ -186,7 +185,10 @@ export class WrittenEntries {
     return sizeBytes;
   }
 
-  /** Of the body that these entries were written to the end of. */
+  /**
+   * Returns the cached size and checksum of `entries`, if they are large enough to be worth
+   * reusing.
+   */
   tailOf(entries: readonly Uint8Array[]): CheckedTail | undefined {
     const sizeBytes = this.#bytes.length;
     if (this.#entries !== entries || sizeBytes < MIN_TAIL_BYTES) return undefined;
@@ -194,7 +196,7 @@ export class WrittenEntries {
   }
 }
 
-/** The whole frame. */
+/** Encodes a message as a complete frame. */
 export function encodePeerMessage(
   message: Message<Uint8Array>,
   written = new WrittenEntries(),
@@ -227,9 +229,10 @@ export function decodePeerMessage(bytes: Uint8Array): Decoded<Message<Uint8Array
   });
 }
 
-/** The node that claims to have sent this body (N6); undefined if not even that can be read. */
+/** Returns the sender that a body names (N6), or undefined if that field is malformed. */
 export function peekPeerSender(body: Uint8Array): Pid | undefined {
-  // Ten bytes hold any number. Without the cut, the rest of the body would count as trailing bytes.
+  // Ten bytes hold any number. The rest of them is skipped because `decodeAll` rejects trailing
+  // bytes.
   const from = decodeAll(body.subarray(0, 10), (reader) => {
     const sender = pid.read(reader);
     reader.skip(reader.remainingBytes);
@@ -240,7 +243,7 @@ export function peekPeerSender(body: Uint8Array): Pid | undefined {
 
 function readEntries(reader: ByteReader): readonly Uint8Array[] {
   const count = reader.uint();
-  // Before the array is allocated: the bytes left must be enough for this many entries.
+  // Check that the remaining bytes can hold this many entries before allocating the array.
   if (count * MIN_ENTRY_BYTES > reader.remainingBytes) {
     throw new DecodeFailure(`${count} entries announced, ${reader.remainingBytes} bytes left`);
   }

@@ -1,14 +1,14 @@
 /**
- * What peers send one another beside the messages of the protocol: requests that a node passes on
- * for its clients, with the answers (X7), and the chunks of snapshots (X9).
+ * Encodes and decodes the peer messages that are not part of OmniPaxos: client requests that a node
+ * relays, their responses (X7), and snapshot chunks (X9).
  *
  *     relayed request: hops left (0 or 1) | a request as a client sends it
- *     relayed reply:   an answer as a server gives it
- *     chunk request:   snapshotIdx | digest | number of the chunk
- *     chunk:           the same | 0 if the sender does not have it, or else 1 | the chunk
+ *     relayed reply:   a response as a server sends it
+ *     chunk request:   snapshotIdx | digest | chunk number
+ *     chunk:           the same fields | 0 if the sender lacks the chunk, otherwise 1 | the chunk
  *
- * The ids are the relaying node's own. The limits are those of a client's frames: only what a
- * client could have asked is relayed.
+ * The relaying node assigns its own request ids. The limits of client frames apply, because only
+ * valid client requests are relayed.
  */
 
 import { MAX_CLIENT_FRAME_BYTES } from '../limits.js';
@@ -37,7 +37,7 @@ export function isRelayFrameKind(kind: number): kind is RelayFrameKind {
   return kind >= FRAME_KIND.relayedRequest && kind <= FRAME_KIND.chunk;
 }
 
-/** Names a chunk of a snapshot that several nodes may have. */
+/** Identifies a chunk of a snapshot, independently of which node stores it. */
 interface ChunkName {
   readonly snapshotIdx: number;
   readonly digest: number;
@@ -48,13 +48,13 @@ export interface ChunkRequest extends ChunkName {
   readonly kind: 'chunkRequest';
 }
 
-/** Undefined `bytes`: the sender does not have this snapshot, or no more. */
+/** `bytes` is undefined if the sender does not have this snapshot, or no longer has it. */
 export interface ChunkMessage extends ChunkName {
   readonly kind: 'chunk';
   readonly bytes: Uint8Array | undefined;
 }
 
-/** 1: the receiver may pass it on to the leader. 0: it must be the leader itself. */
+/** With 1, the receiver may forward the request to the leader. With 0, it must be the leader. */
 export type HopsLeft = 0 | 1;
 
 export type RelayMessage =
@@ -69,7 +69,7 @@ export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage;
 export type ReceivedSideMessage = ReceivedRelay | ChunkRequest | ChunkMessage;
 
 const TYPICAL_BYTES = 112;
-/** The hops, and an id and a deadline that may be longer than the client's own. */
+/** Allows for the hop count, and for an id and a deadline that are longer than the client's own. */
 const MAX_BODY_BYTES = MAX_CLIENT_FRAME_BYTES + 32;
 
 export function encodeRelay(message: SideMessage): Uint8Array {

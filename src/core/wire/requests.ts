@@ -90,8 +90,8 @@ export type RequestTable = { readonly [Kind in RequestKind]: RequestSpec<Request
 const consistency = oneOf<Consistency>({ linearizable: 1, local: 2 }, 'consistency');
 
 /**
- * A bound may be a little longer than a key: the one after the longest key is that key and a zero
- * byte.
+ * A scan bound may be slightly longer than a key, because the successor of the longest key is that
+ * key followed by a zero byte.
  */
 const MAX_BOUND_BYTES = MAX_KEY_BYTES + 4;
 
@@ -361,7 +361,7 @@ export function isForLeader(body: ClientRequestBody): boolean {
   return (body as HasConsistency).consistency === 'linearizable';
 }
 
-/** Every other command is proposed by the nodes themselves, and must not come from a client (O9). */
+/** Rejects internal commands, which only the nodes themselves may propose (O9). */
 function readClientCommand(reader: ByteReader): ClientCommand {
   const command = readCommand(reader);
   if (isClientCommand(command)) return command;

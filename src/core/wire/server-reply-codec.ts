@@ -3,8 +3,8 @@
  *
  *     reply: id | code | fields
  *
- * An answer always fits its frame. A scan that would not is cut short and says `hasMore`, like any
- * scan that ends at a limit. Long messages are shortened.
+ * A response always fits in a frame. A scan result that is too large is truncated and sets
+ * `hasMore`, like any scan that reaches a limit. Long error messages are shortened.
  */
 
 import { isErrorId } from '../errors.js';
@@ -46,7 +46,7 @@ import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
 const MAX_ERROR_ID_BYTES = 64;
 const TYPICAL_REPLY_BYTES = 48;
-/** At most this much comes before the first item of a scan and after the last. */
+/** An upper bound on the bytes of a scan response other than its items. */
 const AROUND_ITEMS_BYTES = 32;
 
 interface ReplyCodec<Body> extends Field<Body> {
@@ -181,7 +181,7 @@ export const REPLIES: ReplyTable = {
 const CODECS_BY_CODE: (ReplyCodec<ServerReplyBody> | undefined)[] = [];
 for (const codec of Object.values(REPLIES)) CODECS_BY_CODE[codec.code] = codec;
 
-/** One answer as a frame of its own. */
+/** Encodes one response as a frame of its own. */
 export function encodeServerReply(reply: ServerReply): Uint8Array {
   const writer = beginFrame(TYPICAL_REPLY_BYTES);
   writeReply(writer, reply);
@@ -200,7 +200,7 @@ export function decodeServerReply(body: Uint8Array): Decoded<ServerReply> {
   return decodeAll(body, readReply);
 }
 
-/** The answers of one frame, in order. */
+/** Decodes the responses of one frame and passes them to `take` in order. */
 export function decodeServerReplies(
   body: Uint8Array,
   take: (reply: ServerReply) => void,

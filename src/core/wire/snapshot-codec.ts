@@ -1,24 +1,28 @@
 /**
- * A snapshot as bytes: a row of chunks, each with its own checksums and decodable alone.
+ * The snapshot format: a sequence of chunks, each of which has its own checksums and can be decoded
+ * independently.
  *
  *     chunk  0 body size u32 | 4 kind u8, zero 3 | 8 snapshotIdx u64 | 16 number u32
- *           20 layout u16, zero 2 | 24 checksum of the body u32 | 28 checksum of what is before u32
+ *           20 layout u16, zero 2 | 24 body checksum u32 | 28 checksum of bytes 0 to 27 u32
  *           32 body, zero-padded to a multiple of 8
- *     body   1 head       `OMNIKVSN` | version | cluster id (16 bytes) | loggedBytes | limits of
- *                         sessions and one-shots | fallenIdx + 1 | row count | first free row + 1
- *                         | optional configuration in force
+ *     body   1 head       `OMNIKVSN` | version | cluster id (16 bytes) | loggedBytes | session
+ *                         limit | one-shot limit | fallenIdx + 1 | row count | first free row + 1
+ *                         | optional current configuration
  *                         version 2 adds: feature level | log time | Unix time | quota or 0
- *            2 sessions   id | nonce | last sequence | last committed index | optional reply, each
- *            3 one-shots  index | nonce | reply, each
- *            4 rows       first row | size of the records | records | for each row with something
- *                         beside its record: row - first row | optional key | optional value
+ *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
+ *            3 one-shots  each: index | nonce | reply
+ *            4 rows       first row | size of the records | records | for each row with data
+ *                         outside its record: row - first row | optional key | optional value
  *            5 end        number of chunks | digest
  *            6 rows with expiries   size of the expiries | an f64 for each row | as kind 4
- *            7 tickets    id | name | limit | TTL | label | optional fence | expiry, each
+ *            7 tickets    each: id | name | limit | TTL | label | optional fence | expiry
  *
- * Nodes with the same log write the same bytes. The digest is the checksum of the checksums of all
- * bodies, in order: two snapshots of one index with the same digest are the same. The layout is
- * that of the records (kv/rows.ts), and a later one gets a new number (D4).
+ * A one-shot is a request with an idempotency key (its nonce), whose reply is kept to detect
+ * retries.
+ *
+ * Nodes with the same log write the same bytes. The digest is the checksum of the body checksums,
+ * in order, so two snapshots with the same index and digest are interchangeable. `layout`
+ * identifies the format of the row records, and any change to that format needs a new number (D4).
  */
 
 import { bytesOfHex, hexOf } from '../bytes.js';
@@ -41,9 +45,12 @@ import { HIGHEST_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
 
-/** The number of the layout of records. */
+/** The version of the row record layout. */
 export const SNAPSHOT_LAYOUT = 1;
-/** Grows whenever the same state gets other chunks: digests of two formats are not compared (D38). */
+/**
+ * Increment this whenever the same state would be encoded as different chunks. Digests of different
+ * formats are never compared (D38).
+ */
 export const DIGEST_FORMAT = 1;
 export const CHUNK_HEADER_BYTES = 32;
 
@@ -78,35 +85,35 @@ const KIND = {
   tickets: 7,
 } as const;
 
-/** What a snapshot says of itself, beside the state. */
+/** The first chunk of a snapshot: the state's header and the snapshot's own metadata. */
 export interface SnapshotHead extends StateHead {
-  /** 32 hex digits. */
+  /** The cluster id as 32 hex digits. */
   readonly clusterId: string;
-  /** The encoded size of all entries that are in it. */
+  /** The total encoded size of the log entries that the snapshot covers. */
   readonly loggedBytes: number;
 }
 
 export interface SnapshotEnd {
   readonly kind: 'end';
-  /** How many chunks there are, this one included. */
+  /** The number of chunks, including this one. */
   readonly chunkCount: number;
   readonly digest: number;
 }
 
 export type SnapshotPart = SnapshotHead | Exclude<StatePart, StateHead> | SnapshotEnd;
 
-/** Where a chunk belongs, and how long it is. */
+/** The position of a chunk in its snapshot, and its size. */
 export interface ChunkHeader {
-  /** Header, body and padding. */
+  /** The size of the header, body and padding together. */
   readonly sizeBytes: number;
   readonly snapshotIdx: number;
-  /** From 0 on. */
+  /** The zero-based position of the chunk in the snapshot. */
   readonly number: number;
   readonly bodyBytes: number;
   readonly bodyCrc: number;
 }
 
-/** Makes the chunks of one snapshot, in order. */
+/** Encodes the chunks of one snapshot, in order. */
 export class SnapshotEncoder {
   readonly #snapshotIdx: number;
   #memory: Uint8Array = new Uint8Array(1_024);
@@ -117,20 +124,20 @@ export class SnapshotEncoder {
     this.#snapshotIdx = snapshotIdx;
   }
 
-  /** The next chunk is written over it. */
+  /** Returns the next chunk. The following call reuses its memory. */
   encode(part: Exclude<SnapshotPart, SnapshotEnd>): Uint8Array {
     const chunk = this.#chunkOf(part);
     this.#digest = nextDigest(this.#digest, readU32(chunk, BODY_CRC_AT));
     return chunk;
   }
 
-  /** The last chunk. */
+  /** Returns the final chunk, which holds the chunk count and the digest. */
   end(): Uint8Array {
     const chunkCount = this.#chunkCount + 1;
     return this.#chunkOf({ kind: 'end', chunkCount, digest: this.#digest });
   }
 
-  /** Of all chunks but the last one. */
+  /** The digest of all chunks encoded so far. The final chunk is not included. */
   get digest(): number {
     return this.#digest;
   }
@@ -159,9 +166,9 @@ export class SnapshotEncoder {
   }
 }
 
-/** Reads the chunks of one snapshot, in order, and holds them to one another. */
+/** Decodes the chunks of one snapshot, and checks their order, index, count and digest. */
 export class SnapshotDecoder {
-  /** Undefined: that of the first chunk. */
+  /** The expected index. If the caller gave none, it is taken from the first chunk. */
   #snapshotIdx: number | undefined;
   #chunkCount = 0;
   #digest = 0;
@@ -193,14 +200,14 @@ export class SnapshotDecoder {
   }
 }
 
-/** The digest of chunks, and one more. */
+/** Extends a digest with the body checksum of one more chunk. */
 export function nextDigest(digest: number, bodyCrc: number): number {
   const bytes = new Uint8Array(4);
   writeU32(bytes, 0, bodyCrc);
   return crc32(bytes, digest);
 }
 
-/** `crc32(chunk, seed)` of a chunk that is intact, without reading its body again. */
+/** Computes `crc32(chunk, seed)` for an intact chunk without reading its body again. */
 export function crc32OfChunk(chunk: Uint8Array, seed: number): number {
   const bodyBytes = readU32(chunk, 0);
   const withHeader = crc32OfRange(chunk, 0, CHUNK_HEADER_BYTES, seed);
@@ -208,7 +215,10 @@ export function crc32OfChunk(chunk: Uint8Array, seed: number): number {
   return crc32OfRange(chunk, CHUNK_HEADER_BYTES + bodyBytes, chunk.length, withBody);
 }
 
-/** The header at `offset`, where at least CHUNK_HEADER_BYTES follow. Undefined if it is damaged. */
+/**
+ * Reads the header at `offset`, or returns undefined if it is corrupt. The caller ensures that at
+ * least CHUNK_HEADER_BYTES are available.
+ */
 export function readChunkHeader(bytes: Uint8Array, offset = 0): ChunkHeader | undefined {
   const headerCrc = crc32OfRange(bytes, offset, offset + HEADER_CRC_AT);
   if (readU32(bytes, offset + HEADER_CRC_AT) !== headerCrc) return undefined;
@@ -222,7 +232,7 @@ export function readChunkHeader(bytes: Uint8Array, offset = 0): ChunkHeader | un
   };
 }
 
-/** Checks the whole chunk, and reads what it holds. Rows are views of it. */
+/** Verifies and decodes a chunk. Decoded rows are views of `chunk`. */
 export function decodeChunk(chunk: Uint8Array): Decoded<SnapshotPart> {
   const refuse = (reason: string): Decoded<SnapshotPart> => ({
     ok: false,
@@ -322,7 +332,7 @@ function readHead(reader: ByteReader): SnapshotHead {
     fallenIdx: reader.uint() - 1,
     rowCount: reader.uint(),
     firstFreeRow: reader.uint() - 1,
-    // Absent in the first snapshots.
+    // Snapshots from older versions end before this field.
     configuration: reader.remainingBytes === 0 ? undefined : optionalConfiguration.read(reader),
     ...(version === COORDINATION_VERSION && { coordination: coordination.read(reader) }),
   };
@@ -390,13 +400,13 @@ function readBeside(reader: ByteReader, firstRow: number): BesideRecord {
   return { row, key, value };
 }
 
-/** The same bytes as `writeValue` makes. */
+/** Writes the same bytes as `writeValue`, for a value that is already encoded. */
 function writeEncodedValue(writer: ByteWriter, { kind, bytes }: EncodedValue): void {
   writer.u8(VALUE_KIND[kind]);
   writer.bytes(bytes);
 }
 
-/** A view of what is read. */
+/** The returned bytes are a view of the reader's source. */
 function readEncodedValue(reader: ByteReader): EncodedValue {
   const kind = reader.u8();
   if (kind !== VALUE_KIND.text && kind !== VALUE_KIND.bytes) {
