@@ -1,7 +1,7 @@
 /**
- * Every error that a caller can meet: a stable id, an exit status, what it means, what to do next.
+ * The registry of errors. Each has a stable id, an exit status, a meaning and a next step.
  *
- * Ids are part of the interface: they are never renamed. `omnikv explain ID` shows an entry.
+ * The ids are a public interface and are never renamed. `omnikv explain ID` prints an entry.
  */
 
 import { EXIT, type ExitStatus } from './exit-status.js';
@@ -11,7 +11,7 @@ export interface ErrorEntry {
   /** The exit status of a command that ends with this error. */
   readonly exit: ExitStatus;
   readonly meaning: string;
-  /** What to do about it at a command line. */
+  /** What a user of the CLI should do next. */
   readonly next: string;
 }
 
@@ -447,15 +447,15 @@ const registry = {
 /** The `code` of an `OmnikvError`. */
 export type ErrorId = keyof typeof registry;
 
-/** All of them. */
+/** All error ids. */
 export const ERROR_IDS = Object.freeze(Object.keys(registry)) as readonly ErrorId[];
 
-/** The long text of an id. */
+/** Returns the exit status, the meaning and the next step for an error id. */
 export function describeError(id: ErrorId): ErrorEntry {
   return registry[id];
 }
 
-/** Whether a text, as from a log, is an id. */
+/** Whether a string, for example from a log, is an error id. */
 export function isErrorId(text: string): text is ErrorId {
   return Object.hasOwn(registry, text);
 }

@@ -1,6 +1,4 @@
-/**
- * What one can type for nodes, links and scenarios: for the tab key.
- */
+/** The names of nodes, links and scenarios that shell completion offers. */
 
 import { linkFaultsOf } from './faults/link-faults.js';
 import { OTHERS } from './faults/resolve-links.js';
@@ -10,19 +8,19 @@ import type { ManagedCluster } from './nodes/managed-cluster.js';
 
 export { SCENARIOS } from './faults/scenario-plan.js';
 
-/** There are as many links as pairs of nodes, and long lists help nobody. */
+/** The number of links grows quadratically, so only the links among the first nodes are offered. */
 const MAX_LINKED_NODES = 5;
 
 export function nodeNames({ pids }: ManagedCluster): readonly string[] {
   return [...pids.map(String), ...NODE_WORDS];
 }
 
-/** `1-3`; behind a `-` whatever may stand there. */
+/** Completes a link such as `1-3`. If `start` contains a `-`, offers every valid right side. */
 export function linkNamesFrom(cluster: ManagedCluster, start: string): readonly string[] {
   const left = start.slice(0, start.indexOf('-') + 1);
   if (left !== '') {
     const named = left.slice(0, -1).split(',');
-    // No node has a link with itself.
+    // A node has no link to itself.
     const right = [...nodeNames(cluster), OTHERS].filter((word) => !named.includes(word));
     return right.map((word) => `${left}${word}`);
   }

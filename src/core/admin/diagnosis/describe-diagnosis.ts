@@ -1,7 +1,4 @@
-/**
- * One sentence that says what is going on in a cluster: every diagnosis and every remark has its
- * words here, and a test goes through all of them.
- */
+/** Turns a diagnosis and its remarks into one sentence about the state of the cluster. */
 
 import { OmnikvError } from '../../errors.js';
 import type { SnapshotStep } from '../status/cluster-overview.js';
@@ -43,7 +40,7 @@ export function describeDiagnosis(diagnosis: Diagnosis): string {
   }
 }
 
-/** For status, for whoever took a node away, and for whoever gets no answer. */
+/** Says that too few nodes run. Shared by `status`, the stop commands and request errors. */
 export function describeTooFew(nodes: {
   readonly running: number;
   readonly of: number;
@@ -121,7 +118,9 @@ function describeSnapshotStep(step: SnapshotStep): string {
   }
 }
 
-/** Why writes are refused, for every command that explains the cluster; undefined if they are not (D19). */
+/**
+ * The error that diagnostic commands report if full disks block writes; otherwise undefined (D19).
+ */
 export function refusedWrites(remarks: readonly Remark[]): OmnikvError | undefined {
   const refused = remarks.find((remark) => remark.kind === 'writesRefused');
   if (refused === undefined) return undefined;
@@ -148,7 +147,7 @@ export function formatDiskSpace(bytes: number): string {
   return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 }
 
-/** "node 2", "nodes 1 and 3", "nodes 1, 3 and 5". */
+/** Formats ids as "node 2", "nodes 1 and 3" or "nodes 1, 3 and 5". */
 export function nodeList(pids: readonly number[]): string {
   if (pids.length === 1) return `node ${pids[0]}`;
   return `nodes ${pids.slice(0, -1).join(', ')} and ${pids.at(-1)}`;

@@ -1,9 +1,9 @@
 /**
- * What is going on in a cluster, as one of few cases. Pure; src/cli has the sentence of each.
+ * Classifies the state of a cluster. This module is pure; describe-diagnosis.ts has the wording.
  *
- * | who leads                     | who reaches a quorum | case                                  |
+ * | leader                        | quorum-connected     | diagnosis                             |
  * |-------------------------------|----------------------|---------------------------------------|
- * | a node that reaches its quorum |                      | leads, with remarks on the others     |
+ * | a node with its quorum        |                      | leads, with remarks on the others     |
  * | (any)                         | no node runs         | stopped                               |
  * | (any)                         | too few nodes run    | tooFewRun                             |
  * | a node, not serving yet       | that node            | takingOver                            |
@@ -30,7 +30,10 @@ export type Diagnosis =
       readonly pid: number;
       readonly n: number | undefined;
       readonly remarks: readonly Remark[];
-      /** How many more nodes may fail, whichever they are; undefined if that is not known yet. */
+      /**
+       * How many more nodes, in any combination, may fail. Undefined if that is not known yet, or
+       * if the cluster has only one node.
+       */
       readonly spare: number | undefined;
     }
   | { readonly kind: 'stopped' }
@@ -57,16 +60,16 @@ export type Diagnosis =
 
 export interface FullDisk {
   readonly pid: number;
-  /** Undefined if the node does not say. */
+  /** Undefined if the node does not report its disk space. */
   readonly space: DiskSpace | undefined;
 }
 
 export type Remark =
   | ({ readonly kind: 'statesDiffer' } & Difference)
-  /** The leader's disk is full, or those of so many that too few are left to accept (D19). */
+  /** The leader's disk is full, or so many disks are full that no write quorum is left (D19). */
   | { readonly kind: 'writesRefused'; readonly disks: readonly FullDisk[] }
   | { readonly kind: 'fullDisks'; readonly disks: readonly FullDisk[] }
-  /** A node that has not noticed that another leads. */
+  /** A former leader that has not noticed the new one. */
   | { readonly kind: 'oldLeader'; readonly pid: number; readonly n: number | undefined }
   | { readonly kind: 'cutOff'; readonly pids: readonly number[] }
   | { readonly kind: 'relayed'; readonly pid: number; readonly through: number }
@@ -81,7 +84,7 @@ export type Remark =
 type AbsentState = Exclude<NodeState, 'running'>;
 
 const ABSENT_STATES: readonly AbsentState[] = ['down', 'paused', 'starting', 'stale'];
-/** Under load a follower is always some entries behind. */
+/** Smaller lags are not reported, because under load a follower is always slightly behind. */
 const LAG_TO_MENTION = 10_000;
 
 export function diagnose(overview: ClusterOverview): Diagnosis {
@@ -110,9 +113,9 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
 function spareOf(overview: ClusterOverview, remarks: readonly Remark[]): number | undefined {
   const most = overview.nodes.length - quorumSize(overview);
   const spare = spareNodes(overview);
-  // Nothing is wrong, and some heartbeats have not come back yet: the next ones will.
+  // With no remarks, a low count only means that some heartbeat replies are still on their way.
   const isSettling = remarks.length === 0 && spare < most;
-  // Of a cluster of one everybody knows.
+  // A single-node cluster obviously tolerates no failure, so the count is omitted.
   return overview.nodes.length === 1 || isSettling ? undefined : spare;
 }
 
@@ -154,7 +157,10 @@ function diskRemarks(overview: ClusterOverview, leader: NodeOverview): Remark[] 
   return [{ kind: areRefused ? 'writesRefused' : 'fullDisks', disks }];
 }
 
-/** A node that follows another than the leader has not heard of the leader either. */
+/**
+ * Whether a follower has no direct contact with the leader. A node that follows a different leader
+ * does not count as hearing this one.
+ */
 function isDeaf(node: NodeOverview, leader: NodeOverview): boolean {
   if (node.relaysThrough !== undefined) return true;
   if (!leader.reaches.includes(node.pid) && !node.reaches.includes(leader.pid)) {
@@ -163,7 +169,7 @@ function isDeaf(node: NodeOverview, leader: NodeOverview): boolean {
   return false;
 }
 
-/** Links that are not fine although every node is. Mentioned only if nothing is worse. */
+/** Remarks on links with injected faults. Cuts are listed only if they have no visible effect. */
 function linkRemarks(overview: ClusterOverview, remarks: readonly Remark[]): Remark[] {
   const faulty = linkNames(overview.links.filter((link) => link.state === 'faulty'));
   const more: Remark[] = faulty.length === 0 ? [] : [{ kind: 'faultyLinks', links: faulty }];
@@ -172,12 +178,14 @@ function linkRemarks(overview: ClusterOverview, remarks: readonly Remark[]): Rem
   return links.length === 0 ? more : [{ kind: 'harmlessCuts', links }, ...more];
 }
 
-/** `1-3` if both directions are cut, `1>3` if one is: as `cut` and `heal` take them. */
+/**
+ * Names the cut links as `cut` and `heal` accept them: `1-3` for both directions, `1>3` for one.
+ */
 export function cutLinks(overview: ClusterOverview): readonly string[] {
   return linkNames(overview.links.filter((link) => link.fault?.isCut === true));
 }
 
-/** Both directions of a link become one name. */
+/** Names links, merging the two directions `1>3` and `3>1` into `1-3`. */
 export function linkNames(links: readonly { from: number; to: number }[]): readonly string[] {
   const has = (from: number, to: number) => links.some((at) => at.from === from && at.to === to);
   return links.flatMap(({ from, to }) => {
@@ -193,7 +201,7 @@ function pidsOf(nodes: readonly NodeOverview[]): readonly number[] {
 /** How many arbitrary nodes may fail, with the links as they are, before no node can lead. */
 function spareNodes(overview: ClusterOverview): number {
   const needed = quorumSize(overview);
-  // A full disk accepts nothing: its node is as good as gone.
+  // A node with a full disk accepts no entries, so it counts as failed.
   const full = overview.nodes.filter((node) => node.isDiskFull).map(({ pid }) => pid);
   const nodes = overview.nodes.filter((node) => node.isAnswering && !node.isDiskFull);
   const canLead = (gone: readonly number[]) =>

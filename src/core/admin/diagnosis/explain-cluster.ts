@@ -42,7 +42,7 @@ function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
   return isYoung && isUnknown;
 }
 
-/** Why the leader leads, and why nothing is decided: both come from one poll, so they agree. */
+/** Why the leader leads and whether the cluster makes progress. Both come from the same poll. */
 export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;

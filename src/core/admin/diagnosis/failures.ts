@@ -1,6 +1,4 @@
-/**
- * The nodes that have died: one line for each cause, and the remedies.
- */
+/** Lists the nodes that have died, grouped by cause, with remedies. */
 
 import type { ManagedCluster, NodeFailure } from '../nodes/managed-cluster.js';
 import { nodesThatAre } from '../nodes/node-contact.js';
@@ -11,7 +9,7 @@ export interface DeadNode {
   readonly failure?: NodeFailure | undefined;
 }
 
-/** Asks no node. */
+/** Uses only what the host knows about the nodes, and sends no requests. */
 export async function findDeadNodes(cluster: ManagedCluster): Promise<readonly DeadNode[]> {
   return await Promise.all(
     (await nodesThatAre(cluster, 'down')).map(async (pid) => {
@@ -34,7 +32,9 @@ export function describeFailures(nodes: readonly DeadNode[]): string[] {
   });
 }
 
-/** Puts what removes the causes before `suggestions`, which already say how to restart the nodes. */
+/**
+ * Puts the remedies for the causes before `suggestions`, which already say how to restart nodes.
+ */
 export function withFailureRemedies(
   nodes: readonly DeadNode[],
   suggestions: readonly string[],

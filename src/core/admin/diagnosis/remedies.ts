@@ -1,32 +1,33 @@
 /**
- * The smallest sets of nodes and links whose return lets some node reach a quorum. Pure, exact.
+ * Computes the smallest sets of actions (recover, resume, heal) that let some node reach a quorum.
+ * The computation is pure and exact.
  *
- * For a given node everything it needs of one peer is independent of the others: the peer itself,
- * and the link to it. So the cheapest peers make the smallest set for that node, and no subsets need
- * be tried; the smallest over all nodes is the answer.
+ * For a given node, the cost of reaching one peer (the peer and the link to it) is independent of
+ * the other peers. Its smallest set therefore consists of its cheapest peers, and no search over
+ * subsets is needed. The result is the minimum over all nodes.
  */
 
 import { quorumSize, type ClusterOverview, type NodeOverview } from '../status/cluster-overview.js';
 
 export type Remedy =
   | { readonly kind: 'recover' | 'resume'; readonly pid: number }
-  /** Both directions. `a` is the lower pid. */
+  /** Heals both directions of a link. `a` is the lower pid. */
   | { readonly kind: 'heal'; readonly a: number; readonly b: number };
 
 export interface RemedySet {
   readonly remedies: readonly Remedy[];
-  /** The node that then reaches a quorum. */
+  /** The node that reaches a quorum once the remedies are applied. */
   readonly pid: number;
   readonly reached: number;
 }
 
 export interface SmallestRemedies {
   readonly sets: readonly RemedySet[];
-  /** More sets of the same size than are listed. */
+  /** True if the list was truncated: more sets of the same size exist. */
   readonly isCut: boolean;
 }
 
-/** Empty if some node reaches a quorum, or nothing that is known would help. */
+/** Returns no sets if some node already reaches a quorum, or if no known action would help. */
 export function smallestRemedies(overview: ClusterOverview, maxSets: number): SmallestRemedies {
   const options = overview.nodes.flatMap((node) => {
     const option = optionOf(overview, node);
@@ -52,7 +53,7 @@ interface Option {
   readonly size: number;
   readonly reached: number;
   readonly own: readonly Remedy[];
-  /** What each peer that may count needs, cheapest first. */
+  /** The actions needed to reach each usable peer, cheapest peer first. */
   readonly peers: readonly (readonly Remedy[])[];
   readonly peersNeeded: number;
 }
@@ -76,7 +77,7 @@ function optionOf(overview: ClusterOverview, node: NodeOverview): Option | undef
   return { pid: node.pid, size, reached, own, peers, peersNeeded };
 }
 
-/** Undefined: there is no command that brings it back. */
+/** Returns the actions that make the node run, or undefined if no command can. */
 function remediesOfNode({ pid, state, hasData }: NodeOverview): readonly Remedy[] | undefined {
   switch (state) {
     case 'running':
@@ -103,14 +104,15 @@ function remediesOfPeer(
     return (from === node.pid && to === peer.pid) || (from === peer.pid && to === node.pid);
   });
   const [a, b] = [Math.min(node.pid, peer.pid), Math.max(node.pid, peer.pid)];
-  // A fault other than a cut is to blame only if both nodes run and no heartbeat comes through.
+  // A fault other than a cut is blamed only if both nodes run and still no heartbeat gets through.
   const isFaulty = between.some(({ fault, areEndsUp }) => fault && (fault.isCut || areEndsUp));
   if (isFaulty) return [...own, { kind: 'heal', a, b }];
-  // Nothing is set: a node that comes back connects, and two that run should have long done so.
+  // No fault is injected. A node that comes back will connect, but if both nodes are running and
+  // still not connected, no known action helps.
   return between.some(({ areEndsUp }) => areEndsUp) ? undefined : own;
 }
 
-/** Every choice of as many peers as are needed whose cost is the smallest. */
+/** Yields the actions for every cheapest choice of `peersNeeded` peers. */
 function* setsOf({ own, peers, peersNeeded }: Option): Generator<Remedy[]> {
   const limit = peers[peersNeeded - 1]?.length ?? 0;
   const cheaper = peers.filter((remedies) => remedies.length < limit);
@@ -136,7 +138,7 @@ function keyOf(remedy: Remedy): string {
   return remedy.kind === 'heal' ? `heal ${remedy.a}-${remedy.b}` : `${remedy.kind} ${remedy.pid}`;
 }
 
-/** Nodes before links, as they are best typed. */
+/** Sorts node actions before link actions, the order in which the user should run them. */
 function byKind(a: Remedy, b: Remedy): number {
   return Number(a.kind === 'heal') - Number(b.kind === 'heal');
 }

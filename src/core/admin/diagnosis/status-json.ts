@@ -1,6 +1,4 @@
-/**
- * A cluster's state in one sentence and as JSON: what `status` says, for whatever shows it.
- */
+/** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
 import type { DirectedFault } from '../../wire/link-fault.js';
 import { overviewOf } from '../status/cluster-overview.js';
@@ -10,7 +8,7 @@ import { diagnose } from './diagnosis.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** What is going on, as `top` says it, too. */
+/** The one-sentence diagnosis that `status` and `top` show. */
 export function sentenceOn(status: ClusterStatus): string {
   return describeDiagnosis(diagnose(overviewOf(status)));
 }
@@ -31,7 +29,7 @@ export function statusToJson(status: ClusterStatus): Json {
 
 type Links = Readonly<Record<string, { readonly state: string }>>;
 
-/** The kernel keeps the connections of a paused node open; nobody hears it all the same. */
+/** Reports a link to a paused node as `paused`: the kernel keeps it connected, but it is silent. */
 function linksOf(node: NodeView, cluster: ClusterStatus): Links {
   const paused = cluster.nodes.filter(({ state }) => state === 'paused');
   const silent = paused.map(({ pid }) => String(pid));
@@ -46,7 +44,9 @@ function highestDecided(status: ClusterStatus): number {
   return Math.max(0, ...status.nodes.map((node) => node.status?.decidedIdx ?? 0));
 }
 
-/** Every field is always there: null if the node does not say. */
+/**
+ * Every field is always present. A value that the node did not report is null, or false for flags.
+ */
 function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
   const { status } = node;
   return {
@@ -94,7 +94,7 @@ function snapshotsOf({ status }: NodeView) {
   };
 }
 
-/** Every field is always there: null if there is no bound. */
+/** Every field is always present. A missing rate limit or expiry is null. */
 export function faultToJson({ from, to, fault, expiresAtEpochMs }: DirectedFault): Json {
   return {
     from,

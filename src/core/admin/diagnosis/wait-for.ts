@@ -1,7 +1,6 @@
 /**
- * Waits until the cluster is as it should be.
- *
- * Looks again and again and changes nothing. What is missing at the deadline is named.
+ * Polls the cluster until a condition holds, without changing anything. On timeout, the error says
+ * what is still missing.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -16,9 +15,9 @@ import type { ManagedCluster, NodeAnswer } from '../nodes/managed-cluster.js';
 
 export type WaitCondition =
   | { readonly kind: 'leader' }
-  /** As many nodes answer as a quorum needs. */
+  /** Enough nodes for a quorum respond. */
   | { readonly kind: 'quorum' }
-  /** Every node answers and has decided what the leader had when it was asked. */
+  /** Every member responds and has decided as much as the leader had in the same poll. */
   | { readonly kind: 'synced' }
   | { readonly kind: 'decided'; readonly idx: number }
   | { readonly kind: 'node'; readonly pid: number; readonly state: 'up' | 'down' };
@@ -46,7 +45,7 @@ export function parseWaitCondition(text: string, pids: readonly number[]): WaitC
 export interface WaitForOptions {
   readonly condition: WaitCondition;
   readonly timeoutMs: number;
-  /** Ends it as the deadline would. */
+  /** Aborting has the same effect as reaching the timeout. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -65,7 +64,10 @@ export async function waitFor(cluster: ManagedCluster, options: WaitForOptions):
   });
 }
 
-/** A leader notices only at the end of a heartbeat round; what cut it off shows at once. */
+/**
+ * Reports a leader that has lost its quorum. The leader itself notices only at the end of a
+ * heartbeat round, but the diagnosis sees the cut link or stopped node immediately.
+ */
 async function whoLostQuorum(
   cluster: ManagedCluster,
   { kind }: WaitCondition,
@@ -76,13 +78,13 @@ async function whoLostQuorum(
   return diagnosis.kind === 'leads' ? undefined : 'no node leads with a quorum';
 }
 
-/** Undefined: nothing is. */
+/** Returns why the condition does not hold yet, or undefined if it holds. */
 function whatIsMissing(
   condition: WaitCondition,
   all: readonly NodeAnswer[],
   membership: Membership,
 ): string | undefined {
-  // Whoever joins or was removed holds up nobody, unless it is named.
+  // Joining and removed nodes are ignored, unless the condition names one of them.
   const answers = all.filter(({ pid }) => membership.members.includes(pid));
   const quorumSize = quorumSizeOf(membership);
   const answering = answers.filter((answer) => answer.status !== undefined);

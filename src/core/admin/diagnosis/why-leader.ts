@@ -1,6 +1,6 @@
 /**
- * Which heartbeats make the leader the leader, and what keeps the others from taking over (E3); or
- * what keeps every node from leading. Pure.
+ * Explains why the leader leads and why no other node takes over (E3), or why no node can lead.
+ * This module is pure.
  */
 
 import { formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
@@ -15,7 +15,7 @@ import {
 import type { NodeState } from '../nodes/managed-cluster.js';
 import { linkNames } from './diagnosis.js';
 
-/** As `why --json` shows it. */
+/** A ballot in the form that `why --json` prints. */
 interface ShownBallot {
   readonly order: readonly number[];
   readonly n: number;
@@ -23,15 +23,15 @@ interface ShownBallot {
   readonly text: string;
 }
 
-/** What a node is to the one that leads, or to one that would like to. */
+/** How a peer responds to the heartbeats of the leader, or of a would-be leader. */
 export type Answer =
   | { readonly kind: 'follows' }
-  /** It answers, and follows another ballot. */
+  /** The peer responds, but follows a different ballot. */
   | { readonly kind: 'followsOther'; readonly ballot: ShownBallot }
   | { readonly kind: 'answers' }
   | { readonly kind: 'notRunning'; readonly state: NodeState }
   | { readonly kind: 'cut'; readonly links: readonly string[] }
-  /** There is no connection, or it does not answer (yet). */
+  /** There is no connection, or the peer has not responded yet. */
   | { readonly kind: 'silent' };
 
 export interface PeerAnswer {
@@ -39,13 +39,13 @@ export interface PeerAnswer {
   readonly answer: Answer;
 }
 
-/** Why a node that runs does not take over. */
+/** Why a running node does not take over the leadership. */
 export type Restraint =
   | { readonly kind: 'hearsLeader' }
-  /** The chained cut: a neighbour that it hears is happy with the leader. */
+  /** The chained scenario: a neighbor that this node hears is satisfied with the leader. */
   | { readonly kind: 'hearsHappy'; readonly through: readonly number[] }
   | { readonly kind: 'noQuorum'; readonly reached: number }
-  /** It may do so in the next rounds. */
+  /** Nothing prevents a takeover, which may happen in the next heartbeat rounds. */
   | { readonly kind: 'none' };
 
 export interface LeaderExplanation {
@@ -53,7 +53,7 @@ export interface LeaderExplanation {
   readonly pid: number;
   readonly ballot: ShownBallot | undefined;
   readonly peers: readonly PeerAnswer[];
-  /** Of all nodes those that follow it, itself included. */
+  /** The number of nodes that follow the leader, including the leader. */
   readonly followCount: number;
   readonly needed: number;
   readonly hasQuorum: boolean;
@@ -66,7 +66,7 @@ export interface NoLeaderExplanation {
   readonly nodes: readonly {
     readonly pid: number;
     readonly state: NodeState;
-    /** Itself included. */
+    /** The number of nodes that this node reaches, including itself. */
     readonly reached: number;
     readonly peers: readonly PeerAnswer[];
     readonly isCandidate: boolean;
@@ -107,7 +107,7 @@ function explainNone(overview: ClusterOverview): NoLeaderExplanation {
   };
 }
 
-/** What every other node is to this one. */
+/** Returns how each of the other members responds to `node`. */
 export function peersOf(overview: ClusterOverview, node: NodeOverview): readonly PeerAnswer[] {
   return overview.nodes
     .filter(({ pid }) => pid !== node.pid)

@@ -1,8 +1,9 @@
 /**
- * Whether a cluster can make progress; if not, what is missing and what would bring it back. Pure.
+ * Explains whether a cluster can make progress and, if not, what is missing and what would fix it.
+ * This module is pure.
  *
- * Not stuck is also a cluster in which a node reaches a quorum and has yet to take over: nobody
- * needs to do anything.
+ * A cluster is not stuck if some node reaches a quorum and just has not taken over yet, because the
+ * user does not need to act.
  */
 
 import {
@@ -21,12 +22,12 @@ export type StuckExplanation =
   | {
       readonly kind: 'moves';
       readonly leader: number;
-      /** Running nodes that can neither hear the leader nor relay: their own clients wait. */
+      /** Running nodes that can neither hear the leader nor relay to it, so their clients wait. */
       readonly stranded: readonly number[];
-      /** Disks that are nearly full, and whether that leaves reads only (D19). */
+      /** The disks that are nearly full, and whether writes are rejected as a result (D19). */
       readonly disks: DiskRemark | undefined;
       readonly snapshotSteps: readonly SnapshotStep[];
-      /** They have no vote yet. */
+      /** Nodes that are joining and cannot vote yet. */
       readonly joining: readonly number[];
     }
   | {
@@ -39,12 +40,12 @@ export type StuckExplanation =
       readonly needed: number;
       readonly nodeCount: number;
       readonly down: readonly number[];
-      /** Of the ones that are down: nothing brings them back. */
+      /** Nodes whose data is missing, so that `recover` cannot bring them back. */
       readonly withoutData: readonly number[];
       readonly paused: readonly number[];
       readonly joining: readonly number[];
       readonly cutLinks: readonly string[];
-      /** Running nodes, each with what it reaches and why not more. */
+      /** For each running node, how many nodes it reaches and why it misses the others. */
       readonly nodes: readonly {
         readonly pid: number;
         readonly reached: number;

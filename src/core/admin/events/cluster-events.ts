@@ -1,8 +1,9 @@
 /**
- * What happened between two pictures of a cluster: leaders, nodes, links, relays. Pure.
+ * Derives events (leaders, nodes, links, relays) by comparing two overviews of a cluster. This
+ * module is pure.
  *
- * Ballots tell of a change of leader that no overview shows. The old leader's state in both pictures
- * says why it lost the lead. If neither shows a reason, none is made up.
+ * Ballots reveal a leader change that happened entirely between the overviews. The reason for a
+ * change comes from the old leader's state in both overviews, and is never guessed.
  */
 
 import type { Ballot } from '../../omnipaxos/model/ballot.js';
@@ -29,7 +30,7 @@ export type LeaderChangeReason =
       readonly of: number;
       readonly needed: number;
     }
-  /** It still reaches a quorum: handed over, restarted in between, or its disk was slow (P5). */
+  /** The old leader still reaches a quorum: it handed over, restarted, or had a slow disk (P5). */
   | { readonly kind: 'gaveWay'; readonly pid: number }
   /** The same node leads in a higher ballot. */
   | { readonly kind: 'anew' };
@@ -52,7 +53,7 @@ export type ClusterEvent =
   | { readonly kind: 'diskFull' | 'diskRoom'; readonly pid: number }
   | { readonly kind: 'membersChanged'; readonly members: readonly number[] }
   | { readonly kind: 'linksCut' | 'linksHealed'; readonly links: readonly string[] }
-  /** `fault` undefined: it is as it should be again. */
+  /** `fault` is undefined if the links work normally again. */
   | {
       readonly kind: 'linkFault';
       readonly links: readonly string[];
@@ -60,7 +61,10 @@ export type ClusterEvent =
     }
   | { readonly kind: 'linksLost' | 'linksBack'; readonly links: readonly string[] }
   | { readonly kind: 'relay'; readonly pid: number; readonly through: number | undefined }
-  /** Nobody could write for so long; at most so long if only the looks tell, and no log. */
+  /**
+   * Writes were unavailable for `gapMs`. With `isAtMost`, this is an upper bound derived from polls
+   * rather than a time taken from the logs.
+   */
   | { readonly kind: 'writesBack'; readonly gapMs: number; readonly isAtMost: boolean };
 
 /** Causes come before effects: nodes and links, then leaders, then relays. */
@@ -97,7 +101,7 @@ function diskEvents(before: ClusterOverview, after: ClusterOverview): ClusterEve
   });
 }
 
-/** Faults of a node that is not asked (down, paused) are unknown, and neither set nor healed. */
+/** The faults of a node that did not respond are unknown, so its links produce no events. */
 function linkEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
   const pairs = after.links.flatMap((link) => {
     const old = before.links.find(({ from, to }) => from === link.from && to === link.to);
@@ -125,7 +129,7 @@ function linkEvents(before: ClusterOverview, after: ClusterOverview): ClusterEve
   return events;
 }
 
-/** Links that got the same fault are one event. */
+/** Groups the links that received the same fault into one event. */
 function faultEvents(
   pairs: readonly { readonly old: LinkOverview; readonly link: LinkOverview }[],
 ): ClusterEvent[] {
@@ -188,14 +192,14 @@ function relayEvents(before: ClusterOverview, after: ClusterOverview): ClusterEv
   });
 }
 
-/** Decided entries a second over the samples, oldest first; undefined for fewer than two. */
+/** Decided entries per second over the samples (oldest first); undefined for fewer than two. */
 export function decidedPerSecond(
   samples: readonly { readonly atMs: number; readonly decidedIdx: number }[],
 ): number | undefined {
   const first = samples[0];
   const last = samples.at(-1);
   if (first === undefined || last === undefined || last.atMs <= first.atMs) return undefined;
-  // The node that knew most may have stopped answering: nothing was undone.
+  // The index can appear to drop if the most advanced node stops responding.
   const entries = Math.max(last.decidedIdx - first.decidedIdx, 0);
   return (entries * 1_000) / (last.atMs - first.atMs);
 }

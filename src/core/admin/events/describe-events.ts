@@ -1,6 +1,4 @@
-/**
- * Events of a cluster in words, one line each, and as JSON.
- */
+/** Formats cluster events as single lines of text and as JSON. */
 
 import { formatDuration } from '../../text.js';
 import type { ClusterEvent, LeaderChangeReason } from './cluster-events.js';
@@ -62,7 +60,7 @@ export function describeEvent(event: ClusterEvent): string {
   }
 }
 
-/** What is true of the old leader; undefined if there is nothing to say. */
+/** Returns a phrase about the old leader, such as "is down", or undefined if there is no reason. */
 function describeReason(reason: LeaderChangeReason): string | undefined {
   switch (reason.kind) {
     case 'first':
@@ -84,7 +82,7 @@ function describeState({ pid, from, to }: ClusterEvent & { readonly kind: 'nodeS
   return from === 'paused' ? `node ${pid} resumed` : `node ${pid} is back`;
 }
 
-/** What the nodes have logged. */
+/** Describes an event that was reconstructed from the nodes' logs. */
 export function describePastEvent(event: PastEvent): string {
   switch (event.kind) {
     case 'started':

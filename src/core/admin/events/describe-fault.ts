@@ -1,9 +1,7 @@
-/** What is wrong with a link, in a few words. */
-
 import { formatByteRate, formatDuration, formatPercent } from '../../text.js';
 import type { LinkFault } from '../../wire/link-fault.js';
 
-/** `cut`, `cut, delay 50 ms`; `whole` if nothing is wrong. */
+/** Describes a link fault briefly, such as `cut` or `cut, delay 50 ms`. */
 export function faultWords(fault: LinkFault): string {
   const parts: string[] = [];
   if (fault.isCut) parts.push('cut');

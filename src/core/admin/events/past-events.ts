@@ -1,9 +1,9 @@
 /**
- * What happened in a cluster before anybody looked, read from what its nodes have logged. Pure.
+ * Reconstructs the past events of a cluster from the logs of its nodes. This module is pure.
  *
- * A node that is killed logs nothing: the others do, as they lose its connection. A node that is paused
- * keeps its connections, and tells of it when it goes on. How long nobody could write is said only if the
- * logs show when the leader was lost.
+ * A killed node logs nothing, so its crash is inferred from its peers losing the connection. A
+ * paused node keeps its connections, and logs the pause when it resumes. The length of a write
+ * outage is reported only if the logs show when the leader was lost.
  */
 
 import { parseBallot } from '../../omnipaxos/model/ballot.js';
@@ -12,11 +12,11 @@ import type { LinkFault } from '../../wire/link-fault.js';
 /** A line of a node's log. */
 export interface LoggedLine {
   readonly pid: number;
-  /** Undefined if it is no JSON object. */
+  /** Undefined if the line is not a JSON object. */
   readonly fields: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** What the logs told at that moment. */
+/** The events found in the logs at the time `nowEpochMs`. */
 export interface Past {
   readonly nowEpochMs: number;
   /** Oldest first. */
@@ -35,7 +35,7 @@ export type PastEvent = { readonly atEpochMs: number } & (
       readonly n: number | undefined;
       readonly before: number | undefined;
       readonly wasPaused: boolean;
-      /** How long nobody could write. */
+      /** How long writes were unavailable before this leader took over. */
       readonly gapMs: number | undefined;
     }
 );
@@ -50,9 +50,9 @@ interface Direction {
   readonly to: number;
 }
 
-/** What is wrong with a direction. */
+/** The injected fault on one direction of a link. */
 interface Fault extends Direction {
-  /** When it heals by itself. */
+  /** When the fault expires. */
   readonly endsAtEpochMs: number;
   readonly change: LinkChange;
 }
@@ -64,16 +64,18 @@ interface Entry {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Nodes log one command, or one failure, at slightly different times. */
+/** Log lines this close together are merged, because nodes log one event at different times. */
 const TOGETHER_MS = 1_000;
-/** A leader notices that it lost its quorum when heartbeats stay away. */
+/** A leader notices a lost quorum within this time, from missing heartbeat replies. */
 const NOTICED_WITHIN_MS = 2_000;
-/** Both ends of a connection that was closed log it. */
+/** If both ends log a closed connection within this time, neither of them has crashed. */
 const BOTH_ENDS_MS = 100;
-/** What takes a quorum away. */
+/** The kinds of events that can cost a leader its quorum. */
 const CAUSES: ReadonlySet<string> = new Set(['linksCut', 'crashed', 'stopped', 'paused']);
 
-/** Oldest first. `lines` are of all nodes, each node's in the order of its log. */
+/**
+ * Returns the events, oldest first. `lines` has the lines of all nodes, each node's in log order.
+ */
 export function pastEventsOf(
   lines: readonly LoggedLine[],
   nowEpochMs: number,
@@ -96,18 +98,19 @@ class PastReader {
   readonly #entries: readonly Entry[];
   readonly #events: PastEvent[] = [];
   readonly #up = new Set<number>();
-  /** By `1>2`. */
+  /** Keyed by direction, such as `1>2`. */
   readonly #faults = new Map<string, Fault>();
-  /** The last one of each node. */
+  /** The latest pause of each node. */
   readonly #pauses = new Map<number, { readonly fromMs: number; readonly toMs: number }>();
   #leader: number | undefined;
   #configurationId = 0;
-  /** Since when nobody can write. */
+  /** When the current write outage began; undefined if there is none. */
   #lostAtMs: number | undefined;
 
   constructor(entries: readonly Entry[]) {
     this.#entries = entries;
-    // Only the end of a log is read: who does not begin with a start was up already.
+    // Only the tail of each log is read, so a node was already up unless its first line shows
+    // otherwise.
     for (const pid of new Set(entries.map((entry) => entry.pid))) {
       const first = entries.find((entry) => entry.pid === pid);
       if (first?.event !== 'starting' && first?.event !== 'stopped') this.#up.add(pid);
@@ -179,7 +182,9 @@ class PastReader {
     return this.#events.sort((a, b) => a.atEpochMs - b.atEpochMs);
   }
 
-  /** Each node logs it when it hears of it: the first one counts. */
+  /**
+   * Every node logs a new configuration when it learns of it. Only the first line becomes an event.
+   */
   #configuration({ atEpochMs, fields }: Entry): void {
     const configurationId = Number(fields.configurationId);
     if (configurationId <= this.#configurationId) return;
@@ -194,7 +199,10 @@ class PastReader {
     return gapMs;
   }
 
-  /** Since when a node stands still, or did until a moment ago: what it missed shows a little later. */
+  /**
+   * Returns when the node's pause began, if it is still paused or has only just resumed. The
+   * effects of a pause appear in the logs slightly after it ends.
+   */
   #pausedAtMs(pid: number | undefined, atEpochMs: number): number | undefined {
     const pause = pid === undefined ? undefined : this.#pauses.get(pid);
     return pause && atEpochMs - pause.toMs < TOGETHER_MS ? pause.fromMs : undefined;
@@ -211,7 +219,9 @@ class PastReader {
     }
   }
 
-  /** Of a node that has crashed: the next thing it logs, if any, is that it starts. */
+  /**
+   * Treats a lost connection as a crash of `pid` if that node's next log line, if any, is a start.
+   */
   #peerDown({ pid: witness, atEpochMs }: Entry, index: number, pid: number): void {
     if (!this.#up.has(pid)) return;
     const next = this.#entries.slice(index + 1).find((entry) => entry.pid === pid);
@@ -226,15 +236,15 @@ class PastReader {
     if (pid === this.#leader) this.#lostAtMs ??= atEpochMs;
   }
 
-  /** Each node tells of the directions in which it sends. */
+  /** Each node logs the faults of its outgoing directions only. */
   #linkFaults({ pid, atEpochMs, event, fields }: Entry): void {
-    // An earlier version did not say which faults are cuts.
+    // Older versions do not log which faults are cuts.
     if (typeof fields.cutForMs !== 'object') return;
     const now = new Map(faultsIn(fields, atEpochMs).map((fault) => [nameOf(fault), fault]));
     const before = [...this.#faults].filter(([, { from }]) => from === pid);
     for (const [name] of before) this.#faults.delete(name);
     for (const [name, fault] of now) this.#faults.set(name, fault);
-    // What a node finds when it starts is not new.
+    // Faults that a node finds at startup are not new events.
     if (event === 'link-faults-found') return;
     const known = new Map(before);
     for (const [name, fault] of known) {
@@ -266,7 +276,7 @@ class PastReader {
   }
 
   #quorumLost({ pid, atEpochMs }: Entry, index: number): void {
-    // While a cluster stops, its leader is the last to know.
+    // Ignore a quorum that the leader loses only because the whole cluster is stopping.
     const isStopping = this.#entries.slice(index).some((entry) => {
       const isOwn = entry.pid === pid && entry.event === 'stopping';
       return isOwn && entry.atEpochMs - atEpochMs < NOTICED_WITHIN_MS;
@@ -278,7 +288,7 @@ class PastReader {
     this.#events.push({ kind: 'quorumLost', pid, atEpochMs });
   }
 
-  /** Where the event is that this change belongs to; -1 if there is none. */
+  /** Returns the index of a recent event that this change should be merged into, or -1. */
   #recent(change: LinkChange | { readonly kind: NodeChange }, atEpochMs: number): number {
     return this.#events.findLastIndex((event) => {
       if (atEpochMs - event.atEpochMs >= TOGETHER_MS) return false;

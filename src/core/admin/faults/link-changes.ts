@@ -1,11 +1,11 @@
 /**
- * What a command makes of the faults that stand in `run/links.json`.
+ * Pure functions that apply a command to the faults in `run/links.json`.
  *
- * Pure. A direction has one fault with one time of expiry, that of the last command:
+ * Each direction of a link has one fault and one expiry time, which the latest command sets:
  *
- *     cut     isCut is set, all other fields stay
- *     shape   all other fields are replaced, isCut stays; so does its end, if the command names none
- *     heal    the fault is gone
+ *     cut     sets isCut and keeps all other fields
+ *     shape   replaces all fields but isCut; a cut keeps its expiry unless the command gives one
+ *     heal    removes the fault
  */
 
 import type { LinkReset, LinksFile } from '../../config/links-file.js';
@@ -20,7 +20,7 @@ export type LinkChange =
 export interface NewFaults {
   readonly links: readonly DirectedLink[];
   readonly change: LinkChange;
-  /** Wall clock; undefined: until it is healed. */
+  /** A wall-clock time. If undefined, the fault lasts until it is healed. */
   readonly expiresAtEpochMs: number | undefined;
 }
 
@@ -53,7 +53,9 @@ function changed(fault: LinkFault, change: LinkChange): LinkFault {
   }
 }
 
-/** `links` undefined: all are healed. Counters of resets stay: they only ever rise. */
+/**
+ * Heals `links`, or all links if undefined. The reset counters stay, since they must never drop.
+ */
 export function withoutFaults(
   file: LinksFile,
   links: readonly DirectedLink[] | undefined,
@@ -64,7 +66,7 @@ export function withoutFaults(
   return { ...file, faults };
 }
 
-/** Each direction counts one reset more: its node closes the connection. */
+/** Increments the reset counter of each direction, which makes the sender close the connection. */
 export function withResets(file: LinksFile, links: readonly DirectedLink[]): LinksFile {
   const resets = new Map(file.resets.map((reset) => [linkKey(reset), reset]));
   for (const { from, to } of links) {
@@ -74,7 +76,7 @@ export function withResets(file: LinksFile, links: readonly DirectedLink[]): Lin
   return { ...file, resets: inOrder<LinkReset>([...resets.values()]) };
 }
 
-/** The faults of these directions. */
+/** Returns the faults of the given directions. */
 export function faultsOf(
   file: LinksFile,
   links: readonly DirectedLink[],

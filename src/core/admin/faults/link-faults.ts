@@ -1,8 +1,8 @@
 /**
- * Breaks links between nodes and heals them: changes `run/links.json`, then tells the nodes.
+ * Injects and heals link faults by updating `run/links.json` and then notifying the nodes.
  *
- * The file is what counts, written before any node hears of it: a node that does not answer reads it
- * when it starts or goes on, and a command that is killed leaves the old faults or the new ones.
+ * The file is the source of truth and is written first. A node that misses the notification reads
+ * it when it starts or resumes, and a killed command leaves either the old or the new faults.
  */
 
 import type { Client } from '../../client/index.js';
@@ -24,11 +24,11 @@ import type { LinksFile } from '../../config/links-file.js';
 export interface BreakLinksOptions {
   readonly links: readonly DirectedLink[];
   readonly change: LinkChange;
-  /** Undefined: until they are healed. */
+  /** If undefined, the faults last until they are healed. */
   readonly durationMs?: number | undefined;
-  /** Closes the connections as well, so that the nodes notice. */
+  /** Also closes the connections, so that the nodes notice immediately. */
   readonly isReset?: boolean | undefined;
-  /** What was wrong before: heals it first. Default: it stays. */
+  /** Whether all existing faults are healed first. Default: `kept`. */
   readonly before?: 'healed' | 'kept' | undefined;
   readonly onStep?: OnStep | undefined;
 }
@@ -39,23 +39,23 @@ export interface HealLinksOptions {
   readonly onStep?: OnStep | undefined;
 }
 
-/** A node that is there and did not take the change up. */
+/** A live node that did not confirm the change. */
 export interface UnreachedNode {
   readonly pid: number;
   readonly problem: string;
 }
 
 export interface LinksReport {
-  /** The directions that were broken, as they are now, or healed, as they were. */
+  /** The faults that were injected, or the faults that were healed. */
   readonly changed: readonly DirectedFault[];
-  /** Everything that is wrong now. */
+  /** All faults that are in effect after the change. */
   readonly faults: readonly DirectedFault[];
   readonly unreached: readonly UnreachedNode[];
 }
 
 const RELOAD_TIMEOUT_MS = 1_000;
 
-/** What is wrong with the links now, also while no node runs. */
+/** Returns the faults in effect. This works even if no node is running. */
 export function linkFaultsOf(cluster: ManagedCluster): readonly DirectedFault[] {
   return withoutExpired(cluster.readLinks(), epochMs()).faults;
 }
@@ -76,8 +76,8 @@ export async function breakLinks(
 }
 
 /**
- * Idempotent (U7). The nodes are told even if the file had no fault: one of them may have missed a
- * change.
+ * Healing is idempotent (U7). The nodes are notified even if the file had no fault, because one of
+ * them may have missed an earlier change.
  */
 export async function healLinks(
   cluster: ManagedCluster,

@@ -1,21 +1,21 @@
 /**
- * The words for links: `1-3`, `1>3`, `leader>followers`, `2-others`, and `1,2/3` for groups.
+ * The syntax for links: `1-3`, `1>3`, `leader>followers`, `2-others`, and `1,2/3` for groups.
  *
- * Pure. resolve-links.ts finds out which nodes a word like `leader` means.
+ * This module is pure. resolve-links.ts resolves selectors such as `leader` to nodes.
  */
 
 import { OmnikvError } from '../../errors.js';
 
-/** What `from` sends to `to`. */
+/** One direction of a link: the messages that `from` sends to `to`. */
 export interface DirectedLink {
   readonly from: number;
   readonly to: number;
 }
 
 export interface LinkSpec {
-  /** As typed. */
+  /** The text that the user typed. */
   readonly text: string;
-  /** Node selectors, lists allowed. */
+  /** Each side is a node selector or a comma-separated list of them. */
   readonly left: string;
   readonly right: string;
   readonly directions: 'both' | 'leftToRight' | 'rightToLeft';
@@ -24,8 +24,8 @@ export interface LinkSpec {
 const SPEC = /^([^<>-]*)([<>-])([^<>-]*)$/;
 const DIRECTIONS = { '-': 'both', '>': 'leftToRight', '<': 'rightToLeft' } as const;
 /**
- * A shell that sees `leader>2` without quotes hands over `leader` and writes to a file `2`: a node
- * alone must not mean all its links.
+ * The hints for a malformed link. A bare node is rejected rather than taken to mean all its links,
+ * because a shell turns an unquoted `leader>2` into `leader` and a redirection to the file `2`.
  */
 const ADVICE = [
   "1-3 for both directions of a link, '1>3' in quotes for one",
@@ -64,8 +64,8 @@ export function parseLinkSpec(text: string): LinkSpec {
 }
 
 /**
- * Every node of the left side with every one of the right side. A node that stands on both sides of
- * lists is not linked with itself; a spec that leaves nothing else throws `OMNIKV_USAGE`.
+ * Pairs every node on the left with every other node on the right. Throws `OMNIKV_USAGE` if that
+ * yields no link.
  */
 export function linksOfSpec(
   spec: LinkSpec,
@@ -94,7 +94,7 @@ function noLink(
   });
 }
 
-/** Sorted, each direction once. */
+/** Sorts the links and removes duplicates. */
 export function uniqueLinks(links: readonly DirectedLink[]): readonly DirectedLink[] {
   const found = new Map(links.map(({ from, to }) => [linkKey({ from, to }), { from, to }]));
   return [...found.values()].sort((a, b) => a.from - b.from || a.to - b.to);
@@ -104,7 +104,9 @@ export function linkKey({ from, to }: DirectedLink): string {
   return `${from}>${to}`;
 }
 
-/** `1,2/3,4,5` → selectors of each group. Throws `OMNIKV_USAGE` for less than two groups. */
+/**
+ * Splits `1,2/3,4,5` into the selectors of each group. Throws `OMNIKV_USAGE` for fewer than two.
+ */
 export function parseGroups(text: string): readonly string[] {
   const groups = text.split('/').map((group) => group.trim());
   if (groups.length >= 2 && groups.every((group) => group !== '')) return groups;
@@ -114,7 +116,10 @@ export function parseGroups(text: string): readonly string[] {
   });
 }
 
-/** Both directions between nodes of different groups. Throws `OMNIKV_USAGE` for a node named twice. */
+/**
+ * Returns all directed links between different groups. Throws `OMNIKV_USAGE` if a node is in two
+ * groups or no link results.
+ */
 export function linksOfSplit(groups: readonly (readonly number[])[]): readonly DirectedLink[] {
   const seen = new Set<number>();
   for (const pid of groups.flat()) {

@@ -1,5 +1,6 @@
 /**
- * `leader>followers`, `2-others`, `1,2/3` → the directed links that they mean at this moment.
+ * Resolves `leader>followers`, `2-others` or `1,2/3` to the directed links that they currently
+ * mean.
  */
 
 import {
@@ -14,7 +15,7 @@ import {
 import { resolveSelectors } from '../nodes/selectors.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
-/** All nodes that are not on the other side of the link. */
+/** The selector for all nodes that are not on the other side of the link. */
 export const OTHERS = 'others';
 
 /** Throws `OMNIKV_USAGE`, `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
@@ -23,7 +24,7 @@ export async function resolveLinks(
   texts: readonly string[],
 ): Promise<readonly DirectedLink[]> {
   if (texts.some((text) => text.includes('/'))) return await resolveSplit(cluster, texts);
-  // What is written wrongly is refused before any node is asked.
+  // Reject syntax errors before contacting any node.
   const specs = parseLinkSpecs(texts);
   const links: DirectedLink[] = [];
   for (const spec of specs) links.push(...(await resolveSpec(cluster, spec)));
@@ -41,7 +42,7 @@ async function resolveSpec(
   const left = await resolveSide(cluster, spec.left);
   const rest = without(cluster, left);
   if (spec.right === OTHERS) return linksOfSpec(spec, left, rest);
-  // `1-random` is a link of node 1 with any other.
+  // In `1-random`, the random node must not be node 1 itself.
   const isRandom = spec.right === 'random' && rest.length > 0;
   const others = isRandom ? { ...cluster, pids: rest } : cluster;
   return linksOfSpec(spec, left, await resolveSide(others, spec.right));
@@ -55,7 +56,7 @@ async function resolveSide(cluster: ManagedCluster, side: string): Promise<reado
   return await resolveSelectors(cluster, { selectors: [side], fallback: 'all' });
 }
 
-/** A split is written with or without blanks around its `/`. */
+/** The arguments are joined first, because the user may put spaces around the `/`. */
 async function resolveSplit(
   cluster: ManagedCluster,
   texts: readonly string[],

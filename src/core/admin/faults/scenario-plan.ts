@@ -1,8 +1,6 @@
 /**
- * Which links a partial partition of the OmniPaxos paper (section 1, figure 1) cuts, and around
- * which nodes.
- *
- * Pure. Every cut is in both directions.
+ * Chooses the nodes and the links to cut for each partial partition of the OmniPaxos paper (section
+ * 1, figure 1). This module is pure, and every cut applies to both directions.
  */
 
 import { nearest } from '../../text.js';
@@ -10,20 +8,20 @@ import { OmnikvError } from '../../errors.js';
 import { linksOfSplit, type DirectedLink } from './link-spec.js';
 
 export const SCENARIOS = ['quorum-loss', 'constrained', 'chained'] as const;
-/** `restore` is what `heal` was called here once. */
+/** `restore` is a legacy alias of `omnikv heal`. */
 export type ScenarioName = (typeof SCENARIOS)[number] | 'restore';
 
-/** A node that was chosen. */
+/** A node that has a special role in a scenario. */
 export interface ScenarioRole {
   readonly role: 'leader' | 'hub' | 'cut-off';
   readonly pid: number;
-  /** One clause: why it, and what it keeps. */
+  /** A phrase that says why the node was chosen and which links it keeps. */
   readonly why: string;
 }
 
 export interface ScenarioPlan {
   readonly roles: readonly ScenarioRole[];
-  /** Cut for a moment before all others, so that the log of the hub falls behind. */
+  /** The links to cut shortly before the others, so that the hub's log falls behind. */
   readonly firstLinks: readonly DirectedLink[];
   readonly links: readonly DirectedLink[];
 }
@@ -31,7 +29,7 @@ export interface ScenarioPlan {
 export interface ScenarioNodes {
   /** All nodes of the cluster, ascending. */
   readonly pids: readonly number[];
-  /** One of them. */
+  /** The current leader, which is one of `pids`. */
   readonly leader: number;
 }
 
@@ -48,7 +46,7 @@ export function parseScenario(text: string): ScenarioName {
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv scenario ${guess}`] });
 }
 
-/** Throws `OMNIKV_USAGE`: fewer than three nodes have no partial partition. */
+/** Throws `OMNIKV_USAGE` for fewer than three nodes, which cannot be partially partitioned. */
 export function requireEnoughNodes(pids: readonly number[]): void {
   if (pids.length >= MIN_NODES) return;
   const has = `this cluster has ${pids.length}`;
@@ -73,7 +71,7 @@ export function planScenario(
   }
 }
 
-/** The hub keeps all its links, nobody else keeps any but that with the hub. */
+/** The hub keeps all its links. Every other node keeps only its link to the hub. */
 function planQuorumLoss({ pids, leader }: ScenarioNodes): ScenarioPlan {
   const { first: hub, others } = followersOf({ pids, leader });
   const links = linksOfSplit([[leader], ...others.map((pid) => [pid])]);
@@ -92,7 +90,7 @@ function planQuorumLoss({ pids, leader }: ScenarioNodes): ScenarioPlan {
   return { roles, firstLinks: [], links };
 }
 
-/** The leader reaches nobody; all others reach the hub alone, whose log is behind theirs. */
+/** The leader loses all links. The other nodes reach only the hub, whose log is behind theirs. */
 function planConstrained({ pids, leader }: ScenarioNodes): ScenarioPlan {
   const { first: hub, others } = followersOf({ pids, leader });
   const alone = linksOfSplit([[leader], ...others.map((pid) => [pid])]);
@@ -112,7 +110,7 @@ function planConstrained({ pids, leader }: ScenarioNodes): ScenarioPlan {
   return { roles, firstLinks, links: [...alone, ...firstLinks] };
 }
 
-/** Leader and one follower reach each other through the others only. */
+/** Cuts the link between the leader and one follower, which stay connected through the others. */
 function planChained({ pids, leader }: ScenarioNodes): ScenarioPlan {
   const { last } = followersOf({ pids, leader });
   const roles: ScenarioRole[] = [
@@ -126,7 +124,7 @@ function planChained({ pids, leader }: ScenarioNodes): ScenarioPlan {
   return { roles, firstLinks: [], links: linksOfSplit([[leader], [last]]) };
 }
 
-/** `others`: all followers but the first. */
+/** Returns the first and the last follower, and in `others` all followers but the first. */
 function followersOf({ pids, leader }: ScenarioNodes) {
   const followers = pids.filter((pid) => pid !== leader);
   const [first = leader, ...others] = followers;

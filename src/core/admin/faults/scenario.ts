@@ -1,8 +1,8 @@
 /**
- * Brings a running cluster into a partial partition, around the nodes that have the roles now.
+ * Puts a running cluster into a partial partition around its current leader.
  *
- * It begins with whole links and a whole cluster. A command that is killed before the pattern stands
- * leaves at most one cut, which expires by itself.
+ * All nodes must be running, and existing faults are healed first. If the command is killed before
+ * the partition is complete, it leaves at most one cut, which expires by itself.
  */
 
 import { nowMs, sleep } from '../../platform/node/real-time.js';
@@ -20,9 +20,9 @@ import { resolveSelectors } from '../nodes/selectors.js';
 import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
 
 export interface ScenarioOptions {
-  /** As typed. */
+  /** The scenario name that the user typed. */
   readonly name: string;
-  /** Undefined: until it is healed. */
+  /** If undefined, the partition lasts until it is healed. */
   readonly durationMs?: number | undefined;
   readonly isReset?: boolean | undefined;
   readonly onStep?: OnStep | undefined;
@@ -31,13 +31,13 @@ export interface ScenarioOptions {
 export interface ScenarioReport extends LinksReport {
   readonly scenario: ScenarioName;
   readonly roles: readonly ScenarioRole[];
-  /** Constrained: how far the hub was behind the leader; undefined if no lag was seen. */
+  /** For `constrained`, how far the hub was behind the leader; undefined if no lag was seen. */
   readonly lag: { readonly hubIdx: number; readonly leaderIdx: number } | undefined;
 }
 
-/** How long the hub is without the leader at most before the leader is without everybody. */
+/** The longest time to wait for the hub to fall behind, before the leader loses all its links. */
 const FALL_BEHIND_MS = 1_000;
-/** The first cut of a command that was killed in between is gone after this. */
+/** The expiry of the first cut, in case the command is killed before it completes the partition. */
 const FIRST_CUT_MS = 5_000;
 const ASK_MS = 250;
 const POLL_MS = 20;
@@ -72,7 +72,10 @@ export async function runScenario(
   return { ...report, scenario: name, roles: plan.roles, lag };
 }
 
-/** Ends as soon as the hub lacks a decided entry; without writes none comes, and then it ends too. */
+/**
+ * Cuts the hub off from the leader, and waits until it lacks a decided entry. Without writes that
+ * never happens, and the wait times out.
+ */
 async function fallBehind(
   cluster: ManagedCluster,
   { onStep }: ScenarioOptions,
@@ -87,7 +90,7 @@ async function fallBehind(
   const contact = new NodeContact(cluster);
   try {
     while (nowMs() < deadlineMs) {
-      // The leader first: what it has decided and the hub does not have later is a lag.
+      // Ask the leader first, so that an entry the hub lacks afterwards proves a real lag.
       const leaderIdx = (await contact.askOne(pidOf('leader'), ASK_MS)).status?.decidedIdx ?? 0;
       const hubIdx = (await contact.askOne(pidOf('hub'), ASK_MS)).status?.acceptedIdx ?? leaderIdx;
       if (hubIdx < leaderIdx) return { hubIdx, leaderIdx };

@@ -1,17 +1,20 @@
 /**
- * Tells which new nodes are still working off the log that they have fetched (M2).
+ * Detects new nodes that are still applying the log that they have fetched (M2).
  *
- * The leader sees only what is on their disks. A node that became a member with much left to apply would answer late at
- * the moment of the change, and would keep all clients waiting if it led next.
+ * The leader sees only what is on their disks. A node that became a member with a large backlog
+ * would respond slowly during the change, and would stall all clients if it became the leader.
  */
 
 import type { NodeStatus } from '../../client/index.js';
 
 export class ApplyWatch {
-  /** Of each node, at the last look. */
+  /** The decided index of each node at the previous poll. */
   readonly #decidedIdxs = new Map<number, number>();
 
-  /** Under load there is always something to apply, so it is enough to have done what there was at the last look. */
+  /**
+   * Whether the node has yet to apply entries that it had decided at the previous poll. Under load
+   * there are always newer entries to apply, so those do not count.
+   */
   isBehind(
     pid: number,
     status: Pick<NodeStatus, 'appliedIdx' | 'decidedIdx' | 'isLoading'>,

@@ -1,9 +1,10 @@
 /**
- * Changes who takes part in a running cluster: `omnikv member add`, `remove` and `replace`.
+ * Changes the members of a running cluster: `omnikv member add`, `remove` and `replace`.
  *
- * New nodes learn first, and one change of the members lets them in and others out (M1, M2). What is wanted is a state
- * of the cluster, so the same command resumes one that was interrupted, and other changes meanwhile do no harm: nodes
- * that joined and were never let in are used before others are made.
+ * New nodes first copy the log, and a single reconfiguration then adds them and removes others (M1,
+ * M2). The command works towards a target state, so repeating it resumes an interrupted run, and
+ * concurrent changes do no harm. Nodes that were created but never became members are reused before
+ * new ones are created.
  */
 
 import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
@@ -28,7 +29,7 @@ export interface MemberChange {
 export interface MemberReport {
   readonly configuration: Configuration;
   readonly added: readonly number[];
-  /** With the place of their data now. */
+  /** The removed nodes, each with the new location of its data. */
   readonly removed: readonly { readonly pid: number; readonly movedTo: string }[];
 }
 
@@ -52,7 +53,7 @@ export interface JoiningNode {
   failure(): Promise<OmnikvError | undefined>;
 }
 
-/** While these are the answers, waiting may help: the new nodes learn, or another leader comes. */
+/** Errors that may go away by waiting, as the new nodes catch up or a new leader is elected. */
 const TRANSIENT: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_MEMBERS_BEHIND',
   'OMNIKV_RECONFIGURING',
@@ -65,13 +66,16 @@ const TRANSIENT: ReadonlySet<ErrorId> = new Set([
 const ATTEMPT_MS = 1_000;
 const QUERY_MS = 5_000;
 const SILENT = 'the new nodes do not answer yet';
-/** Under load the last part comes bit by bit. */
+/**
+ * The next new node starts once the previous one has this much of the log. Under load, the last
+ * part arrives slowly.
+ */
 const LEARNED_PERCENT = 90;
 
 /**
- * Throws `OMNIKV_NO_QUORUM`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_USAGE`, `OMNIKV_CLUSTER_BUSY`, `OMNIKV_DISK_FULL`;
- * `OMNIKV_WAIT_TIMEOUT` if the new nodes have not learned in time, and `OMNIKV_UNKNOWN_OUTCOME` if the change was proposed
- * and nobody has said what became of it.
+ * Throws `OMNIKV_NO_QUORUM`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_USAGE`, `OMNIKV_CLUSTER_BUSY` or
+ * `OMNIKV_DISK_FULL`. Also throws `OMNIKV_WAIT_TIMEOUT` if the new nodes do not catch up in time,
+ * and `OMNIKV_UNKNOWN_OUTCOME` if the change was proposed but not confirmed.
  */
 export async function changeMembers(
   cluster: ManagedCluster,
@@ -89,7 +93,8 @@ export async function changeMembers(
       configuration = taken.configuration;
       added.push(...taken.added);
     }
-    // Only now: the same command again must still know whom it names.
+    // Retire the nodes last, so that a repeat of an interrupted command can still resolve their
+    // ids.
     const leaving = change.removed.filter((pid) => cluster.pids.includes(pid));
     const removed = leaving.length === 0 ? [] : await provisioner.retire(leaving);
     return { configuration, added, removed };
@@ -99,13 +104,14 @@ export async function changeMembers(
 }
 
 interface Step extends MemberChange {
-  /** Who is to leave in this step or a later one. */
+  /** The nodes to remove in this step or a later one. */
   readonly leaving: readonly number[];
 }
 
 /**
- * Nodes are replaced one after the other: several new ones at once would take the machine from those that serve. Those
- * that are down come first, as the cluster can lose fewer others until then.
+ * Splits a replacement into one step per node, because several new nodes at once would starve the
+ * serving nodes of CPU and disk. Nodes that are down go first, because they reduce the cluster's
+ * fault tolerance until they are replaced.
  */
 function stepsOf(change: MemberChange, answers: readonly NodeAnswer[]): readonly Step[] {
   const { addedCount, removed } = change;
@@ -117,7 +123,9 @@ function stepsOf(change: MemberChange, answers: readonly NodeAnswer[]): readonly
   });
 }
 
-/** Then a leader of the new members serves, and whoever has left runs no more (M8). */
+/**
+ * Resolves once a leader of the new configuration serves and the removed nodes have stopped (M8).
+ */
 async function takeStep(
   cluster: ManagedCluster,
   provisioner: NodeProvisioner,
@@ -183,7 +191,10 @@ function validateChange(
   throw new OmnikvError('OMNIKV_UNKNOWN_NODE', message);
 }
 
-/** A leader that leaves hands over first: else writes wait for the change, and for the next leader after it. */
+/**
+ * Moves the leadership off a node that is about to be removed. Otherwise writes would wait for the
+ * change and then for an election.
+ */
 async function replaceLeader(
   cluster: ManagedCluster,
   { members }: Configuration,
@@ -191,24 +202,25 @@ async function replaceLeader(
 ): Promise<void> {
   const [first, ...others] = members.filter((pid) => !leaving.includes(pid));
   if (first === undefined) return;
-  // Of several the leader knows best who can lead soonest, if it may choose any.
+  // If only the leader is leaving, let it choose the successor, since it knows which is most
+  // current.
   const to = others.length === members.length - 2 ? undefined : first;
   try {
     const { from, leader } = await moveLeader(cluster, { to, timeoutMs: QUERY_MS });
     onStep?.(`node ${leader} leads instead of node ${from}`);
   } catch (error) {
-    // The next configuration finds a leader by itself (M11).
+    // The handover is optional, because the next configuration elects a leader anyway (M11).
     if (errorIdOf(error) === undefined) throw error;
   }
 }
 
-/** As many as are wanted, that are no members yet. */
+/** Returns the nodes to add, reusing joining nodes before it creates new ones. */
 async function prepareNodes(
   provisioner: NodeProvisioner,
   inForce: Configuration,
   { addedCount, removed, leaving }: Step,
 ): Promise<readonly number[]> {
-  // The same command again: what has left already needs no new node in its place.
+  // On a repeated command, a node that has already been removed needs no further replacement.
   const stillIn = removed.filter((pid) => inForce.members.includes(pid));
   const neededCount = removed.length === 0 ? addedCount : Math.min(addedCount, stillIn.length);
   const joining = provisioner.joiningPids(inForce);
@@ -224,19 +236,19 @@ async function prepareNodes(
   return pids;
 }
 
-/** One change, from what was asked for to a leader that serves with the new members (M8). */
+/** Drives one reconfiguration until a leader serves with the new members (M8). */
 class Change {
   readonly #cluster: ManagedCluster;
   readonly #provisioner: NodeProvisioner;
   readonly #change: Step;
-  /** Who shall be in. */
+  /** The nodes that are to become members. */
   readonly #added: readonly number[];
-  /** Those of them that run. */
+  /** The nodes of `#added` that have been started. */
   readonly #joining: JoiningNode[] = [];
   readonly #applyWatch = new ApplyWatch();
   #wasProposed = false;
   #problem = SILENT;
-  /** Shown last, of each new node: under load the log grows while it is learned. */
+  /** The highest percentage shown for each new node. The real one can drop as the log grows. */
   readonly #learned = new Map<number, number>();
 
   constructor(
@@ -259,7 +271,7 @@ class Change {
         const inForce = newestConfiguration(answers);
         const leader = servingLeader(answers);
         const isChanged = inForce !== undefined && this.#isAsWanted(inForce);
-        // An earlier command may have let them in, and one of them may have died since.
+        // An earlier command may have made them members, and one of them may have died since.
         if (isChanged) await this.#launch(this.#added.slice(this.#joining.length));
         const isLed = leader?.status?.configuration?.configurationId === inForce?.configurationId;
         if (isChanged && isLed) return inForce;
@@ -283,7 +295,9 @@ class Change {
     }
   }
 
-  /** One after the other: several that start and learn at once would take the machine from those that serve. */
+  /**
+   * Starts new nodes one at a time, so that they do not starve the serving nodes of CPU and disk.
+   */
   async #launchNext(): Promise<void> {
     const { pid = 0 } = this.#joining.at(-1) ?? {};
     const percent = this.#learned.get(pid) ?? 0;
@@ -298,7 +312,7 @@ class Change {
     if (pids.length > 0) this.#joining.push(...(await this.#provisioner.start(pids)));
   }
 
-  /** All of them have answered. */
+  /** Whether a new node is still applying its log. All new nodes must have responded. */
   #isAnyApplying(answers: readonly NodeAnswer[]): boolean {
     const behind = this.#added.filter((pid) => {
       return this.#applyWatch.isBehind(pid, answerOf(answers, pid)!.status!);
@@ -322,7 +336,7 @@ class Change {
   ): Promise<void> {
     const staying = inForce.members.filter((pid) => !this.#change.removed.includes(pid));
     const members = [...staying, ...this.#added];
-    // Quorums that were chosen for so many members hold for as many others.
+    // Keep custom quorum sizes only if the number of members stays the same.
     const flexibleQuorum = members.length === inForce.members.length ? inForce : undefined;
     const { readQuorumSize = 0, writeQuorumSize = 0 } = flexibleQuorum ?? {};
     try {
@@ -336,7 +350,7 @@ class Change {
       const code = errorIdOf(error);
       if (code === undefined || !TRANSIENT.has(code)) throw error;
       this.#problem = (error as OmnikvError).message;
-      // An answer that was lost says nothing about the request.
+      // If the response was lost, the change may still have been proposed.
       if (code === 'OMNIKV_TIMEOUT' || code === 'OMNIKV_UNREACHABLE') this.#wasProposed = true;
     }
   }
@@ -345,7 +359,7 @@ class Change {
     for (const node of this.#joining) {
       const error = await node.failure();
       if (error === undefined) continue;
-      // Once it may be in, `add` again would add another one.
+      // Once the node may be a member, do not suggest repeating `add`, which would add another one.
       if (error.code !== 'OMNIKV_NODE_EXITED' || this.#wasProposed) throw error;
       const suggestions = [...error.suggestions, resumeHint(this.#change)];
       throw new OmnikvError(error.code, error.message, { suggestions });
@@ -386,14 +400,14 @@ class Change {
       const message = `the change was proposed, and nobody said ${when} what became of it`;
       return new UnknownOutcomeError(message, {
         requestId: undefined,
-        // To replace and to remove names what shall be; to add once more could add too many.
+        // `replace` and `remove` are safe to repeat, but repeating `add` could add too many nodes.
         suggestions:
           this.#change.removed.length === 0
             ? ['omnikv member list']
             : ['omnikv member list', resumeHint(this.#change)],
       });
     }
-    // Of several that are replaced, others may have left already.
+    // Name only this step's node, because earlier steps may already have replaced others.
     const { removed } = this.#change;
     const what =
       removed.length === 0
@@ -406,7 +420,7 @@ class Change {
   }
 }
 
-/** With numbers: another node may be the leader by now. */
+/** The hint uses ids rather than selectors, because `leader` may mean another node by now. */
 function resumeHint({ addedCount, leaving }: Step): string {
   const pids = leaving.join(',');
   const replaced = addedCount > 0 ? 'replace' : 'remove';

@@ -1,8 +1,7 @@
 /**
- * Moves the lead to another node while the cluster works on (E8).
+ * Transfers the leadership to another node while the cluster keeps serving (E8).
  *
- * Takes no lock: nothing in the directory changes, and a hand-over that meets another command is an
- * election like any other.
+ * This takes no lock: no file changes, and to a concurrent command a handover is just an election.
  */
 
 import { nowMs } from '../../platform/node/real-time.js';
@@ -22,7 +21,10 @@ export interface MoveLeaderReport {
   readonly leader: number;
 }
 
-/** OMNIKV_NO_QUORUM: nobody leads. OMNIKV_NODE_DOWN, OMNIKV_NOT_HANDED_OVER: the leader leads on. */
+/**
+ * Throws `OMNIKV_NO_QUORUM` if there is no leader. After `OMNIKV_NODE_DOWN` or
+ * `OMNIKV_NOT_HANDED_OVER`, the old leader still leads.
+ */
 export async function moveLeader(
   cluster: ManagedCluster,
   { to, timeoutMs }: MoveLeaderOptions,
@@ -42,7 +44,8 @@ export async function moveLeader(
       { kind: 'handOver', to: to ?? 0 },
       { deadlineMs: leftMs() },
     );
-    // So that the next command finds it ready; it leads whether or not it says so in time.
+    // Wait until the new leader serves, so that the next command finds it ready. A timeout is not
+    // an error, because the handover has already succeeded.
     await askUntil(cluster, leftMs(), (answers, isOver) => {
       const isServing = answers.some(({ pid, status }) => pid === leader && status?.isServing);
       return isServing || isOver ? true : undefined;

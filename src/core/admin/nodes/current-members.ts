@@ -1,8 +1,9 @@
 /**
- * Who takes part in the cluster, and how many of them it needs to work.
+ * Determines the current members and the quorum size, for messages and to decide whether waiting
+ * makes sense. The protocol does not rely on this.
  *
- * The nodes say so: files only tell who began (M12), and count where no node answers. For messages, and for deciding
- * whether waiting makes sense; the protocol judges for itself.
+ * The nodes' reports take precedence. The files list only the initial members (M12), and are used
+ * only if no node responds.
  */
 
 import type { Configuration, FlexibleQuorum, Membership } from '../../membership.js';
@@ -11,10 +12,13 @@ import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
 
 const ASK_MS = 500;
 
-/** `joining`: it learns, and does not vote yet. `removed`: it runs on, and is not needed any more. */
+/**
+ * A `joining` node is copying the log and does not vote yet. A `removed` node may still run, but is
+ * no longer needed.
+ */
 export type Standing = 'member' | 'joining' | 'removed';
 
-/** Of several, the newest: whoever names an older one has not heard yet. */
+/** Returns the newest reported configuration. A node that reports an older one is just behind. */
 export function newestConfiguration(
   answers: readonly Pick<NodeAnswer, 'status'>[],
 ): Configuration | undefined {
@@ -36,12 +40,12 @@ export function standingOf(pid: number, { members, lastPid }: Configuration): St
   return pid > lastPid ? 'joining' : 'removed';
 }
 
-/** To elect and to decide: the larger of both quorums. */
+/** The larger of the two quorums, which is enough both to elect a leader and to decide. */
 export function quorumSizeOf({ readQuorumSize, writeQuorumSize }: FlexibleQuorum): number {
   return Math.max(readQuorumSize, writeQuorumSize);
 }
 
-/** Which members are missing, and how many a leader needs. */
+/** Returns which members are down or paused, how many run, and how many a leader needs. */
 export async function whoRuns(cluster: ManagedCluster) {
   const contact = new NodeContact(cluster);
   const answers = await contact.ask(cluster.pids, ASK_MS).finally(() => contact.close());

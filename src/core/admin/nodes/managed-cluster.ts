@@ -8,19 +8,19 @@ import type { LinksFile } from '../../config/links-file.js';
 import type { ErrorId } from '../../errors.js';
 import type { Membership } from '../../membership.js';
 
-/** Receives the progress of a long command: one line, without a full stop. */
+/** Receives the progress of a long command, as one line without a final period. */
 export type OnStep = (step: string) => void;
 
 /**
- * `starting`: the node was spawned and has not opened its data yet. `stale`: a process that may not
- * be the node is in its way, and is never signalled (S5).
+ * `starting` means that the node was spawned and has not opened its data yet. `stale` means that a
+ * conflicting process exists which may not be the node, and is therefore never signalled (S5).
  */
 export type NodeState = 'running' | 'starting' | 'paused' | 'down' | 'stale';
 
 /** The result of asking one node for its status. */
 export interface NodeAnswer {
   readonly pid: number;
-  /** What is known without a response. Only a `running` node is asked. */
+  /** The state of the node's process. Only a `running` node is asked for its status. */
   readonly process: { readonly kind: NodeState };
   readonly status: NodeStatus | undefined;
   /** Why a running node gave no status. */

@@ -1,7 +1,7 @@
 /**
- * Asks nodes what they say of themselves, many times over if need be.
+ * Requests the status of nodes, once or repeatedly.
  *
- * A process that runs need not answer (N4): only an answer counts as up.
+ * A running process may still be unresponsive (N4), so only a response proves that a node is up.
  */
 
 import type { Client } from '../../client/index.js';
@@ -15,12 +15,12 @@ const POLL_MS = 20;
 const POLL_SHARE = 0.05;
 const MAX_PAUSE_MS = 300;
 const STATE_POLL_MS = 50;
-/** A node that hangs does not hold up what the others say. */
+/** The timeout of one poll, so that a hung node does not hold back the others' responses. */
 const MAX_ASK_MS = 1_000;
 
 /**
- * Asks all nodes again and again until `evaluate` makes something of their answers. Once the time
- * `isOver`, it must do so, or throw.
+ * Polls all nodes until `evaluate` returns something other than undefined. Once `isOver` is true,
+ * the timeout has expired and `evaluate` must return a result or throw.
  */
 export async function askUntil<Result>(
   cluster: ManagedCluster,
@@ -63,7 +63,9 @@ export class NodeContact {
     this.#cluster = cluster;
   }
 
-  /** Asks the nodes that run; the others are told by their process alone. */
+  /**
+   * Requests the status of the running nodes. For the others, only the process state is returned.
+   */
   async ask(pids: readonly number[], timeoutMs: number): Promise<readonly NodeAnswer[]> {
     return await Promise.all(pids.map((pid) => this.askOne(pid, timeoutMs)));
   }
@@ -98,7 +100,9 @@ export class NodeContact {
     }
   }
 
-  /** Whether they have taken it, their next answers tell. */
+  /**
+   * Asks the nodes for a digest at `atIdx`. Errors are ignored; the next status shows the outcome.
+   */
   async requestDigests(pids: readonly number[], atIdx: number): Promise<void> {
     const client = await (this.#client ??= this.#cluster.connect());
     const options = { deadlineMs: MAX_ASK_MS };
@@ -115,7 +119,9 @@ export class NodeContact {
   }
 }
 
-/** The node that serves as leader; of two that say so, the one that more nodes follow. */
+/**
+ * Returns the serving leader. If several nodes claim to serve, the one with most followers wins.
+ */
 export function servingLeader(answers: readonly NodeAnswer[]): NodeAnswer | undefined {
   const followers = (pid: number) =>
     answers.filter((answer) => answer.status?.leader === pid).length;
@@ -132,7 +138,10 @@ export async function nodesThatAre(
   return pids.filter((_, at) => states.includes(found[at]!));
 }
 
-/** Throws `OMNIKV_NODE_DOWN` for the first node that does not run, with the command that brings it back. */
+/**
+ * Throws `OMNIKV_NODE_DOWN` for the first node that is not running, and suggests how to bring it
+ * back.
+ */
 export async function requireRunning(
   cluster: ManagedCluster,
   describe: (pid: number, state: NodeState) => string,

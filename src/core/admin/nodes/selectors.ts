@@ -1,7 +1,6 @@
 /**
- * `2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down` → pids.
- *
- * The nodes are asked only for the words that need it.
+ * Resolves node selectors (`2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down`)
+ * to pids. The nodes are contacted only if a selector requires it.
  */
 
 import { nearest } from '../../text.js';
@@ -15,13 +14,16 @@ type Word = (typeof NODE_WORDS)[number];
 const LEADER_TIMEOUT_MS = 1_000;
 
 export interface ResolveSelectorsOptions {
-  /** As typed: one word an argument, commas inside allowed. */
+  /** The arguments that the user typed. Each may be a comma-separated list. */
   readonly selectors: readonly string[];
-  /** What no selector at all means. */
+  /** The selector to use if `selectors` is empty. */
   readonly fallback: 'all' | 'down' | 'paused';
 }
 
-/** Ascending, each once. Throws `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
+/**
+ * Returns distinct pids in ascending order. Throws `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` if
+ * a selector needs a leader and there is none.
+ */
 export async function resolveSelectors(
   cluster: ManagedCluster,
   options: ResolveSelectorsOptions,
@@ -42,7 +44,7 @@ export async function resolveSelectors(
 }
 
 function parse(cluster: ManagedCluster, word: string): number | Word {
-  // `node1`, as logs and configuration files have it.
+  // Also accept `node1`, the form used in the names of log and configuration files.
   const digits = /^(?:node)?([0-9]+)$/.exec(word)?.[1];
   if (digits !== undefined) {
     const pid = Number(digits);
@@ -67,7 +69,7 @@ async function resolveWord(
     case 'all':
       return cluster.pids;
     case 'down':
-      // Also if another process is in the node's way: starting it then reports that.
+      // Include nodes with a conflicting process, so that starting them reports the conflict.
       return await nodesThatAre(cluster, 'down', 'stale');
     case 'paused':
       return await nodesThatAre(cluster, 'paused');
@@ -86,7 +88,7 @@ async function resolveWord(
   }
 }
 
-/** An election is short: a cluster that just lost its leader is given a moment. */
+/** Waits up to `timeoutMs` for a leader, because an election may be in progress. */
 export async function findLeader(
   cluster: ManagedCluster,
   timeoutMs: number,

@@ -1,9 +1,9 @@
 /**
- * From what the nodes say to what is true of the cluster: who leads, who reaches a quorum, which
- * links work. Pure: the same status gives the same overview.
+ * Combines the nodes' reports into one view of the cluster: the leader, the quorum-connected nodes
+ * and the working links. This module is pure.
  *
- * Nodes are asked one beside the other and know of a fault only a heartbeat round later, so what
- * they say is taken together: a set cut or a node that stands still counts at once.
+ * A node notices a fault only a heartbeat round later, so the reports are cross-checked: an
+ * injected cut or a paused process counts immediately.
  */
 
 import {
@@ -20,10 +20,13 @@ import type { Difference } from './compare-states.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import type { FlexibleQuorum } from '../../membership.js';
 
-/** Three election timeouts as they are by default: heartbeats come back once in one of them. */
+/**
+ * A node that started less than this long ago may not have heard from its peers yet. This is about
+ * three default election timeouts, each of which is one heartbeat round.
+ */
 export const NEW_FOR_MS = 1_000;
 
-/** What a peer last answered to this node's heartbeat. */
+/** A peer's latest reply to this node's heartbeat. */
 export interface HeartbeatOverview {
   readonly pid: number;
   readonly isHeard: boolean;
@@ -34,50 +37,50 @@ export interface HeartbeatOverview {
 export interface NodeOverview {
   readonly pid: number;
   readonly state: NodeState;
-  /** False: its disk is lost, or not mounted. */
+  /** False if the node's disk is lost or not mounted. */
   readonly hasData: boolean;
-  /** It runs and says how it is; what follows is only known of such a node. */
+  /** The node is running and reported its status. Most of the fields below need that report. */
   readonly isAnswering: boolean;
   readonly isLeader: boolean;
   readonly isServing: boolean;
   readonly isPreparing: boolean;
   readonly follows: number | undefined;
-  /** The ballot that it follows or leads. */
+  /** The ballot that the node follows or leads with. */
   readonly ballot: Ballot | undefined;
   readonly isHappy: boolean | undefined;
-  /** Nodes whose heartbeats come back, itself not among them. */
+  /** The peers that reply to this node's heartbeats. */
   readonly reaches: readonly number[];
-  /** A majority, itself included; a leader: as many as it needs to decide. */
+  /** Whether the node, counting itself, reaches a quorum. A leader needs only a write quorum. */
   readonly isQuorumConnected: boolean;
-  /** It runs, others run, and it reaches none of them, although it has had the time to. */
+  /** The node reaches none of the other running nodes, although it has had time to connect. */
   readonly isCutOff: boolean;
-  /** A follower that takes what the leader says over a link of its own. */
+  /** Whether this follower receives the leader's messages over a direct link. */
   readonly hearsLeader: boolean;
   readonly relaysThrough: number | undefined;
   readonly heartbeats: readonly HeartbeatOverview[];
   readonly decidedIdx: number | undefined;
   readonly acceptedIdx: number | undefined;
-  /** Decided entries that it lacks. */
+  /** The number of decided entries that the node lacks. */
   readonly lag: number | undefined;
   readonly isDiskFull: boolean;
   readonly disk: DiskSpace | undefined;
 }
 
-/** A node that has no vote. */
+/** A joining or removed node, which has no vote. */
 export interface NonMemberOverview {
   readonly pid: number;
   readonly state: NodeState;
   readonly standing: Exclude<Standing, 'member'>;
   readonly decidedIdx: number | undefined;
   readonly lag: number | undefined;
-  /** How much of the log it has, from 0 to 1; undefined if it does not say. */
+  /** The fraction of the log that the node has, from 0 to 1; undefined if it did not respond. */
   readonly learned: number | undefined;
 }
 
-/** A node on its way to the state of a snapshot, member or not. */
+/** The progress of a node, member or not, that is catching up from a snapshot. */
 export type SnapshotStep =
   | { readonly kind: 'noRoom'; readonly pid: number; readonly sizeBytes: number }
-  /** `learned`: how much of the log that has brought, from 0 to 1. */
+  /** `learned` is the progress of the transfer, from 0 to 1. */
   | { readonly kind: 'fetches'; readonly pid: number; readonly learned: number }
   | { readonly kind: 'loads'; readonly pid: number };
 
@@ -85,10 +88,10 @@ export interface ClusterOverview {
   /** The node that serves as leader, as far as the nodes know. */
   readonly leader: number | undefined;
   readonly quorum: FlexibleQuorum;
-  /** Undefined if no node says who takes part. */
+  /** Undefined if no node reports a configuration. */
   readonly configurationId: number | undefined;
   readonly decidedIdx: number;
-  /** The members: who joins or was removed counts for nothing that is said of the cluster. */
+  /** The members only. Joining and removed nodes do not affect the diagnosis. */
   readonly nodes: readonly NodeOverview[];
   readonly outsiders: readonly NonMemberOverview[];
   readonly snapshotSteps: readonly SnapshotStep[];
@@ -128,29 +131,29 @@ function outsiderOf(view: NodeView, highestIdx: number): readonly NonMemberOverv
   return [{ pid, state, standing, decidedIdx, lag, learned: learnedOf(status, highestIdx) }];
 }
 
-/** What a joining node has of the log, from 0 to 1. */
+/** The fraction of the log that a joining node has, from 0 to 1. */
 export function learnedOf(status: NodeStatus | undefined, highestIdx: number): number | undefined {
   if (status === undefined) return undefined;
   return status.fetched ?? (highestIdx === 0 ? 1 : status.decidedIdx / highestIdx);
 }
 
-/** Nodes needed to elect and to decide. */
+/** The number of nodes needed both to elect a leader and to decide entries. */
 export function quorumSize(overview: ClusterOverview): number {
   return Math.max(overview.quorum.readQuorumSize, overview.quorum.writeQuorumSize);
 }
 
-/** Of those that say they lead, the one of the highest ballot. */
+/** Among the nodes that claim to lead, returns the one with the highest ballot. */
 export function claimantOf(overview: ClusterOverview): NodeOverview | undefined {
   const leaders = overview.nodes.filter((node) => node.isLeader);
   return leaders.sort((a, b) => compareShown(b.ballot, a.ballot))[0];
 }
 
-/** Nodes that could lead: they run, answer and reach a quorum. */
+/** The nodes that could lead, because they respond and reach a quorum. */
 export function candidatesOf(overview: ClusterOverview): readonly NodeOverview[] {
   return overview.nodes.filter((node) => node.isAnswering && node.isQuorumConnected);
 }
 
-/** Of ballots; an unknown one is the lowest. */
+/** Compares two ballots, treating an unknown ballot as the lowest. */
 export function compareShown(a: Ballot | undefined, b: Ballot | undefined): number {
   return compareBallots(a ?? ZERO_BALLOT, b ?? ZERO_BALLOT);
 }
@@ -202,7 +205,8 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
       !(isNew && couldReach > 0),
     hearsLeader:
       link?.isHeard === true || (link?.couldBeHeard === true && (isHappy === true || isNew)),
-    // Through a paused node no request gets anywhere; this node has just not noticed yet.
+    // A relay route to a leader that is not running leads nowhere, even if the node still reports
+    // it.
     relaysThrough:
       (link?.other.state === 'running' ? status?.relaysThrough : undefined) ?? undefined,
     heartbeats: heard.map((peer) => heartbeatOf(view, peer.other.pid, peer.isHeard)),
@@ -223,7 +227,8 @@ function isConnected(
     return count.reached + 1 >= Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
   }
   const needed = quorum.writeQuorumSize - 1;
-  // Its last round may be older than its leadership. Then its own word counts, if no fault is set.
+  // The leader's last heartbeat round may predate its election. So its own claim of a quorum counts
+  // too, provided that enough of its links are neither cut nor down.
   const hasQuorum = view.status.election?.hasQuorum ?? view.status.isServing;
   return count.reached >= needed || (hasQuorum && count.couldReach >= needed);
 }

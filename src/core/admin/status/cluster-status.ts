@@ -1,7 +1,5 @@
 /**
- * What runs, who leads, what is missing.
- *
- * Takes no lock and changes nothing.
+ * Collects the status of all nodes and derives the cluster's health, without locking or writing.
  */
 
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
@@ -32,7 +30,10 @@ export interface NodeView extends NodeDetails {
   readonly status: NodeStatus | undefined;
 }
 
-/** `degraded`: a leader serves, and a node is down, silent, cut off from another, its disk full, or its state another. */
+/**
+ * `degraded` means that a leader serves, but some member is down, unresponsive, cut off from
+ * another member, out of disk space, or in a different state than the others.
+ */
 export type ClusterHealth = 'healthy' | 'degraded' | 'noQuorum';
 
 export interface ClusterStatus {
@@ -40,12 +41,12 @@ export interface ClusterStatus {
   readonly health: ClusterHealth;
   /** The node that serves as leader. */
   readonly leader: number | undefined;
-  /** Who takes part; undefined if no node answers. */
+  /** The current members; undefined if no node reports them. */
   readonly configuration: Configuration | undefined;
-  /** Members alone. */
+  /** The number of running members. Joining and removed nodes are not counted. */
   readonly runningCount: number;
   readonly quorum: FlexibleQuorum;
-  /** Of the links, as `run/links.json` has them: also those of nodes that do not answer. */
+  /** The injected link faults from `run/links.json`, including those of unresponsive nodes. */
   readonly faults: readonly DirectedFault[];
   readonly nodes: readonly NodeView[];
   /** Set if members have applied the same entries and hold different states (D38). */
@@ -72,7 +73,8 @@ export async function describeAnswers(
   const configuration = newestConfiguration(answers);
   const nodes = await Promise.all(
     answers.map(async (answer): Promise<NodeView> => {
-      // Files alone cannot tell who is out; a node that joins says so itself.
+      // Without a reported configuration, every node counts as a member unless it says that it is
+      // joining.
       const byItself = answer.status?.configuration === null ? 'joining' : 'member';
       const standing =
         configuration === undefined ? byItself : standingOf(answer.pid, configuration);
@@ -83,7 +85,7 @@ export async function describeAnswers(
   const members = nodes.filter((node) => node.standing === 'member');
   const runningCount = members.filter((node) => node.state === 'running').length;
   const quorum = await membersInForce(cluster, answers);
-  // A leader whose followers have just died notices within a round; their absence shows at once.
+  // A leader takes a heartbeat round to notice dead followers, but their processes show it at once.
   const hasEnoughNodes = runningCount === members.length || runningCount >= quorum.writeQuorumSize;
   const memberAnswers = answers.filter(({ pid }) => members.some((member) => member.pid === pid));
   const leader = hasEnoughNodes ? servingLeader(answers)?.pid : undefined;
@@ -102,7 +104,7 @@ export async function describeAnswers(
   };
 }
 
-/** A file that cannot be read breaks no status. */
+/** An unreadable links file must not make the whole status fail. */
 function faultsIn(cluster: ManagedCluster): readonly DirectedFault[] {
   try {
     return linkFaultsOf(cluster);
@@ -111,7 +113,7 @@ function faultsIn(cluster: ManagedCluster): readonly DirectedFault[] {
   }
 }
 
-/** For new entries, or for the snapshot that it needs. */
+/** Whether the node lacks disk space for new entries or for the snapshot that it needs. */
 export function lacksRoom(status: NodeStatus | undefined): boolean {
   return status?.isDiskFull === true || status?.noRoomForBytes !== undefined;
 }
@@ -124,7 +126,7 @@ function isWhole(answers: readonly NodeAnswer[]): boolean {
   });
 }
 
-/** A cut keeps the connection open, so that the state alone gives no hint. */
+/** An injected cut keeps the connection open, so the link's state alone does not reveal it. */
 function isFine(link: LinkStatus | undefined): boolean {
   return link?.state === 'connected' && link.fault?.isCut !== true;
 }

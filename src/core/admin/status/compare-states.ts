@@ -1,20 +1,21 @@
 /**
- * What the digests of nodes say about their states, and which digest to ask for next (D38). Pure.
+ * Compares the state digests of the nodes, and chooses the index of the next digest to request
+ * (D38). This module is pure.
  */
 
 import type { NodeStatus } from '../../wire/node-status.js';
 
 export type DigestStatus = Pick<NodeStatus, 'pid' | 'appliedIdx' | 'digest' | 'snapshotDigests'>;
 
-/** Digests that must be equal, by node. */
+/** The digests of several nodes at one applied index, which must all be equal. */
 export interface Comparison {
   readonly appliedIdx: number;
   readonly digests: Map<number, string>;
 }
 
-/** Every digest that was ever seen: nodes under load pass the same indices in turn. */
+/** Remembers every digest seen, because under load the nodes reach an index at different times. */
 export class DigestBook {
-  /** By index, and by how they were made. */
+  /** Keyed by applied index and digest format. */
   readonly #comparisons = new Map<string, Comparison>();
 
   note(statuses: readonly DigestStatus[]): this {
@@ -29,14 +30,14 @@ export class DigestBook {
     return this;
   }
 
-  /** Of several, the one that the most nodes have a part in. */
+  /** A comparison with unequal digests. If there are several, the one that covers most nodes. */
   get differing(): Comparison | undefined {
     return [...this.#comparisons.values()]
       .filter(({ digests }) => new Set(digests.values()).size > 1)
       .sort((a, b) => b.digests.size - a.digests.size)[0];
   }
 
-  /** One that all these nodes have a part in. */
+  /** Returns a comparison at `fromIdx` or later that covers all of these nodes. */
   sharedBy(pids: readonly number[], fromIdx: number): Comparison | undefined {
     return [...this.#comparisons.values()].find(({ appliedIdx, digests }) => {
       return appliedIdx >= fromIdx && pids.every((pid) => digests.has(pid));
@@ -51,7 +52,7 @@ export class DigestBook {
   }
 }
 
-/** Nodes with equal states stand together, the largest group first. */
+/** The nodes grouped by equal state, with the largest group first. */
 export interface Difference {
   readonly appliedIdx: number;
   readonly groups: readonly (readonly number[])[];
@@ -71,8 +72,9 @@ export function describeDifference({ appliedIdx, groups }: Difference): string {
 }
 
 /**
- * An index from `fromIdx` on at which all can still make a digest. `growth`: of the log, since the last look.
- * What is under way is kept, whoever asked for it: two commands at once must not undo each other's request.
+ * Chooses an index, at least `fromIdx`, at which all nodes can still compute a digest. `growth` is
+ * the number of entries applied since the last poll. A pending request is kept even if another
+ * command made it, so that concurrent commands do not cancel each other's requests.
  */
 export function nextDigestIdx(
   statuses: readonly DigestStatus[],
@@ -84,7 +86,8 @@ export function nextDigestIdx(
     const isMade = digests?.made.some(({ snapshotIdx }) => snapshotIdx === idx) === true;
     return appliedIdx > idx && digests?.comingIdx !== idx && !isMade;
   });
-  // Far enough ahead for the request to come first. Where writes slow down or end, it moves closer.
+  // Aim far enough ahead that the request arrives before the nodes reach the index. If writes slow
+  // down or stop, the target moves closer.
   const aheadIdx = highestIdx + 2 * growth;
   return idx >= fromIdx && !isMissed ? Math.min(idx, aheadIdx) : aheadIdx;
 }

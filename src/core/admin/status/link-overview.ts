@@ -1,8 +1,9 @@
 /**
- * What is true of each direction of each link, from what both ends say. Pure.
+ * Derives the state of each direction of each link from the reports of both ends. This module is
+ * pure.
  *
- * A fault that is set counts at once, before the next heartbeat round shows it. If none is set, the
- * heartbeats decide. A round trip that succeeds proves both directions.
+ * An injected fault counts immediately, before a heartbeat round reveals it. Otherwise the
+ * heartbeats decide, and one successful round trip proves that both directions work.
  */
 
 import type { DirectedFault, LinkFault } from '../../wire/link-fault.js';
@@ -10,23 +11,23 @@ import type { LinkStatus } from '../../wire/node-status.js';
 import type { NodeView } from './cluster-status.js';
 
 /**
- * `down`: an end does not run, or there is no connection. `unknown`: nothing is set, and still no
- * heartbeat comes back (yet), or an end does not say.
+ * `down` means that one end is not running or there is no connection. `unknown` means that no fault
+ * is injected, but no heartbeat reply has arrived or one end did not report.
  */
 export type LinkState = 'works' | 'cut' | 'faulty' | 'down' | 'unknown';
 
-/** What `from` sends to `to`. */
+/** One direction of a link: the messages that `from` sends to `to`. */
 export interface LinkOverview {
   readonly from: number;
   readonly to: number;
   readonly state: LinkState;
-  /** Set on purpose. Also given if the link is down for another reason. */
+  /** The injected fault. It is set even if the link is down for another reason. */
   readonly fault: LinkFault | undefined;
-  /** Both ends run: if it does not work, the link is to blame. */
+  /** Both nodes are running, so any failure is caused by the link. */
   readonly areEndsUp: boolean;
 }
 
-/** `faults`: as they are written down; they count for nodes that do not say what they do. */
+/** `faults` are the stored faults. They are used for nodes that did not report their own. */
 export function linksBetween(
   nodes: readonly NodeView[],
   faults: readonly DirectedFault[],
@@ -47,7 +48,7 @@ interface Ends {
   readonly from: NodeView;
   readonly to: NodeView;
   readonly fault: LinkFault | undefined;
-  /** Of the other direction. */
+  /** The fault of the opposite direction. */
   readonly back: LinkFault | undefined;
 }
 
@@ -72,12 +73,12 @@ function stateOf({ from, to, fault, back: backFault }: Ends): LinkState {
   if (isFault(fault)) return 'faulty';
   const heard = [forth?.isHeard, back?.isHeard];
   if (heard.includes(true)) return 'works';
-  // The other direction explains the silence.
+  // A cut in the opposite direction explains the missing heartbeat replies.
   if (backFault?.isCut === true && forth !== undefined) return 'works';
   return heard.includes(false) || forth === undefined ? 'unknown' : 'works';
 }
 
-/** Whether a heartbeat of `from` comes back from `to` (H15). */
+/** Whether `to` replies to the heartbeats of `from` (H15). */
 export function isHeard(
   from: NodeView,
   to: NodeView,

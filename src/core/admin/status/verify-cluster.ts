@@ -1,9 +1,10 @@
 /**
- * Do all running nodes hold the same state? Their digests are compared at one applied index.
+ * Checks that all running nodes hold the same state, by comparing digests at one applied index.
  *
- * Two nodes that applied equally much and differ are a verdict; that they are equal needs an answer
- * of every running node. Reads only, and what is not compared is named. A small state has its digest
- * in every answer. Otherwise all nodes are asked for one at the same index, while writes go on (D38).
+ * Two different digests at the same index prove a difference, but equality needs a digest from
+ * every running node. A node with a small state includes its digest in every status. Otherwise all
+ * nodes are asked for a digest at the same index, while writes continue (D38). The check changes no
+ * data, and its report lists the nodes that were not compared.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -22,22 +23,22 @@ export interface VerifiedNode {
   readonly state: NodeAnswer['process']['kind'];
   readonly appliedIdx: number | undefined;
   readonly digest: string | undefined;
-  /** Why there is no answer. */
+  /** Why the node did not respond. */
   readonly problem: string | undefined;
 }
 
 export interface VerifyReport {
   readonly verdict: 'equal' | 'different' | 'undecided';
-  /** Where the digests were compared; undefined if they could not be. */
+  /** The index at which the digests were compared; undefined if no comparison was possible. */
   readonly appliedIdx: number | undefined;
   readonly nodes: readonly VerifiedNode[];
-  /** Why they are not called equal. */
+  /** The explanation of a `different` or `undecided` verdict. */
   readonly reason: string | undefined;
 }
 
 /**
- * Waits up to `timeoutMs` for digests of one index, with all that was applied when it began. Throws
- * `OMNIKV_UNREACHABLE` if fewer than two nodes run.
+ * Waits up to `timeoutMs` for digests at a common index that covers everything applied before the
+ * call. Throws `OMNIKV_UNREACHABLE` if fewer than two nodes run, unless the cluster has only one.
  */
 export async function verifyCluster(
   cluster: ManagedCluster,
@@ -58,7 +59,7 @@ export async function verifyCluster(
     const { differing } = book.note(statuses);
     if (statuses.length === running.length) fromIdx ??= highestIdx;
     const shared = book.sharedBy(pids, fromIdx ?? Infinity);
-    // Who is the odd one out, only all of them can tell.
+    // Wait for all digests if time allows, because only then is it clear which node deviates.
     if (differing !== undefined && (shared !== undefined || isOver)) {
       const reason = describeDifference(differenceOf(differing));
       return { verdict: 'different', reason, ...compared(nodes, differing) };

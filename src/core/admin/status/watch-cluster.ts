@@ -1,8 +1,6 @@
 /**
- * Asks a running cluster for its status again and again, over connections that stay open.
- *
- * Takes no lock and changes nothing. A node that does not answer delays a poll for a second at
- * most.
+ * Polls a cluster's status repeatedly over persistent connections, without locking or writing. An
+ * unresponsive node delays a poll by at most one second.
  */
 
 import { nowMs, sleep } from '../../platform/node/real-time.js';
@@ -12,13 +10,13 @@ import { NodeContact, pauseAfter } from '../nodes/node-contact.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface WatchOptions {
-  /** The time between two polls; called after each. */
+  /** Returns the time until the next poll. It is called after each poll. */
   readonly intervalMs: () => number;
-  /** Undefined: until the process ends. */
+  /** If undefined, polling continues until `signal` is aborted. */
   readonly durationMs: number | undefined;
-  /** Ends it as the end of the time would. */
+  /** Aborting has the same effect as reaching the end of `durationMs`. */
   readonly signal?: AbortSignal;
-  /** `atMs` counts from the start. */
+  /** Receives each sample. Its `atMs` is the time since polling began. */
   readonly onSample: (sample: ClusterSample) => void;
 }
 
