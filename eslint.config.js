@@ -2,7 +2,7 @@
  * Lint rules. The reasons stand in the messages: a ban without a reason is not obeyed for long.
  *
  * Invariant: the pure rooms see no clock, no randomness, no timer and no node: module, so that the
- * same inputs give the same outputs (rule A1 in docs/rules.md).
+ * same inputs give the same outputs (rule A1 in docs/internals/rules.md).
  */
 
 import tseslint from 'typescript-eslint';

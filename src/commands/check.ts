@@ -13,7 +13,7 @@ export default class Check extends BaseCommand {
   static override summary = 'Judge whether a recorded history is linearizable.';
   static override description =
     'Exit status: 0 VALID, 1 INVALID (with the smallest window of operations that has no order), ' +
-    '2 UNDECIDED before the deadline. bench --record FILE writes a history; docs/formats.md ' +
+    '2 UNDECIDED before the deadline. bench --record FILE writes a history; docs/internals/formats.md ' +
     'describes it, so that others can be judged too. - is standard input.';
   static override examples = [
     '<%= config.bin %> check history.ndjson',

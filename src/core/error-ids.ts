@@ -419,7 +419,7 @@ const registry = {
   OMNIKV_INVALID_HISTORY: {
     exit: EXIT.corrupt,
     meaning: 'The file is not a history of operations that omnikv check can read.',
-    next: 'omnikv bench --record FILE writes one; docs/formats.md describes it.',
+    next: 'omnikv bench --record FILE writes one; docs/internals/formats.md describes it.',
   },
   OMNIKV_INVARIANT_VIOLATED: {
     exit: EXIT.failed,

@@ -127,8 +127,8 @@ describe('a history that was written', () => {
     }
   });
 
-  test('the examples of docs/formats.md are histories', () => {
-    const documented = readRoot('docs/formats.md');
+  test('the examples of docs/internals/formats.md are histories', () => {
+    const documented = readRoot('docs/internals/formats.md');
     const blocks = [...documented.matchAll(/```json\n([^`]*)```/g)].map((match) => match[1]!);
     expect(blocks).toHaveLength(2);
     const [whole, events] = blocks.map((block) => block.trimEnd().split('\n'));

@@ -1,5 +1,5 @@
 /**
- * docs/library.md is true: its programs compile, and do what is written beside them.
+ * docs/client.md is true: its programs compile, and do what is written beside them.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -13,7 +13,7 @@ import { Examples } from '../support/examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-const programs = [...readRoot('docs/library.md').matchAll(/^```ts\n([^]*?)^```$/gm)].map(
+const programs = [...readRoot('docs/client.md').matchAll(/^```ts\n([^]*?)^```$/gm)].map(
   ([, program = '']) => program,
 );
 /** Which of them import from a door. */

@@ -14,8 +14,8 @@ function matches(text: string, pattern: RegExp): string[] {
   return [...text.matchAll(pattern)].map(([, found = '']) => found);
 }
 
-it('docs/rules.md defines every rule that the code cites', () => {
-  const rules = new Set(matches(readRoot('docs/rules.md'), RULE));
+it('docs/internals/rules.md defines every rule that the code cites', () => {
+  const rules = new Set(matches(readRoot('docs/internals/rules.md'), RULE));
   const undefinedRules = sourceFiles(['src', 'test', 'scripts', 'templates']).flatMap(
     ({ path, text }) =>
       matches(text, CITATION)

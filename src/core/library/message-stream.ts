@@ -2,7 +2,7 @@
  * Messages between instances as bytes, for a program with a network of its own.
  *
  * They lie in the stream as they do between the nodes of a cluster: whole, checked, one after another
- * (docs/formats.md). What the entries are made of is the program's own matter: its codec says it.
+ * (docs/internals/formats.md). What the entries are made of is the program's own matter: its codec says it.
  */
 
 import { OmnikvError } from '../errors.js';

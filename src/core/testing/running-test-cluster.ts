@@ -58,7 +58,7 @@ export class RunningTestCluster implements TestCluster {
   readonly dir: string;
   readonly #cluster: LocalCluster;
   readonly #reaper: Reaper;
-  /** Of a history (docs/formats.md), the header first; none if nothing is recorded. */
+  /** Of a history (docs/internals/formats.md), the header first; none if nothing is recorded. */
   readonly #lines: string[] = [];
   readonly #record: ((handle: Client) => Client) | undefined;
   readonly #handles = new Set<Kv>();
