@@ -30,7 +30,7 @@ const MODULES = {
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
   client:    { imports: ['kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['util'] },
   checker:   { imports: ['client', REAL_TIME], types: ['kv', 'wire', PORTS] },
-  compat:    { imports: ['checker/recording', 'client', 'kv/model', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
+  compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['checker', 'client/callback-client', 'kv', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client'] },
   admin:     { imports: ['client', 'config', BALLOT, LINK_FAULT, REAL_TIME], types: ['wire'] },

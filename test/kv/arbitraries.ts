@@ -22,7 +22,13 @@ export const aValue: fc.Arbitrary<Value> = fc.oneof(
     .map((value) => ({ kind: 'bytes' as const, value: new Uint8Array(value) })),
 );
 
-export const anOperation: fc.Arbitrary<Operation> = fc.oneof(
+/** The operations of feature level 1. */
+export type BaseOperation = Extract<
+  Operation,
+  { kind: 'put' | 'delete' | 'increment' | 'compareAndSet' }
+>;
+
+export const anOperation: fc.Arbitrary<BaseOperation> = fc.oneof(
   fc.record({
     kind: fc.constant('put' as const),
     key: aKey,

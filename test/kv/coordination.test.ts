@@ -370,6 +370,17 @@ describe('any log', () => {
     );
   });
 
+  it('has a small snapshot again after most keys were deleted', () => {
+    const machine = Machine.started();
+    const keys = Array.from({ length: 10_000 }, (_, i) => `k${(i * 7_919) % 10_000}`);
+    for (const key of keys.toSorted()) machine.run(put(key, u64(1n)));
+    const sizeOf = () => Buffer.concat(chunksOf(machine.freeze())).length;
+    const [fullBytes, fullContentBytes] = [sizeOf(), machine.contentBytes];
+    for (const key of keys.slice(10)) machine.run({ kind: 'delete', keys: [key] });
+    expect(sizeOf()).toBeLessThan(fullBytes / 10);
+    expect(machine.contentBytes).toBeLessThan(fullContentBytes / 10);
+  });
+
   it('reports changes that add up to the state, and counts the usage exactly', () => {
     fc.assert(
       fc.property(steps, (all) => {

@@ -9,7 +9,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { Command, CommandReply } from '../../src/core/kv/operations/command.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { MAX_ONE_SHOT_REPLY_BYTES, MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import { MAX_ONE_SHOT_REPLY_BYTES } from '../../src/core/kv/model/format-constants.js';
+import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { aCommand, nonceOf } from './arbitraries.js';
 
 const CONFIGURE: Command = { kind: 'configure', sessionLimit: 3, oneShotLimit: 3 };

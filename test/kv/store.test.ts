@@ -8,11 +8,10 @@ import { describe, expect, it } from 'vitest';
 import type { OperationReply } from '../../src/core/kv/operations/command.js';
 import { type VersionedValue, MAX_U64, type Value } from '../../src/core/kv/model/value.js';
 import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
-import type { KeyOperation as Operation } from '../../src/core/kv/operations/index.js';
 import { Store } from '../../src/core/kv/store.js';
 import type { ScanBounds } from '../../src/core/kv/model/scan.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../src/core/limits.js';
-import { anOperation, KEYS } from './arbitraries.js';
+import { anOperation, KEYS, type BaseOperation as Operation } from './arbitraries.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });

@@ -15,7 +15,7 @@ const SEEDS = sweep({ part: 10, whole: 30 });
 const STEPS = 250;
 const NODE_COUNT = 3;
 
-type ClientCommand = Exclude<Command, { kind: 'configure' | 'stopSign' }>;
+type ClientCommand = Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' }>;
 
 /** One caller with a session: repeats a request whose outcome is unknown until it is known. */
 class Caller {

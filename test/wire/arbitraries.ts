@@ -87,7 +87,9 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   }),
 );
 
-const clientCommand: fc.Arbitrary<Exclude<Command, { kind: 'configure' | 'stopSign' }>> = fc.oneof(
+const clientCommand: fc.Arbitrary<
+  Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' }>
+> = fc.oneof(
   fc.record({ kind: fc.constant('register' as const), nonce }),
   fc.record({ kind: fc.constant('request' as const), sessionId: uint, sequence: uint, operation }),
   fc.record({ kind: fc.constant('oneShot' as const), nonce, floorIdx: uint, operation }),
@@ -149,6 +151,20 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: fc.constantFrom('status' as const, 'ping' as const, 'reloadFaults' as const) }),
   fc.record({ kind: fc.constant('handOver' as const), to: fc.oneof(pid, fc.constant(0)) }),
   fc.record({ kind: fc.constant('snapshot' as const) }),
+  fc.record({
+    kind: fc.constant('getMany' as const),
+    keys: fc.array(key, { maxLength: 4 }),
+    consistency,
+    omitsValues: fc.boolean(),
+  }),
+  fc.record({ kind: fc.constant('locks' as const), prefix: key, consistency }),
+  fc.record({
+    kind: fc.constant('watch' as const),
+    selector: fc.record({ key, isPrefix: fc.boolean() }),
+    since: uint,
+    waitMs: uint,
+  }),
+  fc.record({ kind: fc.constant('ticket' as const), ticket: uint, waitMs: uint }),
   fc.record({ kind: fc.constant('digest' as const), atIdx: uint }),
   fc.record({
     kind: fc.constant('reconfigure' as const),
@@ -177,6 +193,21 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
   }),
   fc.record({ kind: fc.constant('status' as const), json: text }),
   fc.record({ kind: fc.constant('pong' as const) }),
+  fc.record({
+    kind: fc.constant('values' as const),
+    found: fc.array(
+      fc.option(fc.record({ version: uint, value, ttlMs: fc.option(uint, { nil: undefined }) }), {
+        nil: undefined,
+      }),
+      { maxLength: 4 },
+    ),
+    appliedIdx: uint,
+  }),
+  fc.record({ kind: fc.constant('changes' as const), changes: fc.uint8Array(), next: uint }),
+  fc.record({
+    kind: fc.constant('ticket' as const),
+    state: fc.record({ kind: fc.constant('held' as const), fence: uint }),
+  }),
   fc.record({
     kind: fc.constant('refused' as const),
     code: fc.constantFrom(...ERROR_IDS),

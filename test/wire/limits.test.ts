@@ -27,7 +27,9 @@ import {
 } from '../../src/core/wire/index.js';
 import { bodyOf, join, readAll, valueOf } from './frames.js';
 
-const request = (operation: Operation): Exclude<Command, { kind: 'configure' | 'stopSign' }> => ({
+const request = (
+  operation: Operation,
+): Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' }> => ({
   kind: 'request',
   sessionId: 1,
   sequence: 1,
@@ -143,7 +145,10 @@ describe('frames of clients', () => {
   });
 
   it('hands on the bytes of a command as the log takes them', () => {
-    const command = put('key', u64) as Exclude<Command, { kind: 'configure' | 'stopSign' }>;
+    const command = put('key', u64) as Exclude<
+      Command,
+      { kind: 'configure' | 'stopSign' | 'clock' | 'level' }
+    >;
     const frame = encodeClientRequest({ id: 9, deadlineMs: 1, body: { kind: 'execute', command } });
     const received = valueOf(decodeClientRequest(bodyOf(frame)));
     expect(received.commandBytes).toEqual(encodeCommand(command));

@@ -8,7 +8,7 @@
 import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { errorIdOf } from '../errors.js';
 import { writeOutput } from '../files/index.js';
-import { countKeys } from '../kv/table/rows.js';
+import { countKeys } from '../kv/model/record.js';
 import { stopIfAborted } from './ended.js';
 import { openNewSnapshot } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';

@@ -11,7 +11,7 @@ import type { Configuration } from '../membership.js';
 import type { Command, CommandReply } from './operations/command.js';
 import type { VersionedValue } from './model/value.js';
 import { Digest } from './digest.js';
-import { RECORD_BYTES } from './table/frozen-rows.js';
+import { RECORD_BYTES } from './model/record.js';
 import { FrozenState, type Coordination, type StatePart } from './frozen-state.js';
 import { estimateMemory, type MemoryUse } from './memory-use.js';
 import { nonceKey } from './model/nonce.js';
@@ -32,6 +32,8 @@ interface Tables {
   readonly oneShots: OneShotTable;
 }
 
+/** About what a free row takes in a snapshot from level 2 on. */
+const SPARSE_ROW_BYTES = 3;
 const CONFIGURED: CommandReply = { kind: 'configured' };
 
 export class KvStateMachine {
@@ -72,7 +74,9 @@ export class KvStateMachine {
 
   /** About what the keys and values take in a snapshot. */
   get contentBytes(): number {
-    return this.#store.rows.rowCount * RECORD_BYTES + this.valueLength;
+    const freeRowCount = this.#store.rows.rowCount - this.keyCount;
+    const freeRowBytes = this.#level === BASE_LEVEL ? RECORD_BYTES : SPARSE_ROW_BYTES;
+    return this.keyCount * RECORD_BYTES + freeRowCount * freeRowBytes + this.valueLength;
   }
 
   get memoryUse(): MemoryUse {

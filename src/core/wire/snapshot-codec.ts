@@ -16,6 +16,7 @@
  *            5 end        number of chunks | digest
  *            6 rows with expiries   size of the expiries | an f64 for each row | as kind 4
  *            7 tickets    each: id | name | limit | TTL | label | optional fence | expiry
+ *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
  *
  * A one-shot is a request with an idempotency key (its nonce), whose reply is kept to detect
  * retries.
@@ -26,7 +27,8 @@
  */
 
 import { bytesOfHex, hexOf } from '../bytes.js';
-import { RECORD_BYTES, type BesideRecord, type RowsPart } from '../kv/table/frozen-rows.js';
+import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
+import { RECORD_BYTES } from '../kv/model/record.js';
 import type { Coordination, StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
 import type { EncodedValue } from '../kv/table/row-values.js';
@@ -44,6 +46,7 @@ import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 import { HIGHEST_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
+import { isSparse, readSparseRecords, writeSparseRecords } from './sparse-rows.js';
 
 /** The version of the row record layout. */
 export const SNAPSHOT_LAYOUT = 1;
@@ -83,7 +86,10 @@ const KIND = {
   end: 5,
   rowsWithExpiries: 6,
   tickets: 7,
+  sparseRows: 8,
 } as const;
+
+type ChunkKind = keyof typeof KIND;
 
 /** The first chunk of a snapshot: the state's header and the snapshot's own metadata. */
 export interface SnapshotHead extends StateHead {
@@ -119,6 +125,8 @@ export class SnapshotEncoder {
   #memory: Uint8Array = new Uint8Array(1_024);
   #chunkCount = 0;
   #digest = 0;
+  /** Nodes that know only version 1 cannot read sparse rows. */
+  #allowsSparseRows = false;
 
   constructor(snapshotIdx: number) {
     this.#snapshotIdx = snapshotIdx;
@@ -142,11 +150,19 @@ export class SnapshotEncoder {
     return this.#digest;
   }
 
+  #kindOfRows(part: RowsPart): ChunkKind {
+    if (this.#allowsSparseRows && isSparse(part)) return 'sparseRows';
+    return part.expiries === undefined ? 'rows' : 'rowsWithExpiries';
+  }
+
   #chunkOf(part: SnapshotPart): Uint8Array {
     this.#memory.fill(0, 0, CHUNK_HEADER_BYTES);
     const writer = new ByteWriter(this.#memory);
     writer.leave(CHUNK_HEADER_BYTES);
-    writeBody(writer, part);
+    if (part.kind === 'head') this.#allowsSparseRows = part.coordination !== undefined;
+    const kind = part.kind === 'rows' ? this.#kindOfRows(part) : part.kind;
+    if (part.kind === 'rows') writeRows(writer, part, kind);
+    else writeBody(writer, part);
     const bodyBytes = writer.sizeBytes - CHUNK_HEADER_BYTES;
     while (writer.sizeBytes % 8 !== 0) writer.u8(0);
     const chunk = writer.finish();
@@ -154,7 +170,7 @@ export class SnapshotEncoder {
     const bodyEnd = CHUNK_HEADER_BYTES + bodyBytes;
     const bodyCrc = crc32OfRange(chunk, CHUNK_HEADER_BYTES, bodyEnd);
     writeU32(chunk, 0, bodyBytes);
-    chunk[4] = KIND[part.kind === 'rows' && part.expiries ? 'rowsWithExpiries' : part.kind];
+    chunk[4] = KIND[kind];
     writeU32(chunk, 8, (this.#snapshotIdx % 2 ** 32) | 0);
     writeU32(chunk, 12, Math.floor(this.#snapshotIdx / 2 ** 32));
     writeU32(chunk, 16, this.#chunkCount);
@@ -250,7 +266,7 @@ export function decodeChunk(chunk: Uint8Array): Decoded<SnapshotPart> {
   return decodeAll(body, (reader) => readBody(reader, chunk[4]!));
 }
 
-function writeBody(writer: ByteWriter, part: SnapshotPart): void {
+function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): void {
   switch (part.kind) {
     case 'head':
       writer.fixedBytes(MAGIC);
@@ -285,10 +301,6 @@ function writeBody(writer: ByteWriter, part: SnapshotPart): void {
     case 'tickets':
       for (const each of part.tickets) ticket.write(writer, each);
       return;
-    case 'rows':
-      if (part.expiries !== undefined) writeExpiries(writer, part.expiries);
-      writeRows(writer, part);
-      return;
     case 'end':
       writer.uint(part.chunkCount);
       writer.uint(part.digest);
@@ -304,7 +316,8 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
     case KIND.oneShots:
       return { kind: 'oneShots', oneShots: readItems(reader, readOneShot) };
     case KIND.rows:
-      return readRows(reader);
+    case KIND.sparseRows:
+      return readRows(reader, kind === KIND.sparseRows);
     case KIND.rowsWithExpiries:
       return readRowsWithExpiries(reader);
     case KIND.tickets:
@@ -357,9 +370,12 @@ function readOneShot(reader: ByteReader): OneShotsPart['oneShots'][number] {
   return { index, nonce, reply: readCommandReply(reader) };
 }
 
-function writeRows(writer: ByteWriter, { firstRow, records, beside }: RowsPart): void {
+function writeRows(writer: ByteWriter, part: RowsPart, kind: ChunkKind): void {
+  const { firstRow, records, beside, expiries } = part;
+  if (kind === 'rowsWithExpiries') writeExpiries(writer, expiries!);
   writer.uint(firstRow);
-  writer.bytes(records);
+  if (kind === 'sparseRows') writeSparseRecords(writer, part);
+  else writer.bytes(records);
   for (const { row, key, value } of beside) {
     writer.uint(row - firstRow);
     writer.bool(key !== undefined);
@@ -369,11 +385,13 @@ function writeRows(writer: ByteWriter, { firstRow, records, beside }: RowsPart):
   }
 }
 
-function readRows(reader: ByteReader): RowsPart {
+function readRows(reader: ByteReader, areSparse = false): RowsPart {
   const firstRow = reader.uint();
-  const records = reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'records');
+  const records = areSparse
+    ? readSparseRecords(reader, firstRow)
+    : { records: reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'records') };
   const beside = readItems(reader, () => readBeside(reader, firstRow));
-  return { kind: 'rows', firstRow, records, beside };
+  return { kind: 'rows', firstRow, ...records, beside };
 }
 
 function writeExpiries(writer: ByteWriter, expiries: Float64Array): void {

@@ -11,7 +11,7 @@ const MiB = 1024 * KiB;
 export const BASE_LEVEL = 1;
 /** The level that adds conditions on delete, expiry, transactions, locks and the quota. */
 export const COORDINATION_LEVEL = 2;
-export const HIGHEST_LEVEL = COORDINATION_LEVEL;
+export const HIGHEST_LEVEL = 2;
 
 /** Ten years. Sums of log time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;

@@ -8,7 +8,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import type { Violation } from '../model/validate.js';
 import type { CompareAndSetReply } from './compare-and-set.js';
 import type { DecrementReply, IncrementReply } from './counters.js';
-import { OperationTable } from './declaration.js';
+import { OperationTable, type Declarations } from './declaration.js';
 import type { DeleteReply } from './delete.js';
 import {
   acquire,
@@ -51,14 +51,16 @@ interface ReplyKinds {
 /** The replies that an operation can get. */
 export type ReplyTo<O extends Operation> = Extract<OperationReply, { kind: ReplyKinds[O['kind']] }>;
 
-const OPERATIONS = new OperationTable<Operation>({
+export const DECLARATIONS: Declarations<Operation> = {
   ...KEY_OPERATIONS,
   transaction,
   acquire,
   renew,
   release,
   setQuota,
-});
+};
+
+const OPERATIONS = new OperationTable<Operation>(DECLARATIONS);
 
 /** The keys that the operation reads or writes. The names of locks are not keys. */
 export function keysOf(operation: Operation): readonly string[] {

@@ -77,10 +77,6 @@ const IS_FAILURE: Record<StatementReply['kind'], boolean> = {
   quotaExceeded: true,
 };
 
-export function isStatementReply(reply: OperationReply): reply is StatementReply {
-  return reply.kind in IS_FAILURE;
-}
-
 export function isFailure(reply: StatementReply): reply is StatementFailure {
   return IS_FAILURE[reply.kind];
 }

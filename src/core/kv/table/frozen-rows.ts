@@ -10,8 +10,8 @@
 import { SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
 import { RowValues, type EncodedValue } from './row-values.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
+import { RECORD_BYTES } from '../model/record.js';
 
-export const RECORD_BYTES = 32;
 const RECORD_INTS = RECORD_BYTES / Int32Array.BYTES_PER_ELEMENT;
 
 /** A key or a value that does not fit its record. */

@@ -18,13 +18,8 @@
 import { assert } from '../../assert.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import type { VersionedValue, Value } from '../model/value.js';
-import {
-  copyRecord,
-  FrozenRows,
-  RECORD_BYTES,
-  type RowsPart,
-  type RowSource,
-} from './frozen-rows.js';
+import { copyRecord, FrozenRows, type RowsPart, type RowSource } from './frozen-rows.js';
+import { RECORD_BYTES, FREE, KEY_LENGTH_AT } from '../model/record.js';
 import { DEFAULT_HASH_SEED, hashKey, hashKeyBytes } from './key-hash.js';
 import { RowValues } from './row-values.js';
 import { shortAscii } from '../../codec/short-ascii.js';
@@ -32,13 +27,10 @@ import { compareKeys, utf8SizeBytes } from '../../codec/utf8.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 
 const RECORD_WORDS = RECORD_BYTES / 8;
-const KEY_LENGTH_AT = 16;
 const KEY_AT = 17;
 const MAX_INLINE_KEY = RECORD_BYTES - KEY_AT;
 /** In the place of the key's length. */
 const KEY_BESIDE = 254;
-/** A free record is zero, but for this and, in the place of its version, the next free row. */
-const FREE = 255;
 const NO_ROW = -1;
 
 /**
@@ -368,15 +360,6 @@ export class Rows implements RowSource {
     assert(page !== undefined, 'a row is one that was added');
     return page;
   }
-}
-
-/** How many of these records have a key. */
-export function countKeys(records: Uint8Array): number {
-  let count = 0;
-  for (let at = KEY_LENGTH_AT; at < records.length; at += RECORD_BYTES) {
-    if (records[at] !== FREE) count += 1;
-  }
-  return count;
 }
 
 function isInline(key: string): boolean {
