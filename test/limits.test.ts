@@ -76,13 +76,13 @@ it('one request or answer never fills the buffer of its connection (R4)', () => 
 });
 
 it('a request outwaits an election, and a client outwaits its request (E4, C6)', () => {
-  expect(5 * ELECTION_TIMEOUT_MS).toBeLessThan(limits.PATIENCE_WITH_ELECTION_MS);
-  expect(limits.PATIENCE_WITH_ELECTION_MS).toBeLessThan(limits.DEFAULT_COMMAND_TIMEOUT_MS);
+  expect(5 * ELECTION_TIMEOUT_MS).toBeLessThan(limits.ELECTION_WAIT_MS);
+  expect(limits.ELECTION_WAIT_MS).toBeLessThan(limits.DEFAULT_COMMAND_TIMEOUT_MS);
   expect(limits.MAX_TICKS_AT_ONCE).toBeLessThan(limits.DEFAULT_ELECTION_TICK_TIMEOUT);
 });
 
 it('all steps of a shutdown fit its grace (S1)', () => {
-  const steps = limits.SHUTDOWN_HAND_OVER_MS + limits.SHUTDOWN_DRAIN_MS + limits.FAREWELL_MS;
+  const steps = limits.SHUTDOWN_HAND_OVER_MS + limits.SHUTDOWN_DRAIN_MS + limits.CLOSE_TIMEOUT_MS;
   expect(steps).toBeLessThan(limits.SHUTDOWN_GRACE_MS);
   expect(limits.SHUTDOWN_HAND_OVER_MS).toBeLessThanOrEqual(ELECTION_TIMEOUT_MS);
   expect(2 * limits.HAND_OVER_ATTEMPT_MS).toBeLessThan(limits.SHUTDOWN_HAND_OVER_MS);

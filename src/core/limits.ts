@@ -65,16 +65,16 @@ export const HANDSHAKE_TIMEOUT_MS = 2_000;
 export const MAX_PEER_SEND_BUFFER_BYTES = 24 * MiB;
 export const MAX_CLIENT_SEND_BUFFER_BYTES = 4 * MiB;
 /** How long a client that has stopped reading keeps its connection (R4). */
-export const CLIENT_READ_PATIENCE_MS = 10_000;
+export const CLIENT_READ_TIMEOUT_MS = 10_000;
 /** How long a client that stalls in the middle of a large request keeps its connection (R4). */
-export const CLIENT_SEND_PATIENCE_MS = 2_000;
+export const CLIENT_SEND_TIMEOUT_MS = 2_000;
 export const MAX_CLIENT_CONNECTIONS = 1_024;
 /**
  * At the connection limit, a new client replaces one that has been idle for this long. Only the
  * newest clients can be replaced, so that a burst cannot evict long-standing ones (R9).
  */
 export const IDLE_CLIENT_MS = 10_000;
-export const VISITOR_PLACES = 16;
+export const REPLACEABLE_CLIENTS = 16;
 /** The total size of the responses that a node's clients have not read yet (R9). */
 export const MAX_UNREAD_ANSWER_BYTES = 256 * MiB;
 /**
@@ -93,15 +93,15 @@ export const MAX_WAITING_REQUEST_BYTES = 16 * MiB;
  * How long a request waits for an election, for a link to the leader, or for a quorum, before it is
  * rejected.
  */
-export const PATIENCE_WITH_ELECTION_MS = 2_000;
-export const PATIENCE_WITHOUT_LINK_MS = 1_200;
-export const PATIENCE_WITHOUT_QUORUM_MS = 1_000;
+export const ELECTION_WAIT_MS = 2_000;
+export const LEADER_LINK_WAIT_MS = 1_200;
+export const QUORUM_WAIT_MS = 1_000;
 /** A forwarded proposal that has had no effect for this long is forwarded again (H12). */
-export const FORWARD_PATIENCE_MS = 1_000;
+export const FORWARD_TIMEOUT_MS = 1_000;
 /**
  * How long a relayed request waits for a response before it is resent. Each retry doubles it (X7).
  */
-export const RELAY_PATIENCE_MS = 100;
+export const RELAY_TIMEOUT_MS = 100;
 /**
  * How long a node keeps a request that it relays for another node, which may have given up (X7).
  */
@@ -134,7 +134,7 @@ export const DIGEST_VALUE_LENGTH = 200;
  * After this many ticks without a write, a node counts as idle: it sorts its keys and allows a
  * larger digest (R8).
  */
-export const REST_TICKS = 10;
+export const IDLE_AFTER_TICKS = 10;
 /** Ticks between two checks of the deadlines of waiting requests. */
 export const DEADLINE_CHECK_TICKS = 5;
 /**
@@ -154,7 +154,7 @@ export const RESERVED_FILES_PER_PEER = 4;
 /** A node does not start if its limit on open files is lower than this (R9). */
 export const MIN_OPEN_FILES = 256;
 /** How long a closing connection waits for its remaining bytes to be sent. */
-export const FAREWELL_MS = 1_000;
+export const CLOSE_TIMEOUT_MS = 1_000;
 /** How long a node accepts no connections after it ran out of file descriptors (R7). */
 export const ACCEPT_PAUSE_MS = 200;
 /** Bad input from one peer is logged at most this often (N5). */
@@ -243,19 +243,19 @@ export const FETCH_RETRY_MS = 2_000;
  */
 export const MAX_LOG_BEHIND_SERVED_BYTES = 256 * MiB;
 /** A snapshot is not replaced for this long after a peer has requested part of it (X9). */
-export const SERVED_PATIENCE_MS = 10_000;
+export const SERVED_SNAPSHOT_HOLD_MS = 10_000;
 /**
  * After fetching a snapshot, a node gets the rest of the log from the same source. It ignores other
  * snapshot offers as long as its lag shrinks in each interval of this length (X9).
  */
-export const LOG_PATIENCE_MS = 5_000;
+export const LOG_PROGRESS_TIMEOUT_MS = 5_000;
 /** A snapshot chunk that has not arrived after this long is requested from another node. */
-export const CHUNK_PATIENCE_MS = 1_000;
+export const CHUNK_TIMEOUT_MS = 1_000;
 /**
  * If a slow node is the only source, the chunk timeout doubles up to this value. The source keeps
  * its snapshot at least that long (X9).
  */
-export const MAX_CHUNK_PATIENCE_MS = 8_000;
+export const MAX_CHUNK_TIMEOUT_MS = 8_000;
 export const CHUNKS_PER_SOURCE = 4;
 export const MAX_CHUNKS_UNDER_WAY = 32;
 /**
@@ -312,7 +312,7 @@ export const DISK_RESERVE_SEGMENTS = 5;
 export const LOG_RESERVE_SEGMENTS = 3;
 
 /** How often a node checks that its socket and its run files still exist (S12). */
-export const PLACE_LOOK_MS = 500;
+export const RUN_FILE_CHECK_MS = 500;
 
 /** Linux silently truncates a longer socket path (N2). */
 export const MAX_SOCKET_PATH_BYTES = 107;
@@ -332,8 +332,8 @@ export const DEFAULT_START_TIMEOUT_MS = 30_000;
 /** A snapshot of several GiB can take this long on a busy machine. */
 export const DEFAULT_SNAPSHOT_TIMEOUT_MS = 300_000;
 /** How long a joining node runs at low CPU priority after it starts (S13). */
-export const MODEST_MS = 2_000;
-export const MODEST_RETRY_MS = 100;
+export const LOW_PRIORITY_MS = 2_000;
+export const LOW_PRIORITY_RETRY_MS = 100;
 /** The time that a node has from SIGTERM until it exits (S1). */
 export const SHUTDOWN_GRACE_MS = 5_000;
 /** The part of the grace period in which requests in flight may still complete. */
@@ -343,5 +343,5 @@ export const SHUTDOWN_HAND_OVER_MS = 300;
 /** How long the leader waits for one follower to take over before it asks the next (E8). */
 export const HAND_OVER_ATTEMPT_MS = 100;
 /** The longest time that `leader move` waits (E8). */
-export const HAND_OVER_PATIENCE_MS = 1_000;
+export const HAND_OVER_TIMEOUT_MS = 1_000;
 export const MAX_NODE_LOG_BYTES = 16 * MiB;

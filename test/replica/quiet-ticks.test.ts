@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { REST_TICKS } from '../../src/core/limits.js';
+import { IDLE_AFTER_TICKS } from '../../src/core/limits.js';
 import { increment, ReplicaWorld } from '../support/replica-world.js';
 
 function quietShare(world: ReplicaWorld): number {
@@ -42,7 +42,7 @@ describe('a replica has nothing to do in nearly every tick', () => {
       world.ticks(3);
       for (const { replica } of world.nodes) expect(replica.isAtRest).toBe(false);
     }
-    world.ticks(2 * REST_TICKS);
+    world.ticks(2 * IDLE_AFTER_TICKS);
     for (const { replica } of world.nodes) expect(replica.isAtRest).toBe(true);
   });
 

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import { KEY_SORT_SLICE, REST_TICKS, SCAN_SLICE } from '../../src/core/limits.js';
+import { KEY_SORT_SLICE, IDLE_AFTER_TICKS, SCAN_SLICE } from '../../src/core/limits.js';
 import { Reader } from '../../src/core/replica/requests/reader.js';
 import type { RequestFor } from '../../src/core/wire/requests.js';
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
@@ -166,6 +166,6 @@ it('a replica sorts new keys at rest, and answers a scan by itself', () => {
   expect(leader.replies.get(scan)).toMatchObject({ kind: 'items', hasMore: true });
   write(2 * KEY_SORT_SLICE);
   expect(leader.stateMachine.sortKeys(0)).toBe(true);
-  world.ticks(REST_TICKS + 3);
+  world.ticks(IDLE_AFTER_TICKS + 3);
   expect(leader.stateMachine.sortKeys(0)).toBe(false);
 });

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RELAY_PATIENCE_MS } from '../../src/core/limits.js';
+import { RELAY_TIMEOUT_MS } from '../../src/core/limits.js';
 import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
 import type { RequestOf } from '../../src/core/wire/requests.js';
 import { put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
@@ -143,7 +143,7 @@ describe('the chained cut (H18)', () => {
     const id = relayed(cutOff, { kind: 'execute', command: increment });
     world.settle();
     expect(cutOff.replies.get(id)).toBeUndefined();
-    world.ticks(Math.ceil(RELAY_PATIENCE_MS / 10) + 10);
+    world.ticks(Math.ceil(RELAY_TIMEOUT_MS / 10) + 10);
     expect(cutOff.replies.get(id)).toMatchObject({
       kind: 'executed',
       reply: { reply: { value: 1n } },

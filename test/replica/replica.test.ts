@@ -4,7 +4,7 @@
 
 import { describe, expect, it, vi } from 'vitest';
 
-import { REST_TICKS } from '../../src/core/limits.js';
+import { IDLE_AFTER_TICKS } from '../../src/core/limits.js';
 import { increment, put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
 
 function number(node: ReplicaNode, key: string): bigint | undefined {
@@ -115,12 +115,12 @@ describe('a replica', () => {
   it('puts new keys in order only at rest: between two writes of a busy node there are idle ticks, too (R8)', () => {
     const world = new ReplicaWorld(1);
     const node = world.elect();
-    world.ticks(REST_TICKS);
+    world.ticks(IDLE_AFTER_TICKS);
     const sorting = vi.spyOn(node.stateMachine, 'sortKeys');
     for (let i = 1; i <= 5; i++) {
       node.oneShot(i, put(`key-${i}`, 1n));
       world.settle();
-      world.ticks(REST_TICKS);
+      world.ticks(IDLE_AFTER_TICKS);
     }
     expect(sorting).not.toHaveBeenCalled();
     world.tick();

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { errorIdOf } from '../../src/core/errors.js';
-import { CHUNK_PATIENCE_MS, CHUNKS_PER_SOURCE } from '../../src/core/limits.js';
+import { CHUNK_TIMEOUT_MS, CHUNKS_PER_SOURCE } from '../../src/core/limits.js';
 import { ZERO_BALLOT } from '../../src/core/omnipaxos/model/ballot.js';
 import type { SnapshotOffer } from '../../src/core/omnipaxos/model/messages.js';
 import type { Consensus } from '../../src/core/replica/ports/consensus.js';
@@ -62,9 +62,9 @@ it('gives way to another snapshot once nobody answers, and never begins the same
   const fetcher = fetcherOf(() => undefined);
   fetcher.look(0);
   expect(fetcher.givesWayTo(offerOf(8))).toBe(false);
-  fetcher.look(CHUNK_PATIENCE_MS + 1);
+  fetcher.look(CHUNK_TIMEOUT_MS + 1);
   expect(fetcher.givesWayTo(offerOf(8))).toBe(false);
-  fetcher.look(2 * CHUNK_PATIENCE_MS + 2);
+  fetcher.look(2 * CHUNK_TIMEOUT_MS + 2);
   expect(fetcher.givesWayTo(offerOf(8))).toBe(true);
   expect(fetcher.givesWayTo(offerOf(7))).toBe(false);
 });
@@ -119,9 +119,9 @@ it('asks a node that did not have the snapshot again once that one offers it', (
   fetcher.handle(2, { kind: 'chunk', snapshotIdx: 9, digest: 7, number: 0, bytes: undefined }, 1);
   expect(asked.splice(0)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
   fetcher.offered(2, offerOf(8));
-  expect(askedAt(2 * CHUNK_PATIENCE_MS)).not.toContain(2);
+  expect(askedAt(2 * CHUNK_TIMEOUT_MS)).not.toContain(2);
   fetcher.offered(2, offerOf(7));
-  expect(askedAt(4 * CHUNK_PATIENCE_MS)).toContain(2);
+  expect(askedAt(4 * CHUNK_TIMEOUT_MS)).toContain(2);
 });
 
 it('a node that does not answer is left alone while another one may have the snapshot', () => {
@@ -132,13 +132,13 @@ it('a node that does not answer is left alone while another one may have the sna
     return asked.splice(0);
   };
   expect(askedAt(0)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
-  expect(askedAt(CHUNK_PATIENCE_MS)).toEqual([]);
-  expect(askedAt(CHUNK_PATIENCE_MS + 1)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
+  expect(askedAt(CHUNK_TIMEOUT_MS)).toEqual([]);
+  expect(askedAt(CHUNK_TIMEOUT_MS + 1)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
   // Nobody answers: one after the other is asked again, not the same one for ever.
-  expect(askedAt(2 * CHUNK_PATIENCE_MS + 2)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
+  expect(askedAt(2 * CHUNK_TIMEOUT_MS + 2)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
   // Each has longer than before.
-  expect(askedAt(3 * CHUNK_PATIENCE_MS + 3)).toEqual([]);
-  expect(askedAt(4 * CHUNK_PATIENCE_MS + 4)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
+  expect(askedAt(3 * CHUNK_TIMEOUT_MS + 3)).toEqual([]);
+  expect(askedAt(4 * CHUNK_TIMEOUT_MS + 4)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
 });
 
 it('asks the leader for the head of what it has offered, as that keeps it there, and no more (X9)', () => {

@@ -4,7 +4,7 @@
 
 import { expect, it } from 'vitest';
 
-import { SERVED_PATIENCE_MS, MAX_LOG_BEHIND_SERVED_BYTES } from '../../src/core/limits.js';
+import { SERVED_SNAPSHOT_HOLD_MS, MAX_LOG_BEHIND_SERVED_BYTES } from '../../src/core/limits.js';
 import { SnapshotSource } from '../../src/core/replica/snapshot/snapshot-source.js';
 import type { ChunkMessage } from '../../src/core/wire/relay-codec.js';
 import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
@@ -78,15 +78,15 @@ it('X9: keeps it the newest one while somebody asks, unless the log grows too lo
   source.handle(2, { ...REQUEST, digest: 8 }, 0);
   expect(source.isServing(0, 1_000, false)).toBe(false);
   source.handle(2, REQUEST, 50);
-  expect(source.isServing(50 + SERVED_PATIENCE_MS, 1_000, false)).toBe(true);
-  expect(source.isServing(51 + SERVED_PATIENCE_MS, 1_000, false)).toBe(false);
+  expect(source.isServing(50 + SERVED_SNAPSHOT_HOLD_MS, 1_000, false)).toBe(true);
+  expect(source.isServing(51 + SERVED_SNAPSHOT_HOLD_MS, 1_000, false)).toBe(false);
   expect(source.isServing(50, 1_000 + MAX_LOG_BEHIND_SERVED_BYTES, false)).toBe(false);
 });
 
 it('X9: keeps it for who follows the log behind it, although nobody fetches it', () => {
   const { source } = newSource();
   source.followed(50);
-  expect(source.isServing(50 + SERVED_PATIENCE_MS, 1_000, true)).toBe(true);
-  expect(source.isServing(50 + SERVED_PATIENCE_MS, 1_000, false)).toBe(false);
-  expect(source.isServing(51 + SERVED_PATIENCE_MS, 1_000, true)).toBe(false);
+  expect(source.isServing(50 + SERVED_SNAPSHOT_HOLD_MS, 1_000, true)).toBe(true);
+  expect(source.isServing(50 + SERVED_SNAPSHOT_HOLD_MS, 1_000, false)).toBe(false);
+  expect(source.isServing(51 + SERVED_SNAPSHOT_HOLD_MS, 1_000, true)).toBe(false);
 });

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { SERVED_PATIENCE_MS, TICK_MS } from '../../src/core/limits.js';
+import { SERVED_SNAPSHOT_HOLD_MS, TICK_MS } from '../../src/core/limits.js';
 import { FetchBackoff } from '../../src/core/replica/snapshot/fetch-backoff.js';
 import { MIN_SCRUB_INTERVAL_MS } from '../../src/core/replica/snapshot/snapshot-scrubber.js';
 import { RECLAIM_DELAY_MS } from '../../src/core/replica/snapshot/snapshotter.js';
@@ -221,7 +221,7 @@ describe('a replica', () => {
     expect(stateOf(asked!).compactedIdx).toBe(compactedIdx);
     expect(stateOf(asking!).compactedIdx).toBeGreaterThan(compactedIdx);
     // Not at the next point only: with a large state that is far away.
-    world.ticks(1.1 * (SERVED_PATIENCE_MS / TICK_MS));
+    world.ticks(1.1 * (SERVED_SNAPSHOT_HOLD_MS / TICK_MS));
     expect(stateOf(asked!).compactedIdx).toBeGreaterThan(compactedIdx);
   });
 

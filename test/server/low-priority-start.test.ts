@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { MODEST_MS, MODEST_RETRY_MS } from '../../src/core/limits.js';
+import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../../src/core/limits.js';
 import { LowPriorityStart } from '../../src/core/server/low-priority-start.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 
@@ -32,7 +32,7 @@ describe('a node that joins', () => {
 
   it('gives way for a moment only, however much there is to learn', () => {
     start.begin();
-    scheduler.advance(MODEST_MS - 1);
+    scheduler.advance(LOW_PRIORITY_MS - 1);
     expect(isModest).toBe(true);
     scheduler.advance(1);
     expect(isModest).toBe(false);
@@ -42,10 +42,10 @@ describe('a node that joins', () => {
     start.begin();
     isTaken = false;
     start.end();
-    scheduler.advance(3 * MODEST_RETRY_MS);
+    scheduler.advance(3 * LOW_PRIORITY_RETRY_MS);
     expect(isModest).toBe(true);
     isTaken = true;
-    scheduler.advance(MODEST_RETRY_MS);
+    scheduler.advance(LOW_PRIORITY_RETRY_MS);
     expect(isModest).toBe(false);
   });
 
@@ -54,7 +54,7 @@ describe('a node that joins', () => {
     start.end();
     isModest = true;
     start.end();
-    scheduler.advance(MODEST_MS);
+    scheduler.advance(LOW_PRIORITY_MS);
     expect(isModest).toBe(true);
   });
 });

@@ -14,7 +14,7 @@ import {
   DEADLINE_CHECK_TICKS,
   KEY_SORT_SLICE,
   MAX_LEADERLESS_TICKS,
-  REST_TICKS,
+  IDLE_AFTER_TICKS,
   SHUTDOWN_HAND_OVER_MS,
 } from '../limits.js';
 import type { Configuration } from '../membership.js';
@@ -209,7 +209,7 @@ export class Replica {
 
   /** Work that would delay clients waits for this, because short idle moments also occur under load (R8). */
   get isAtRest(): boolean {
-    return this.#idleTicks >= REST_TICKS && this.isIdle;
+    return this.#idleTicks >= IDLE_AFTER_TICKS && this.isIdle;
   }
 
   /** How many of the next ticks have nothing to do: the owner may sleep, and gives them when `onInput` is called. */

@@ -7,7 +7,7 @@
 
 import { unreachable } from '../assert.js';
 import { valueSizeBytes } from '../kv/model/value.js';
-import { HAND_OVER_PATIENCE_MS } from '../limits.js';
+import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
@@ -117,7 +117,7 @@ export class ClientGateway {
         reply({ kind: 'pong' });
         return;
       case 'handOver': {
-        const timeoutMs = Math.min(deadlineMs, HAND_OVER_PATIENCE_MS);
+        const timeoutMs = Math.min(deadlineMs, HAND_OVER_TIMEOUT_MS);
         options.replica.handOver({ to: body.to, timeoutMs }, (outcome) => {
           sink.reply(
             id,

@@ -5,7 +5,7 @@
  * end of a log that grows.
  */
 
-import { MODEST_MS, MODEST_RETRY_MS } from '../limits.js';
+import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../limits.js';
 import type { Machine } from '../platform/machine.js';
 import type { Scheduler, Timer } from '../platform/ports/index.js';
 
@@ -24,7 +24,7 @@ export class LowPriorityStart {
 
   begin(): void {
     this.#options.machine.setModest(true);
-    this.#endAfter(MODEST_MS);
+    this.#endAfter(LOW_PRIORITY_MS);
   }
 
   /** Does nothing if it is over, or never began. */
@@ -32,7 +32,7 @@ export class LowPriorityStart {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
     this.#timer = undefined;
-    if (!this.#options.machine.setModest(false)) this.#endAfter(MODEST_RETRY_MS);
+    if (!this.#options.machine.setModest(false)) this.#endAfter(LOW_PRIORITY_RETRY_MS);
   }
 
   #endAfter(delayMs: number): void {

@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { type ClusterLayout, socketName } from '../config/cluster-layout.js';
 import { unixEndpoint, type Endpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
-import { PLACE_LOOK_MS } from '../limits.js';
+import { RUN_FILE_CHECK_MS } from '../limits.js';
 import { tryPrivateDirectory } from '../platform/node/private-directory.js';
 import type { FileSystem, Logger, Scheduler, Timer } from '../platform/ports/index.js';
 import type { SocketServer } from '../transport/socket-server.js';
@@ -62,7 +62,7 @@ export class RunFileWatchdog {
 
   start(): void {
     if (this.#isStopped) return;
-    this.#timer = this.#options.scheduler.after(PLACE_LOOK_MS, () => {
+    this.#timer = this.#options.scheduler.after(RUN_FILE_CHECK_MS, () => {
       void this.check().then(() => this.start());
     });
   }

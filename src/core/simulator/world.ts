@@ -7,7 +7,7 @@
  */
 
 import { OmnikvError, reasonOf } from '../errors.js';
-import { HAND_OVER_PATIENCE_MS } from '../limits.js';
+import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
 import { differenceOf, membershipOf, type Configuration, type Membership } from '../membership.js';
 import { parseBallot } from '../omnipaxos/model/ballot.js';
 import type { Message } from '../omnipaxos/model/messages.js';
@@ -230,7 +230,7 @@ export class World {
   /** Does nothing if the node does not lead. `to` 0: to any node that can take it (E8). */
   handOver(pid: number, to: number): void {
     this.node(pid).handle((replica) => {
-      replica.handOver({ to, timeoutMs: HAND_OVER_PATIENCE_MS }, () => undefined);
+      replica.handOver({ to, timeoutMs: HAND_OVER_TIMEOUT_MS }, () => undefined);
     });
   }
 

@@ -9,8 +9,8 @@
  */
 
 import {
-  CLIENT_READ_PATIENCE_MS,
-  CLIENT_SEND_PATIENCE_MS,
+  CLIENT_READ_TIMEOUT_MS,
+  CLIENT_SEND_TIMEOUT_MS,
   MAX_CLIENT_FRAME_BYTES,
   MAX_CLIENT_INFLIGHT_REQUESTS,
   MAX_CLIENT_SEND_BUFFER_BYTES,
@@ -80,13 +80,13 @@ export class ClientGatewayConnection {
     this.#lastAskedAtMs = clock.nowMs();
     this.#patienceWithReader = new Patience({
       scheduler,
-      patienceMs: CLIENT_READ_PATIENCE_MS,
+      patienceMs: CLIENT_READ_TIMEOUT_MS,
       movedBytes: () => (socket.waitingBytes === 0 ? undefined : socket.takenBytes),
       stalled: () => this.giveUp(`${this.unreadBytes} bytes are not being read`),
     });
     this.#patienceWithSender = new Patience({
       scheduler,
-      patienceMs: CLIENT_SEND_PATIENCE_MS,
+      patienceMs: CLIENT_SEND_TIMEOUT_MS,
       movedBytes: () => (this.#isReceiving ? socket.traffic.bytesReceived : undefined),
       stalled: () =>
         socket.close({ kind: 'requestStalled', detail: 'half a request, and no more' }),

@@ -12,7 +12,7 @@
 
 import type { Socket } from 'node:net';
 
-import { FAREWELL_MS } from '../limits.js';
+import { CLOSE_TIMEOUT_MS } from '../limits.js';
 import type { Scheduler, Timer } from '../platform/ports/index.js';
 import type { FrameKind } from '../wire/index.js';
 import { FrameReader } from '../wire/index.js';
@@ -201,13 +201,13 @@ export class FrameSocket {
   }
 
   /**
-   * Sends what is queued, then closes. Gives up after FAREWELL_MS if the other end does not read.
+   * Sends what is queued, then closes. Gives up after CLOSE_TIMEOUT_MS if the other end does not read.
    */
   closeAfterFlush(reason: CloseReason): void {
     if (this.#reason !== undefined) return;
     this.flush();
     this.#reason = reason;
-    this.#farewell = this.#scheduler.after(FAREWELL_MS, () => this.#socket.destroy());
+    this.#farewell = this.#scheduler.after(CLOSE_TIMEOUT_MS, () => this.#socket.destroy());
     this.#socket.end(() => this.#socket.destroy());
   }
 

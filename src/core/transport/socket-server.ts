@@ -19,7 +19,7 @@ import {
   HANDSHAKE_TIMEOUT_MS,
   IDLE_CLIENT_MS,
   MAX_HANDSHAKE_BYTES,
-  VISITOR_PLACES,
+  REPLACEABLE_CLIENTS,
 } from '../limits.js';
 import type { Membership } from '../membership.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
@@ -244,7 +244,7 @@ export class SocketServer {
     const idleMs = this.#options.idleClientMs ?? IDLE_CLIENT_MS;
     const sinceMs = this.#options.clock.nowMs() - idleMs;
     // Evict only among the newest clients, so that a burst cannot displace long-standing ones.
-    const last = [...this.#clients].slice(-VISITOR_PLACES);
+    const last = [...this.#clients].slice(-REPLACEABLE_CLIENTS);
     const idle = last.findLast((client) => client.isIdleSince(sinceMs));
     idle?.close();
     return idle !== undefined;

@@ -16,11 +16,7 @@
  * has been proposed yet, so a request that waited too long is refused and never unknown (C6).
  */
 
-import {
-  PATIENCE_WITH_ELECTION_MS,
-  PATIENCE_WITHOUT_LINK_MS,
-  PATIENCE_WITHOUT_QUORUM_MS,
-} from '../../limits.js';
+import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Refusal } from './request.js';
 
@@ -50,7 +46,7 @@ export function dispositionOf(view: LeadershipView): Disposition {
   const { pid, leader, connected, members = [] } = view;
   if (leader?.pid === pid) {
     if (leader.isReady) return SERVE;
-    return wait(PATIENCE_WITH_ELECTION_MS, notLeader('this node leads, but is not ready yet', 0));
+    return wait(ELECTION_WAIT_MS, notLeader('this node leads, but is not ready yet', 0));
   }
   if (leader !== undefined && connected.has(leader.pid)) {
     return wait(0, notLeader(`node ${leader.pid} leads`, leader.pid));
@@ -61,17 +57,17 @@ export function dispositionOf(view: LeadershipView): Disposition {
   }
   if (reached.length * 2 <= members.length) {
     const message = `node ${pid} reaches ${reached.length} of ${members.length} nodes, itself included`;
-    return wait(PATIENCE_WITHOUT_QUORUM_MS, {
+    return wait(QUORUM_WAIT_MS, {
       code: 'OMNIKV_NO_QUORUM',
       message,
       leader: leader?.pid ?? 0,
     });
   }
   if (leader === undefined) {
-    return wait(PATIENCE_WITH_ELECTION_MS, notLeader('no leader is known', 0));
+    return wait(ELECTION_WAIT_MS, notLeader('no leader is known', 0));
   }
   const message = `node ${leader.pid} leads, and node ${pid} does not reach it`;
-  return wait(PATIENCE_WITHOUT_LINK_MS, notLeader(message, leader.pid));
+  return wait(LEADER_LINK_WAIT_MS, notLeader(message, leader.pid));
 }
 
 function wait(timeoutMs: number, refusal: Refusal): Disposition {

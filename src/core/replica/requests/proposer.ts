@@ -11,7 +11,7 @@ import type { ErrorId } from '../../errors.js';
 import {
   DEFAULT_ONE_SHOT_LIMIT,
   DEFAULT_SESSION_LIMIT,
-  FORWARD_PATIENCE_MS,
+  FORWARD_TIMEOUT_MS,
   MAX_CHUNK_BYTES,
   MAX_WAITING_REQUEST_BYTES,
   MAX_WAITING_REQUESTS,
@@ -162,7 +162,7 @@ export class Proposer {
     if (this.#forwarded.at(-1)?.isSettled === false && nowMs < this.#forwardAgainAtMs) return;
     this.#again = [...this.#forwarded.filter(({ isSettled }) => !isSettled), ...this.#again];
     this.#forwarded = this.#takeLot();
-    this.#forwardAgainAtMs = nowMs + FORWARD_PATIENCE_MS;
+    this.#forwardAgainAtMs = nowMs + FORWARD_TIMEOUT_MS;
     if (this.#forwarded.length > 0) this.#propose(this.#forwarded);
   }
 

@@ -13,7 +13,7 @@
  * left this node is never refused, because a refusal of one copy says nothing about another.
  */
 
-import { RELAY_FOR_OTHERS_MS, RELAY_PATIENCE_MS, RELAY_SUSPICION_MS } from '../../limits.js';
+import { RELAY_FOR_OTHERS_MS, RELAY_TIMEOUT_MS, RELAY_SUSPICION_MS } from '../../limits.js';
 import type { ServerReply, ServerReplyBody } from '../../wire/client-messages.js';
 import type { ReplicaRequest } from '../../wire/client-request-codec.js';
 import type { ReceivedRelay, RelayMessage } from '../../wire/relay-codec.js';
@@ -163,7 +163,7 @@ export class Relay {
   }
 
   #begin(fields: Waiter & Pick<Relayed, 'request' | 'via' | 'isOwn'>, nowMs: number): void {
-    const timeoutMs = RELAY_PATIENCE_MS;
+    const timeoutMs = RELAY_TIMEOUT_MS;
     const relayed = this.#relayed.add({ ...fields, timeoutMs, sentAtMs: nowMs });
     if (relayed === undefined) refuse(fields, TOO_MANY);
     else this.#send(relayed, fields.via, nowMs);

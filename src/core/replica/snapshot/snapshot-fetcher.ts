@@ -9,9 +9,9 @@
 
 import { OmnikvError } from '../../errors.js';
 import {
-  CHUNK_PATIENCE_MS,
+  CHUNK_TIMEOUT_MS,
   CHUNKS_PER_SOURCE,
-  MAX_CHUNK_PATIENCE_MS,
+  MAX_CHUNK_TIMEOUT_MS,
   MAX_CHUNKS_UNDER_WAY,
 } from '../../limits.js';
 import type { Configuration } from '../../membership.js';
@@ -120,7 +120,7 @@ export class SnapshotFetcher {
       this.#asked.delete(number);
       this.#silent.delete(to);
       this.#silent.add(to);
-      this.#patienceMs.set(to, Math.min(2 * patienceMs, MAX_CHUNK_PATIENCE_MS));
+      this.#patienceMs.set(to, Math.min(2 * patienceMs, MAX_CHUNK_TIMEOUT_MS));
     }
     const { chunkCount } = this.#options.offer.snapshot;
     const first = this.#takenCount;
@@ -166,7 +166,7 @@ export class SnapshotFetcher {
     const canAskOther = [...this.#options.connected].some(
       (other) => other !== pid && !this.#without.has(other) && !this.#silent.has(other),
     );
-    return canAskOther ? CHUNK_PATIENCE_MS : (this.#patienceMs.get(pid) ?? CHUNK_PATIENCE_MS);
+    return canAskOther ? CHUNK_TIMEOUT_MS : (this.#patienceMs.get(pid) ?? CHUNK_TIMEOUT_MS);
   }
 
   #sourceOfHead(): number | undefined {

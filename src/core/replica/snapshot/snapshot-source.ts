@@ -6,7 +6,7 @@
  * newest one: whoever has it must find the log behind it, or would begin anew for ever (X9).
  */
 
-import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_PATIENCE_MS } from '../../limits.js';
+import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_SNAPSHOT_HOLD_MS } from '../../limits.js';
 import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.js';
@@ -53,7 +53,7 @@ export class SnapshotSource {
   isServing(nowMs: number, loggedBytes: number, orLog: boolean): boolean {
     const snapshot = this.#snapshot;
     const neededAtMs = orLog ? Math.max(this.#askedAtMs, this.#followedAtMs) : this.#askedAtMs;
-    if (snapshot === undefined || nowMs - neededAtMs > SERVED_PATIENCE_MS) return false;
+    if (snapshot === undefined || nowMs - neededAtMs > SERVED_SNAPSHOT_HOLD_MS) return false;
     const mostBytes = Math.max(MAX_LOG_BEHIND_SERVED_BYTES, 2 * snapshot.info.sizeBytes);
     return loggedBytes - snapshot.loggedBytes < mostBytes;
   }

@@ -6,7 +6,7 @@
  */
 
 import { errorIdOf } from '../../errors.js';
-import { LOG_PATIENCE_MS } from '../../limits.js';
+import { LOG_PROGRESS_TIMEOUT_MS } from '../../limits.js';
 import type { SnapshotInfo, SnapshotOffer } from '../../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../../omnipaxos/omnipaxos.js';
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';
@@ -221,7 +221,7 @@ export class Snapshots {
     const nowMs = ports.clock.nowMs();
     const passedMs = nowMs - source.sinceMs;
     source.missingCount ??= missingCount;
-    if (passedMs < LOG_PATIENCE_MS) return true;
+    if (passedMs < LOG_PROGRESS_TIMEOUT_MS) return true;
     const isLess = missingCount < source.missingCount;
     this.#logSource = isLess ? { pid: source.pid, sinceMs: nowMs, missingCount } : undefined;
     return isLess;
