@@ -1,7 +1,6 @@
 /**
- * The persistent storage for users of the library: the same class, on this machine's ports.
- *
- * The storage room itself names no file system, so that tests and the simulator can bring theirs.
+ * Binds `PersistentStorage` to the real file system for users of the library. The storage module
+ * itself depends only on ports, so that tests and the simulator can supply their own.
  */
 
 import { machine } from '../platform/machine.js';
@@ -25,33 +24,33 @@ const sharedPorts: StoragePorts = {
   largeFiles: machine.largeFiles,
 };
 
-/** A log on disk; made by `create`, `open` or `openOrCreate`. */
+/** A log on disk, returned by `create`, `open` or `openOrCreate`. */
 export interface PersistentStorage<T> extends PortableStorage<T> {}
 
-/** Opens logs on disk. One process at a time holds one. */
+/** Opens logs on disk. Only one process at a time can have a given log open. */
 export const PersistentStorage = Object.freeze({
-  /** Makes a new one. Throws OMNIKV_STORAGE_EXISTS if there is one already. */
+  /** Creates a new log. Throws OMNIKV_STORAGE_EXISTS if one exists already. */
   create<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
     return PortableStorage.create(withPorts(config));
   },
 
-  /** Opens an existing one. Throws OMNIKV_DATA_MISSING if there is none. */
+  /** Opens an existing log. Throws OMNIKV_DATA_MISSING if there is none. */
   open<T>(config: PersistentStorageSettings<T>): Promise<PersistentStorage<T>> {
     return PortableStorage.open(withPorts(config));
   },
 
-  /** Says which of the two it did. */
+  /** Opens the log, or creates it if there is none. The result tells which of the two happened. */
   openOrCreate<T>(config: PersistentStorageSettings<T>): Promise<OpenedStorage<T>> {
     return PortableStorage.openOrCreate(withPorts(config));
   },
 });
 
-/** Field by field: a config may be an object whose fields are getters of its class. */
+/** Reads each field by name, because spreading would miss getters on a config's prototype. */
 function withPorts<T>(config: PersistentStorageSettings<T>): PersistentStorageOptions<T> {
   const { path, logOptions, codec, identity, tailCacheBytes, lockText } = config;
   return {
     path,
-    // Opening is asynchronous, and reads these two later.
+    // Copy `logOptions` and `identity`, because opening is asynchronous and reads them later.
     logOptions: new LogOptions(logOptions),
     codec,
     identity: identity && { clusterId: identity.clusterId, pid: identity.pid },

@@ -13,16 +13,16 @@ import { copyBytes } from '../storage/format/copy-value.js';
 import type { EntryCodec } from '../storage/index.js';
 import { decodePeerMessage, encodePeerMessage, FRAME_KIND, FrameReader } from '../wire/index.js';
 
-/** What stands beside an entry, and beside all of them, at most. */
+/** An upper bound on the framing bytes of one entry. */
 const ENTRY_OVERHEAD_BYTES = 8;
 const MAX_ENTRIES_BYTES = MAX_PEER_FRAME_BYTES - 1_024;
 
 /**
- * The bytes of one message, to be written to the connection to `message.to`. They include their
- * length, so a stream needs no separator.
+ * Encodes a message for the connection to `message.to`. The bytes include their own length, so a
+ * stream needs no separators.
  *
- * Throws `OMNIKV_INVALID_ENTRY` if the codec refuses an entry, or if the entries take more bytes
- * than the storage's `sizeOf` said, which decides what fits into one message.
+ * Throws `OMNIKV_INVALID_ENTRY` if the codec rejects an entry, or if the entries do not fit in one
+ * message. That can happen if the storage's `sizeOf` reports less than their encoded size.
  */
 export function encodeMessage<T>(message: Message<T>, codec: EntryCodec<T>): Uint8Array {
   let entriesBytes = 0;
@@ -36,21 +36,23 @@ export function encodeMessage<T>(message: Message<T>, codec: EntryCodec<T>): Uin
   return encodePeerMessage({ ...message, body });
 }
 
-/** Finds the messages in the bytes of one connection, however the network has cut them. */
+/** Decodes the messages in a connection's byte stream, however it is split into chunks. */
 export class MessageReader<T> {
   readonly #codec: EntryCodec<T>;
   readonly #frames = new FrameReader(MAX_PEER_FRAME_BYTES);
 
-  /** One for each connection; `codec` is the one that `encodeMessage` was given at the other end. */
+  /** Create one reader per connection. `codec` must match the sender's codec in `encodeMessage`. */
   constructor(codec: EntryCodec<T>) {
     this.#codec = codec;
   }
 
   /**
-   * Takes the next bytes and returns the messages that are whole now, for `omniPaxos.handleIncoming`.
+   * Consumes the next chunk and returns the messages that it completes, for
+   * `omniPaxos.handleIncoming`.
    *
-   * Throws `OMNIKV_PROTOCOL` if the bytes are not those of `encodeMessage`, and from then on always:
-   * close the connection and connect again, with a new reader. The messages lost with it do no harm.
+   * Throws `OMNIKV_PROTOCOL` if the bytes were not produced by `encodeMessage`. The reader cannot
+   * be used after that: close the connection and reconnect with a new reader. The protocol
+   * tolerates the lost messages.
    */
   push(chunk: Uint8Array): Message<T>[] {
     // The frame reader keeps its input, and decoded entries may be views of it.
@@ -77,7 +79,7 @@ export class MessageReader<T> {
   }
 }
 
-/** The rest of the messages carry no entries: one that does would not compile there. */
+/** Maps the entries of a message. A new kind that has entries fails to compile in `default`. */
 function mapEntries<From, To>(body: MessageBody<From>, map: (entry: From) => To): MessageBody<To> {
   switch (body.kind) {
     case 'promise': {

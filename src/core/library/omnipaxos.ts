@@ -1,9 +1,10 @@
 /**
- * `OmniPaxos` and `OmniPaxosConfig` as programs get them.
+ * The public `OmniPaxos` and `OmniPaxosConfig` classes.
  *
- * The protocol keeps references to its inputs and returns references to its state. That suits omnikv's own nodes,
- * which never change a value. A program may reuse a buffer or edit a result, so these subclasses copy every value in
- * both directions. They also add the field names of earlier releases.
+ * The protocol keeps references to its inputs and returns references to its state. That suits
+ * omnikv's own nodes, which never mutate a value. A program may reuse a buffer or edit a result, so
+ * these subclasses copy every value in both directions. They also add the field names of earlier
+ * releases.
  */
 
 /* eslint-disable no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
@@ -167,7 +168,8 @@ function entryCopier<T>(storage: Storage<T>): Copy<T> {
     try {
       return storage.copyEntry?.(entry) as T;
     } catch (error) {
-      // The protocol rejects an entry that cannot be stored, with an error that names its place.
+      // Pass an unstorable entry through, so that the protocol rejects it with a more precise
+      // error.
       if (!canStore(storage, entry)) return entry;
       throw error;
     }
@@ -203,7 +205,10 @@ function copyOptions<T>(options: OmniPaxosOptions<T>, copyEntry: Copy<T>) {
   } satisfies Record<keyof OmniPaxosOptions<T>, unknown>;
 }
 
-/** An equality that compares identities cannot recognise a copy. Such entries are compared by content instead. */
+/**
+ * Wraps a program's equality function. One that compares by identity cannot recognise a copy, so
+ * such entries are compared by content instead.
+ */
 function acceptingCopies<T>(isEqual: (a: T, b: T) => boolean, copyEntry: Copy<T>) {
   return (a: T, b: T): boolean =>
     isEqual(a, b) || (!isEqual(a, copyEntry(a)) && areEntriesEqual(a, b));
@@ -233,7 +238,10 @@ function copyPart<T>(part: unknown, copyEntry: Copy<T>, depth: number): unknown 
   return copy;
 }
 
-/** A decoder may return instances of its own classes, with getters or default values on their prototypes. */
+/**
+ * Collects own and inherited fields, because a program's decoder may return class instances with
+ * getters or default values on their prototypes.
+ */
 function fieldsOfInstance(instance: object): Record<string, unknown> {
   const names: string[] = [];
   let holder: object | null = instance;

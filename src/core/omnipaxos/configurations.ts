@@ -1,9 +1,11 @@
 /**
- * Which configuration this server is in, and what part it has there.
+ * Tracks the configuration that this server is in, and switches to the next one.
  *
- * One log goes on over all configurations; everything else of the protocol belongs to one. So each configuration gets a
- * new part on the same log, and nothing is carried over. A configuration ends when its stop sign is decided here, and
- * what is written from then on stands behind that on the disk (M1, M4).
+ * A single log spans all configurations, but all other protocol state belongs to one of them. For
+ * each configuration the server therefore creates a new `Part` on the same log: a `Participant` if
+ * it is a member, or a `Learner` if it is not. A configuration ends when this server decides its
+ * stop sign. All writes of the next configuration are queued after that decision, so none of them
+ * can be durable without it (M1, M4).
  */
 
 import { assert } from '../assert.js';
@@ -39,10 +41,10 @@ interface ConfigurationsOptions<T> {
   readonly emit: (event: ProtocolEvent) => void;
 }
 
-/** How far a server that is no member was when it last asked for decided entries. */
+/** The progress of a non-member at the time of its last request for decided entries. */
 interface LearnerProgress {
   readonly decidedIdx: LogIndex;
-  /** What was decided then, and is on its way to it. */
+  /** This server's decided index at that time. Entries below it are assumed to be in transit. */
   readonly sentIdx: LogIndex;
   readonly atTick: number;
 }
@@ -54,13 +56,13 @@ export class Configurations<T> {
   #part: Part<T>;
   /** Set if this server is a member. */
   #participant: Participant<T> | undefined;
-  /** Of parts that have ended. */
+  /** Read outcomes from earlier configurations that the application has not collected yet. */
   #readOutcomes: ReadOutcome[] = [];
   #ticks = 0;
   readonly #learners = new Map<Pid, LearnerProgress>();
-  /** When each server of another configuration was last told, or asked, what is decided. */
+  /** When this server last replied to each server that is in a different configuration. */
   readonly #answeredAtTick = new Map<Pid, number>();
-  /** The decided length now and then, an election timeout apart: the oldest first. */
+  /** The last two samples of the decided index, one election timeout apart, oldest first. */
   #decidedIdxs: readonly LogIndex[] = [0, 0];
 
   constructor(options: ConfigurationsOptions<T>) {
@@ -102,17 +104,20 @@ export class Configurations<T> {
     if (to !== pid || from === pid) return;
     const isOurs = configurationId === members.configurationId;
     const isPeer = members.peers.includes(from);
-    // Nearly all messages: first, and without looking into them.
+    // The common case, a message from a peer in this configuration, is checked first.
     if (isOurs && isPeer) this.#part.handle(message);
     else if (isTransfer(body)) {
       if (body.kind !== 'decidedRequest') this.#context.election.noteAnswer(from);
       this.#part.handle(message);
       if (body.kind === 'decidedRequest' && !isPeer) this.#handleLearner(from, body.fromIdx);
     } else if (!isOurs) this.#answer(from, configurationId);
-    // All others are from members alone (H17).
+    // Any other message from a non-member is ignored (H17).
   }
 
-  /** Who is no member asks as soon as it hears that there is something. Sooner, nobody could have answered. */
+  /**
+   * Handles a new connection. A non-member is sent the decided index, which prompts it to request
+   * entries; its earlier requests could not have been answered.
+   */
   reconnected(pid: Pid): void {
     if (this.members.peers.includes(pid)) this.#part.reconnected(pid);
     else if (pid > 0 && pid !== this.#context.pid) sendNews(this.#context, pid);
@@ -121,7 +126,7 @@ export class Configurations<T> {
   #handleLearner(from: Pid, fromIdx: LogIndex): void {
     const sentIdx = this.#log.decidedIdx;
     this.#learners.set(from, { decidedIdx: fromIdx, sentIdx, atTick: this.#ticks });
-    // It asks again once it has an answer, whatever that is.
+    // Reply even if there is nothing to send, because a learner's next request waits for a reply.
     if (fromIdx === sentIdx) sendNews(this.#context, from);
   }
 
@@ -135,20 +140,24 @@ export class Configurations<T> {
     return isInstalled;
   }
 
-  /** The entry that would end this configuration. Throws if the next members could not go on (M6). */
+  /**
+   * Builds the stop sign that would end this configuration. Throws if the change is invalid or the
+   * next members could not make progress (M6).
+   */
   stopSignFor(next: NextMembers): MeasuredEntries<T> {
     const { log, election, electionTickTimeout } = this.#context;
     const { configuration } = log;
     const { isServing, role } = this.#part.status;
     const standing = {
       isServing,
-      // A follower cannot tell whether the change that it knows of is still under way.
+      // Only a leader reports this. A follower cannot tell whether its stop sign is still pending.
       isEnding: log.stopSign !== undefined && role === 'leader',
       acceptedIdx: log.acceptedIdx,
       hasLearned: (pid: Pid) => {
         const learner = this.#learners.get(pid);
         const [decidedIdx = 0] = this.#decidedIdxs;
-        // A leader that has just started, or was cut off, knows from its log alone what was decided before.
+        // The sampled decided index may be stale if this leader has just started or was
+        // partitioned. The log that it adopted covers everything that was decided earlier.
         const provenIdx = Math.max(decidedIdx, this.#participant?.adoptedIdx ?? 0);
         if (pid === this.#context.pid) return true;
         if (this.members.peers.includes(pid)) {
@@ -168,7 +177,10 @@ export class Configurations<T> {
     this.#participant?.appendStopSign(stopSign);
   }
 
-  /** Called if the log ends in a stop sign, or a snapshot was installed: is this configuration over? */
+  /**
+   * Enters the next configuration if the current one has ended. Called when the log ends in a stop
+   * sign, and after a snapshot is installed.
+   */
   follow(): void {
     while (this.#isOver) {
       const stopSign = this.#decidedStopSign;
@@ -183,9 +195,10 @@ export class Configurations<T> {
       if (configuration !== undefined) {
         this.#options.emit({ kind: 'configurationEntered', configuration });
       }
-      // Before the first Prepare, which they could not understand yet.
+      // New members must have the stop sign before the first Prepare, or they would ignore it.
       if (ended !== 'followed') this.#bringLearnersUp();
-      // Members now, or they ask again: how far they were then must not be taken for how far they are.
+      // Forget the learners' progress, which is now stale. Those that did not join will report
+      // again.
       this.#learners.clear();
       if (ended === 'followed' && !isHeir) this.#participant?.start();
       else this.#participant?.lead({ isFirst: ended === 'ended' });
@@ -193,8 +206,9 @@ export class Configurations<T> {
   }
 
   /**
-   * Whether it leads the next configuration, because its leader has no part in that, and it is the first who stays (M11).
-   * One that was not in step may be late, and would end somebody else's lead.
+   * Whether this server should lead the next configuration, because the current leader is being
+   * removed and this is the remaining member with the lowest id (M11). A server that is not
+   * synchronised with the leader never qualifies: it may be late, and would depose a newer leader.
    */
   #isHeir({ members }: Configuration): boolean {
     const leader = this.#part.currentLeader?.pid;
@@ -211,14 +225,14 @@ export class Configurations<T> {
     return stopSign !== undefined && decidedIdx === acceptedIdx ? stopSign : undefined;
   }
 
-  /** By its stop sign, or by a snapshot of a later one. */
+  /** Whether the configuration was ended by its stop sign or by a snapshot from a later one. */
   get #isOver(): boolean {
     if (this.#decidedStopSign !== undefined) return true;
     const id = this.#log.configuration?.configurationId ?? 0;
     return id !== this.members.configurationId;
   }
 
-  /** With what was decided since they last asked: writes wait meanwhile. */
+  /** Sends new members the entries decided since their last request, as writes wait for them. */
   #bringLearnersUp(): void {
     for (const pid of this.members.peers) {
       const learner = this.#learners.get(pid);
@@ -226,7 +240,10 @@ export class Configurations<T> {
     }
   }
 
-  /** Whoever is behind learns that there is more, and whoever is ahead is asked for it (X8). */
+  /**
+   * Replies to a server in another configuration, at most once per resend timeout. One that is
+   * behind is sent the decided index, and one that is ahead is asked for decided entries (X8).
+   */
   #answer(from: Pid, theirs: ConfigurationId): void {
     const lastTick = this.#answeredAtTick.get(from) ?? Number.NEGATIVE_INFINITY;
     if (this.#ticks - lastTick < this.#context.resendMessageTickTimeout) return;
@@ -238,7 +255,7 @@ export class Configurations<T> {
   #newContext({ isHurried }: { readonly isHurried: boolean }): ProtocolContext<T> {
     const { protocol, log, outbox, emit } = this.#options;
     const { pid, peers, leaderPriority } = protocol;
-    // Until a stop sign has named it, a server knows nothing but whom to ask.
+    // A joining server knows no configuration yet, only the peers that it can fetch the log from.
     const unknown: Membership = {
       configurationId: 0,
       members: peers,

@@ -1,13 +1,14 @@
 /**
- * OmniPaxos: one server's instance of the replicated log, as a plain synchronous object.
+ * One server's instance of the OmniPaxos replicated log, as a synchronous state machine.
  *
- * The owner brings network, disk and clock. Its loop: inputs (`append`, `handleIncoming`, `tick`, …),
- * then `position = await storage.flush()`, then `durable(position)`, then send what
- * `takeOutgoingMessages()` returns. It returns only messages whose content is durable, so the loop
- * may also send before the flush.
+ * The application provides the network, the disk and the clock. Its loop passes in inputs
+ * (`append`, `handleIncoming`, `tick`, …), runs `position = await storage.flush()`, calls
+ * `durable(position)`, and sends the result of `takeOutgoingMessages()`. That method returns only
+ * messages whose prerequisites are durable, so it is also safe to call before the flush.
  *
- * Same inputs in the same order give the same outputs. No clock, no randomness, no promise, no I/O.
- * An instance that has failed, or whose storage has, takes no further input and sends nothing (D17).
+ * The instance is deterministic: the same inputs in the same order give the same outputs. It uses
+ * no clock, randomness, promises or I/O. Once the instance or its storage has failed, it accepts no
+ * further input and sends nothing (D17).
  */
 
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
@@ -37,7 +38,10 @@ export type {
   ReadOutcome,
 };
 
-/** Keeps references to its inputs and returns references to its state. Programs get the subclass that copies both. */
+/**
+ * The protocol without defensive copies: it keeps references to its inputs and returns references
+ * to its state. The library exports a subclass that copies both.
+ */
 export class OmniPaxos<T> {
   readonly #storage: Storage<T>;
   readonly #log: ReplicatedLog<T>;
@@ -77,16 +81,18 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * Proposes an entry: a leader appends it, a follower forwards it once, without a leader it waits.
-   * That it was taken does not mean that it will be decided: watch the decided log, and propose it again if
-   * it does not come.
-   * Throws OMNIKV_NO_QUORUM, OMNIKV_OVERLOADED or OMNIKV_INVALID_ENTRY; then nothing was proposed.
+   * Proposes an entry. A leader appends it, a follower forwards it once, and a server without a
+   * leader buffers it. A proposal can be lost, so watch the decided log and propose the entry again
+   * if it does not appear.
+   *
+   * Throws OMNIKV_NO_QUORUM, OMNIKV_OVERLOADED or OMNIKV_INVALID_ENTRY, in which case nothing was
+   * proposed.
    */
   append(entry: T): void {
     this.appendAll([entry]);
   }
 
-  /** The same for several entries at once: one storage batch, all or none taken. */
+  /** Like `append`, for several entries. Either all of them are proposed or none is. */
   appendAll(entries: readonly T[]): void {
     const measured = this.#checkEntries(entries);
     const totalBytes = measured.sizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0);
@@ -96,12 +102,14 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * Appends entries to this server's own log during the call, after any proposals that it has already taken. Use it
-   * for entries that only the current leader may write, such as a reading of its clock: they are never buffered or
-   * forwarded. They may still be lost with the leader, like any undecided entry.
+   * Appends entries to this server's own log during the call, after any buffered proposals. Use it
+   * for entries that only the current leader may write, such as a reading of its clock: they are
+   * never buffered or forwarded. Like any undecided entry, they may still be lost if the leader
+   * fails.
    *
-   * Returns false, and changes nothing, unless this server leads in the Accept phase, has an accept quorum, has no stop
-   * sign at the end of its log and has capacity for the entries. Throws OMNIKV_INVALID_ENTRY.
+   * Returns false, and changes nothing, unless this server leads in the Accept phase, has an accept
+   * quorum, has no stop sign at the end of its log and has capacity for the entries. Throws
+   * OMNIKV_INVALID_ENTRY.
    */
   appendNow(entries: readonly T[]): boolean {
     const measured = this.#checkEntries(entries);
@@ -112,22 +120,25 @@ export class OmniPaxos<T> {
     return isAppended;
   }
 
-  /** Why `append` of entries of this encoded size would be refused now, if it would. */
+  /**
+   * Returns the error that `append` would now throw for this encoded size, or undefined if none.
+   */
   refusal(sizeBytes: number): ErrorId | undefined {
     return this.#part.proposals.refusal(sizeBytes);
   }
 
   /**
-   * False while what was proposed here fills the links. What is appended then waits in this object;
-   * an owner with its own queue should rather keep it there.
+   * False while earlier proposals use the full capacity of the links. Further entries would be
+   * buffered in this instance, so an application with its own queue should keep them there instead.
    */
   get canReplicateMore(): boolean {
     return this.#part.proposals.canReplicateMore;
   }
 
   /**
-   * Takes a message of another server. One for another server or configuration is ignored; one that
-   * no server could have sent throws OMNIKV_INVALID_INPUT and changes nothing.
+   * Handles a message from another server. A message for a different server is ignored, and one
+   * from a different configuration only triggers catch-up. A malformed message throws
+   * OMNIKV_INVALID_INPUT and changes nothing.
    */
   handleIncoming(message: Message<T>): void {
     this.#assertAlive();
@@ -144,19 +155,20 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * How many of the next ticks would only count: until then no message and no event comes of `tick` unless there is
-   * another input. An owner may sleep meanwhile, if it gives the ticks that have passed before any other input.
+   * The number of upcoming ticks that will produce no message or event unless another input
+   * arrives. The application may sleep through them, provided that it delivers the elapsed ticks
+   * before any other input.
    */
   get quietTicks(): number {
     return this.#part.quietTicks;
   }
 
-  /** Something was submitted to the storage that is not durable yet, as far as this instance was told. */
+  /** Whether this instance has submitted writes that it does not yet know to be durable. */
   get hasUnflushed(): boolean {
     return this.#log.lastPosition > this.#log.durablePosition;
   }
 
-  /** Everything submitted up to `position` was written before a successful fdatasync was called. */
+  /** Reports that all batches up to `position` are durable, which releases waiting messages. */
   durable(position: StoragePosition): void {
     this.#assertAlive();
     if (!Number.isSafeInteger(position) || position < 0 || position > this.#log.lastPosition) {
@@ -166,9 +178,9 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * The connection to a peer is up (again): lost messages are asked for, in both directions. The
-   * first connection to the last of the peers hurries the election; an owner that never calls this
-   * waits for the election timeout. Who is no member is told how much there is to learn.
+   * Reports that the connection to a peer is up, so that both sides recover any lost messages. Once
+   * every peer has connected for the first time, the first election starts early; without this call
+   * it waits for the election timeout. If `pid` is not a member, it is sent the decided index.
    */
   reconnected(pid: Pid): void {
     this.#input(() => {
@@ -176,21 +188,21 @@ export class OmniPaxos<T> {
     });
   }
 
-  /** The connection to a peer has closed: a hint that hurries the election, and no more. */
+  /** Reports a closed connection. This is only a hint that speeds up the next election. */
   disconnected(pid: Pid): void {
     this.#input(() => {
       if (this.#configurations.members.peers.includes(pid)) this.#part.disconnected(pid);
     });
   }
 
-  /** Asks for a linearizable read; the outcome comes with this id from `takeReadyReads`. */
+  /** Requests a linearizable read. `takeReadyReads` later returns its outcome under this `id`. */
   requestRead(id: number): void {
     this.#input(() => this.#part.requestRead(id));
   }
 
   /**
-   * Asks a follower to take over the lead. True if it will be told. `getCurrentLeader` shows
-   * whether it did, and until then this server goes on leading.
+   * Asks a follower to take over leadership, and returns true if the transfer has started. This
+   * server keeps leading until the follower takes over, which `getCurrentLeader` shows.
    */
   handOver(pid: Pid): boolean {
     let hasBegun = false;
@@ -201,12 +213,14 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * Proposes other members, all at once: the leader itself may go. New ones should have learned the log before, with
-   * `isJoining`. `configurationEntered` says when it is done; a server that is removed may go for good once a leader
-   * of the new configuration is ready.
+   * Proposes a new set of members, which need not include the current leader. New members should
+   * first catch up on the log, using `isJoining`. The `configurationEntered` event reports that the
+   * change is complete. A removed server may be shut down permanently once a leader of the new
+   * configuration is ready.
    *
-   * Throws, and has proposed nothing: OMNIKV_NOT_LEADER, OMNIKV_RECONFIGURING (another change is under way),
-   * OMNIKV_MEMBER_ID_USED, OMNIKV_MEMBERS_BEHIND or OMNIKV_INVALID_INPUT.
+   * Throws OMNIKV_NOT_LEADER, OMNIKV_RECONFIGURING (another change is in progress),
+   * OMNIKV_MEMBER_ID_USED, OMNIKV_MEMBERS_BEHIND or OMNIKV_INVALID_INPUT, in which case nothing was
+   * proposed.
    */
   reconfigure(next: NextMembers): void {
     this.#assertAlive();
@@ -214,23 +228,28 @@ export class OmniPaxos<T> {
     this.#input(() => this.#configurations.propose(stopSign));
   }
 
-  /** Who takes part now, as far as this server knows. Undefined: it joins, and has met no stop sign yet. */
+  /**
+   * Returns the latest configuration known to this server, or undefined if the server is joining
+   * and has not seen a stop sign yet.
+   */
   getConfiguration(): Configuration | undefined {
     return this.#log.configuration;
   }
 
-  /** After a restart on used storage. Done by the constructor already; doing it again is harmless. */
+  /**
+   * Starts recovery after a restart. The constructor already does this; repeating it is harmless.
+   */
   failRecovery(): void {
     this.#input(() => this.#part.failRecovery());
   }
 
   /**
-   * Your snapshot of all entries below `snapshotIdx` is durable and was read back: with a `PersistentStorage`, its
-   * `saveSnapshot` has done that. The log names it from now on, and lets go of the entries below `compactedIdx`. Peers
-   * that lack those are offered the snapshot.
+   * Records a snapshot of all entries below `snapshot.snapshotIdx`, and removes the entries below
+   * `compactedIdx`. Peers that lack those entries are offered the snapshot instead. The snapshot
+   * must be durable and verified by reading it back, which `PersistentStorage.saveSnapshot` does.
    *
-   * After a restart say it again, with the snapshot that `storage.state()` names: a peer is offered only what was
-   * described. An older snapshot than the log names changes nothing.
+   * After a restart, call this again for the snapshot that `storage.state()` names, because it
+   * cannot be offered to peers until you do. A snapshot older than the recorded one is ignored.
    */
   compact(snapshot: SnapshotInfo, compactedIdx: LogIndex = snapshot.snapshotIdx): void {
     this.#assertAlive();
@@ -246,10 +265,13 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * The snapshot that `from` has offered is durable here and was checked: it takes the place of all entries below it.
-   * Load it once a flush has made that durable, and go on with the entries behind it. False if it is of no use any
-   * more; then nothing has changed. `configuration` is that of the last stop sign in the snapshot which counted, if there
-   * was any: the state machine meets them all.
+   * Replaces all entries below the snapshot's index with the snapshot that `from` offered. You must
+   * have fetched, verified and durably stored it. After the next flush, load the snapshot and
+   * continue with the entries that follow it. Returns false, and changes nothing, if the snapshot
+   * is no longer needed.
+   *
+   * `configuration` is the one from the last effective stop sign in the snapshot, if any. Your
+   * state machine can track it, because it sees every stop sign.
    */
   installSnapshot(from: Pid, offer: SnapshotOffer, configuration?: Configuration): boolean {
     let isInstalled = false;
@@ -260,30 +282,33 @@ export class OmniPaxos<T> {
     return isInstalled;
   }
 
-  /** The messages that may leave now. The owner sends each to its `to`. */
+  /** Returns and removes the messages that are safe to send now. Send each one to its `to`. */
   takeOutgoingMessages(): Message<T>[] {
     this.#input(() => this.#part.prepareMessages());
     return this.#outbox.take(this.#log.durablePosition);
   }
 
-  /** What became of the reads that `requestRead` has asked for. */
+  /** Returns and removes the available outcomes of `requestRead` calls. */
   takeReadyReads(): ReadOutcome[] {
     return this.#configurations.takeReadOutcomes();
   }
 
-  /** What has changed since the last call, for logs and screens. */
+  /** Returns the events since the last call, mainly for logging and monitoring. */
   takeEvents(): ProtocolEvent[] {
     const events = this.#events;
     this.#events = [];
     return events;
   }
 
-  /** The entry at `idx`, or undefined beyond the end of the log. An undecided one may vanish. */
+  /**
+   * Returns the entry at `idx`, or undefined if it is not in the log. An undecided entry may later
+   * be replaced.
+   */
   read(idx: LogIndex): LogRead<T> | undefined {
     return readRange(this.#log, idx, idx + 1)?.[0];
   }
 
-  /** Entries [fromIdx, toIdx); undefined if the range is not within the log. */
+  /** Returns the entries in [fromIdx, toIdx), or undefined if the range is not within the log. */
   readEntries(
     fromIdx: LogIndex,
     toIdx: LogIndex = this.#log.acceptedIdx,
@@ -291,12 +316,18 @@ export class OmniPaxos<T> {
     return readRange(this.#log, fromIdx, toIdx);
   }
 
-  /** Decided entries from `fromIdx` on; empty if there are none yet, undefined beyond the end. */
+  /**
+   * Returns the decided entries starting at `fromIdx`, or undefined if `fromIdx` is compacted or
+   * greater than the decided index.
+   */
   readDecidedSuffix(fromIdx: LogIndex): LogRead<T>[] | undefined {
     return readRange(this.#log, fromIdx, this.#log.decidedIdx);
   }
 
-  /** Bare decided entries from `fromIdx` on, at most about `maxBytes` of them but at least one. */
+  /**
+   * Returns decided entries starting at `fromIdx`, without `LogRead` wrappers. The result is
+   * limited to about `maxBytes`, but has at least one entry if any is available.
+   */
   readDecided(fromIdx: LogIndex, maxBytes?: number): readonly T[] {
     return this.#log.entries(fromIdx, this.#log.decidedIdx, maxBytes);
   }
@@ -306,32 +337,38 @@ export class OmniPaxos<T> {
     return this.#log.decidedIdx;
   }
 
-  /** The length of this server's log; what lies behind the decided part may vanish. */
+  /** The length of this server's log. Entries after the decided prefix may be replaced. */
   getAcceptedIdx(): LogIndex {
     return this.#log.acceptedIdx;
   }
 
-  /** Entries below are gone: a snapshot has them. */
+  /** The index below which entries have been removed and are covered by a snapshot. */
   getCompactedIdx(): LogIndex {
     return this.#log.compactedIdx;
   }
 
-  /** The leader this server is in step with; `isReady` is known to the leader alone. */
+  /**
+   * Returns the leader that this server is synchronised with, or undefined if there is none.
+   * `isReady` can be true only on the leader itself.
+   */
   getCurrentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
     return this.#part.currentLeader;
   }
 
-  /** Who can pass requests on to the leader, best first; undefined if no leader is heard of. */
+  /**
+   * Returns the leader and the peers that can forward requests to it, best first. Undefined if this
+   * server leads or knows of no leader.
+   */
   routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
     return this.#part.routesToLeader;
   }
 
-  /** The highest ballot that this server takes part in. */
+  /** The highest ballot that this server has promised. */
   getPromise(): Ballot {
     return this.#log.promise;
   }
 
-  /** All of this at once, for screens. */
+  /** Returns a summary of this server's state, for monitoring. */
   status(): OmniPaxosStatus {
     const { promise, acceptedRound, decidedIdx, acceptedIdx, compactedIdx } = this.#log;
     const log = { promise, acceptedRound, decidedIdx, acceptedIdx, compactedIdx };
@@ -339,8 +376,8 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * Bad input has been refused before, so an error in here means that the state can no longer be
-   * trusted.
+   * Runs an input handler. Invalid input was rejected earlier, so an exception here means that the
+   * state can no longer be trusted, and it stops the instance permanently.
    */
   #input(handle: () => void): void {
     this.#assertAlive();
@@ -365,7 +402,10 @@ export class OmniPaxos<T> {
     return measured;
   }
 
-  /** One that the log would name, and the storage does not have, would be missing at the next start (D25). */
+  /**
+   * Throws unless the storage has the snapshot. Otherwise the log would refer to a snapshot that is
+   * missing at the next start (D25).
+   */
   #requireSnapshot(snapshotIdx: LogIndex): void {
     if (snapshotIdx <= this.#log.snapshotIdx) return;
     if (this.#storage.hasSnapshot?.(snapshotIdx) !== false) return;
@@ -376,7 +416,7 @@ export class OmniPaxos<T> {
 
   #observeDurable(position: StoragePosition): void {
     if (this.#log.markDurable(position)) this.#handleDurable();
-    // Handling it may have written more, which MemoryStorage makes durable at once.
+    // The handler may have written more, which a MemoryStorage makes durable immediately.
     while (this.#log.markDurable(this.#storage.durablePosition)) this.#handleDurable();
   }
 
@@ -392,14 +432,14 @@ export class OmniPaxos<T> {
   #assertAlive(): void {
     const cause = this.#storage.failure ?? this.#failure;
     if (cause === undefined) return;
-    // Only the failure of a storage counts as an error of the disk.
+    // Report OMNIKV_IO only if the storage failed. Any other failure is a bug.
     const isOfStorage = this.#storage.failure !== undefined || errorIdOf(cause) === 'OMNIKV_IO';
     const code = isOfStorage ? 'OMNIKV_IO' : 'OMNIKV_INTERNAL';
     throw new OmnikvError(code, `this instance has stopped: ${reasonOf(cause)}`, { cause });
   }
 }
 
-/** What an instance says of itself. */
+/** The state of an instance, as returned by `status()`. */
 export interface OmniPaxosStatus extends ParticipantStatus {
   readonly pid: Pid;
   readonly promise: Ballot;
@@ -409,14 +449,13 @@ export interface OmniPaxosStatus extends ParticipantStatus {
   readonly compactedIdx: LogIndex;
 }
 
-/** `undecided`: accepted by this server, and may vanish. */
+/** An entry and its index. An `undecided` entry is accepted here, but may still be replaced. */
 export type LogRead<T> =
   | { readonly kind: 'decided'; readonly idx: LogIndex; readonly entry: T }
   | { readonly kind: 'undecided'; readonly idx: LogIndex; readonly entry: T };
 
 /**
- * Undefined if [fromIdx, toIdx) is not within the log; an empty range within it gives an empty
- * list.
+ * Returns undefined if [fromIdx, toIdx) is not within the log. An empty range within it is valid.
  */
 function readRange<T>(
   log: ReplicatedLog<T>,
@@ -436,7 +475,7 @@ function readRange<T>(
   });
 }
 
-/** Thrown before anything has changed, so the instance goes on (Z9). */
+/** Creates an error that is thrown before any state changes, so the instance stays usable (Z9). */
 function invalidInput(message: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_INPUT', message);
 }

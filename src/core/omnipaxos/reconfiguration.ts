@@ -1,8 +1,9 @@
 /**
- * Which changes of the members are proposed, and which are refused. Pure functions.
+ * Pure functions that validate a membership change and build its stop sign.
  *
- * A stop sign cannot be taken back: once it is decided, only the next members can go on. So it is proposed only if
- * they can form both quorums now (M6). Each refusal has its own id, and then nothing was proposed.
+ * A decided stop sign cannot be undone: from then on, only the next members can make progress. A
+ * change is therefore proposed only if they can form both quorums right now (M6). Each reason for
+ * rejecting a change has its own error id.
  */
 
 import { OmnikvError, type ErrorId } from '../errors.js';
@@ -11,23 +12,23 @@ import { membershipOf, type Configuration, type FlexibleQuorum } from '../member
 import type { LogIndex, Pid } from './model/ballot.js';
 import type { StopSign } from './model/stop-sign.js';
 
-/** What `reconfigure` takes. */
+/** The argument of `reconfigure`. */
 export interface NextMembers {
-  /** All of them, those that stay included. */
+  /** All members of the next configuration, including those that stay. */
   readonly members: readonly Pid[];
-  /** Default: majorities. */
+  /** The quorum sizes. The default is majority quorums. */
   readonly flexibleQuorum?: FlexibleQuorum | undefined;
-  /** Stands in the stop sign. */
+  /** A string of your choice, which is stored in the stop sign. */
   readonly metadata?: string | undefined;
 }
 
-/** How things stand at the server that was asked. */
+/** The state of the server that is asked to propose the change. */
 export interface Standing {
   readonly isServing: boolean;
-  /** A stop sign is under way. */
+  /** True if this server leads and its log already ends in a stop sign. */
   readonly isEnding: boolean;
   readonly acceptedIdx: LogIndex;
-  /** It was heard lately, and had what was decided a while ago. */
+  /** Whether the server has responded recently and has nearly caught up with the decided log. */
   readonly hasLearned: (pid: Pid) => boolean;
 }
 
@@ -41,7 +42,7 @@ export function checkNextMembers(
     throw refusal('OMNIKV_RECONFIGURING', 'another change of the members is under way');
   }
   if (!standing.isServing) throw refusal('OMNIKV_NOT_LEADER', 'only a leader that serves can');
-  // As entry 0, the stop sign would take the place of what the owner puts there (C3).
+  // Entry 0 is reserved for the application, so a stop sign must not be the first entry (C3).
   if (standing.acceptedIdx === 0) throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty');
   checkForm(next);
   const reused = next.members.filter(
@@ -78,7 +79,7 @@ function checkQuorums(next: NextMembers, current: Configuration, standing: Stand
   throw refusal('OMNIKV_MEMBERS_BEHIND', `not heard, or without the latest: ${behind.join(', ')}`);
 }
 
-/** The caller has checked the members. */
+/** Builds the stop sign. The caller must have called `checkNextMembers`. */
 export function nextConfiguration(
   next: NextMembers,
   { configurationId, lastPid }: Configuration,

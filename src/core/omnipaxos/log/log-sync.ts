@@ -1,9 +1,9 @@
 /**
- * Which part of a log travels when a ballot begins. Pure functions, no state.
+ * Pure functions that decide which part of a log is transferred during the Prepare phase.
  *
- * Two facts make them right. If the best promise has accepted round r, nothing was ever chosen
- * between r and the new ballot, so all logs of round r agree. And at most 8 MiB of a log are
- * undecided (R2), so what must go in one message always fits (L1).
+ * They rely on two facts. First, if the best promise has accepted round r, then nothing was chosen
+ * between r and the new ballot, and all logs of round r are prefixes of one another. Second, at
+ * most 8 MiB of a log are undecided (R2), so the undecided suffix always fits in one message (L1).
  */
 
 import {
@@ -17,7 +17,7 @@ import type { LogSlice, Prepare } from '../model/messages.js';
 import type { ReplicatedLog } from './replicated-log.js';
 import { MAX_SYNC_BYTES } from '../../limits.js';
 
-/** What a promise says of its sender's log. */
+/** The state of a server's log, as reported in its Promise. */
 export interface PromisedLog {
   readonly acceptedRound: Ballot;
   readonly decidedIdx: LogIndex;
@@ -25,9 +25,9 @@ export interface PromisedLog {
 }
 
 /**
- * The part of a follower's log that the candidate lacks. It starts at the end of what both logs
- * certainly share, if that fits one message. Otherwise it starts at the follower's decidedIdx, and
- * the candidate fetches the entries before it by decided transfer.
+ * Returns the suffix of a follower's log that the candidate lacks. The suffix starts where the two
+ * logs are last known to agree, if that fits in one message. Otherwise it starts at the follower's
+ * decidedIdx, and the candidate fetches the earlier entries by decided transfer.
  */
 export function promiseSuffix<T>(log: ReplicatedLog<T>, prepare: Prepare): LogSlice<T> {
   if (compareLogs(log, prepare) <= 0) return { firstIdx: log.acceptedIdx, entries: [] };
@@ -46,7 +46,7 @@ export interface Candidate<T> extends PromisedLog {
   readonly suffix: LogSlice<T>;
 }
 
-/** The best of the promises; undefined if the candidate's own log is as good. */
+/** Returns the promise with the most up-to-date log, or undefined if none is ahead of `own`. */
 export function bestPromise<T>(
   own: PromisedLog,
   promises: Iterable<Candidate<T>>,
@@ -60,12 +60,12 @@ export function bestPromise<T>(
 
 export type Adoption<T> =
   | { readonly kind: 'adopt'; readonly cutIdx: LogIndex; readonly entries: readonly T[] }
-  /** Decided entries up to `upToIdx` must be fetched from the promise's sender first (L2). */
+  /** The decided entries up to `upToIdx` must first be fetched from the promise's sender (L2). */
   | { readonly kind: 'fetch'; readonly upToIdx: LogIndex }
-  /** The suffix was made for an older state of our log: ask again. */
+  /** The suffix was computed for an older state of the candidate's log; send Prepare again. */
   | { readonly kind: 'askAgain' };
 
-/** How a candidate with log `own` takes over the log of the best promise. */
+/** Decides how a candidate whose log is `own` adopts the log of the best promise. */
 export function planAdoption<T>(own: PromisedLog, best: Candidate<T>): Adoption<T> {
   const { firstIdx, entries } = best.suffix;
   if (firstIdx + entries.length !== best.acceptedIdx) return { kind: 'askAgain' };
@@ -77,8 +77,9 @@ export function planAdoption<T>(own: PromisedLog, best: Candidate<T>): Adoption<
 }
 
 /**
- * The index from which an AcceptSync replaces a follower's log: the end of what it shares with the
- * log that the leader adopted. What is decided is always shared, and may be gone here (P9).
+ * Returns the index from which an AcceptSync replaces a follower's log: the end of the prefix that
+ * the follower shares with the leader's adopted log. The result is never below the follower's
+ * decided index, because decided entries always agree and the leader may have compacted them (P9).
  */
 export function syncIdx(
   follower: PromisedLog,

@@ -1,12 +1,13 @@
 /**
- * The persistent state of one server: promise, rounds, log; and the only writer of its storage.
+ * The persistent state of one server: its promise, rounds and log. This class is the only writer of
+ * the storage.
  *
- * Every method that writes submits exactly one batch, so what must change together does (P4, D12).
- * What is remembered here runs ahead of the disk; a message that depends on a write is stamped with
- * `lastPosition` and waits (P0).
+ * Each method that writes submits exactly one batch, so related changes are atomic (P4, D12). The
+ * in-memory state runs ahead of the disk. A message that depends on a write is therefore stamped
+ * with a storage position, and held until that position is durable (P0).
  *
- * Invariants: decidedIdx ≤ acceptedIdx; decidedIdx, promise and acceptedRound never go back;
- * promise ≥ acceptedRound.
+ * Invariants: decidedIdx ≤ acceptedIdx; promise ≥ acceptedRound; and decidedIdx, promise and
+ * acceptedRound never decrease.
  */
 
 import { assert } from '../../assert.js';
@@ -34,7 +35,7 @@ import {
 } from '../model/storage-port.js';
 import { UndecidedSizes } from './undecided-sizes.js';
 
-/** Entries and the encoded size of each. Measured once: some storages encode an entry to know it. */
+/** Entries with their encoded sizes. Sizes are computed once, as that may require encoding. */
 export interface MeasuredEntries<T> {
   readonly entries: readonly T[];
   readonly sizes: readonly number[];
@@ -45,7 +46,7 @@ interface ReplicatedLogOptions<T> {
   readonly pid: Pid;
   readonly isEqualEntry: (a: T, b: T) => boolean;
   readonly stopSigns: StopSigns<T>;
-  /** In force until the data knows a later one. Undefined: this server waits to become a member. */
+  /** The configuration to use if the storage has no later one. Undefined for a joining server. */
   readonly firstConfiguration: Configuration | undefined;
 }
 
@@ -66,7 +67,7 @@ export class ReplicatedLog<T> {
   #durablePosition: StoragePosition;
   #ownBallotPosition: StoragePosition = 0;
   #fetchedPosition: StoragePosition = 0;
-  /** Of what decided transfers have brought behind that position. */
+  /** The bytes that decided transfers have added since `fetchedPosition`. */
   #fetchedBytes = 0;
   readonly #accepted: AcceptedLog;
   readonly #stopSigns: StopSigns<T>;
@@ -88,7 +89,7 @@ export class ReplicatedLog<T> {
     this.#acceptedIdx = state.acceptedIdx;
     this.#snapshotIdx = state.snapshotIdx;
     this.#compactedIdx = state.compactedIdx;
-    // decidedIdx may lag behind the log that it was written with, but never exceed it (P6).
+    // The stored decidedIdx may lag behind the log, but must never exceed its length (P6).
     this.#decidedIdx = Math.min(state.decidedIdx, state.acceptedIdx);
     this.#lastPosition = storage.durablePosition;
     this.#durablePosition = storage.durablePosition;
@@ -121,45 +122,59 @@ export class ReplicatedLog<T> {
   get compactedIdx(): LogIndex {
     return this.#compactedIdx;
   }
-  /** The log names a snapshot of all entries below; 0: none. */
+  /** The recorded snapshot covers all entries below this index. 0 if there is no snapshot. */
   get snapshotIdx(): LogIndex {
     return this.#snapshotIdx;
   }
-  /** That snapshot, once its owner has described it. */
+  /** The snapshot's metadata. Undefined after a restart, until the application calls `compact`. */
   get snapshot(): SnapshotInfo | undefined {
     return this.#snapshot;
   }
   get undecidedBytes(): number {
     return this.#undecided.totalBytes;
   }
-  /** The end of the write queue: what waits for it waits for everything written so far. */
+  /** The position of the last submitted batch. Once it is durable, all writes so far are. */
   get lastPosition(): StoragePosition {
     return this.#lastPosition;
   }
   get durablePosition(): StoragePosition {
     return this.#durablePosition;
   }
-  /** Messages that show an own ballot wait for the batch that made it the promise (P2). */
+  /**
+   * The position of the batch that promised this server's latest own ballot. Messages that reveal
+   * the ballot wait for it, so that the ballot is never reused after a crash (P2).
+   */
   get ownBallotPosition(): StoragePosition {
     return this.#ownBallotPosition;
   }
-  /** Less than MAX_INFLIGHT_BYTES were fetched behind this batch (X12). */
+  /**
+   * The position that requests for more decided entries wait for. Fewer than MAX_INFLIGHT_BYTES
+   * were fetched after it, which keeps a transfer from outrunning the disk (X12).
+   */
   get fetchedPosition(): StoragePosition {
     return this.#fetchedPosition;
   }
-  /** What this server may say it has accepted: entries and round are on its disk (P3). */
+  /** The accepted round and length on disk, which is all that this server may acknowledge (P3). */
   get durableAccept(): { readonly acceptedRound: Ballot; readonly acceptedIdx: LogIndex } {
     return this.#accepted.durable;
   }
-  /** What a decided transfer shows: never a bare promise, which may be a dead candidate's (X1). */
+  /**
+   * The round that accompanies a decided transfer. It is never just the promise, which may be the
+   * ballot of a failed candidate (X1).
+   */
   get decidedRound(): Ballot {
-    // Perhaps only its leader knows the configuration yet: whoever promised a ballot of it too early could neither
-    // vote nor run any more (M10).
+    // Do not spread the first ballot of a configuration until something is decided in it. Its
+    // leader may be the only server that knows the configuration, and may forget it in a crash. A
+    // server that had promised the ballot could then neither vote nor run in the previous
+    // configuration (M10).
     const isKnown = this.#decidedIdx > (this.#configuration?.sinceIdx ?? 0);
     if (!isKnown && this.#isFirst(this.#acceptedRound)) return this.#decidedRound;
     return maxBallot(this.#acceptedRound, this.#decidedRound);
   }
-  /** Led without promises, by whoever ended the configuration before (M13). */
+  /**
+   * Whether this is the first ballot after a membership change, which the leader that ended the
+   * previous configuration uses without waiting for promises (M13).
+   */
   #isFirst({ configurationId, n }: Ballot): boolean {
     const { configurationId: ownId, sinceIdx = 0 } = this.#configuration ?? {};
     return n === FIRST_N && configurationId === ownId && sinceIdx > 0;
@@ -173,14 +188,17 @@ export class ReplicatedLog<T> {
   get configuration(): Configuration | undefined {
     return this.#configuration;
   }
-  /** Ends the configuration in force as soon as it is decided. Nothing stands behind it (M9). */
+  /**
+   * The stop sign at the end of the log, if it ends the current configuration. It takes effect when
+   * it is decided, and no entry may be appended after it (M9).
+   */
   get stopSign(): StopSign | undefined {
     const stopSign = this.#lastStopSign;
     if (stopSign === undefined) return undefined;
     const ours = this.#configuration;
     return ours === undefined || stopSign.ends === ours.configurationId ? stopSign : undefined;
   }
-  /** The quick question after every input. The stop sign may be an old one. */
+  /** A cheap check that runs after every input. Unlike `stopSign`, it includes obsolete ones. */
   get endsInStopSign(): boolean {
     return this.#lastStopSign !== undefined;
   }
@@ -188,7 +206,7 @@ export class ReplicatedLog<T> {
     return this.#stopSigns.of(entry) !== undefined;
   }
 
-  /** Throws `OMNIKV_INVALID_ENTRY`. */
+  /** Computes the encoded size of each entry. Throws `OMNIKV_INVALID_ENTRY`. */
   measure(entries: readonly T[]): MeasuredEntries<T> {
     return { entries, sizes: entries.map((entry) => this.#storage.sizeOf(entry)) };
   }
@@ -198,7 +216,7 @@ export class ReplicatedLog<T> {
     return this.#storage.entries(fromIdx, toIdx, maxBytes);
   }
 
-  /** The log from `fromIdx` on, up to `maxBytes` of it, but at least one entry. */
+  /** Returns up to `maxBytes` of entries starting at `fromIdx`, but at least one entry. */
   chunk(fromIdx: LogIndex, maxBytes: number): { entries: readonly T[]; sizeBytes: number } {
     if (fromIdx < this.#decidedIdx) {
       const { entries, sizes } = this.measure(this.entries(fromIdx, this.#acceptedIdx, maxBytes));
@@ -212,12 +230,13 @@ export class ReplicatedLog<T> {
     assert(compareBallots(ballot, this.#promise) > 0, 'a promise only grows');
     this.#promise = ballot;
     this.#submit([{ kind: 'setPromise', ballot }]);
-    // The first ballot may be forgotten: after a crash nobody leads with it again.
+    // A configuration's first ballot need not be durable, as it is never reused after a crash
+    // (M13).
     if (ballot.pid === this.#pid && !this.#isFirst(ballot))
       this.#ownBallotPosition = this.#lastPosition;
   }
 
-  /** Only a leader, or a follower of the accepted round, appends: in one ballot a log only grows. */
+  /** Appends in the accepted round, as leader or follower. Within one ballot, a log only grows. */
   append(measured: MeasuredEntries<T>, decidedIdx: LogIndex): void {
     assert(this.isSynced, 'entries are appended only in the promised and accepted round');
     const { entries } = measured;
@@ -228,8 +247,9 @@ export class ReplicatedLog<T> {
   }
 
   /**
-   * Writes cut, suffix, accepted round and decided length in one batch (P4). The log behind
-   * `cutIdx` was never chosen, or is in `entries`.
+   * Truncates the log at `cutIdx`, appends `entries`, and sets the accepted round and decided
+   * index, all in one atomic batch (P4). Every truncated entry either was never chosen or is in
+   * `entries`.
    */
   acceptRound(
     round: Ballot,
@@ -248,9 +268,9 @@ export class ReplicatedLog<T> {
   }
 
   /**
-   * Decided entries of another server, starting at or below decidedIdx and ending above it.
-   * Accepted entries after them stay if there is no disagreement: they may have been counted for a
-   * quorum.
+   * Installs decided entries from another server. The slice must start at or below decidedIdx and
+   * end above it. Accepted entries after the slice are kept unless the log conflicts with it,
+   * because they may have been counted towards a quorum.
    */
   installDecided(slice: LogSlice<T>, round: Ballot): void {
     const endIdx = slice.firstIdx + slice.entries.length;
@@ -278,8 +298,9 @@ export class ReplicatedLog<T> {
   }
 
   /**
-   * What is written from now on is of this configuration. It stands behind this batch and the whole log before, so no
-   * disk holds a promise of the configuration without them (M1, M4).
+   * Records that `configuration` is now current. Later writes are queued after this batch, so a
+   * promise in the new configuration is never durable without the configuration itself and the
+   * whole log before it (M1, M4).
    */
   enter(configuration: Configuration): void {
     const ballot = maxBallot(this.#acceptedRound, this.#decidedRound);
@@ -292,7 +313,9 @@ export class ReplicatedLog<T> {
     ]);
   }
 
-  /** Everything below `compactedIdx` may go: the owner's snapshot, which is durable, has it (P9). */
+  /**
+   * Records a durable snapshot, and lets the storage drop the entries below `compactedIdx` (P9).
+   */
   compact(snapshot: SnapshotInfo, compactedIdx: LogIndex): void {
     const { snapshotIdx } = snapshot;
     assert(snapshotIdx <= this.#decidedIdx, 'a snapshot holds what is decided');
@@ -308,14 +331,16 @@ export class ReplicatedLog<T> {
   }
 
   /**
-   * Another server's snapshot, which is durable here, takes the place of all entries below it. What was accepted at and
-   * above it stays, whatever its round: it may have been counted for a quorum (X4). `configuration` is the one in force
-   * at the end of the snapshot, if its owner knows of any change.
+   * Replaces all entries below the snapshot's index with a snapshot from another server, which must
+   * already be durable here. Accepted entries at or above that index are kept whatever their round,
+   * because they may have been counted towards a quorum (X4). `configuration` is the one in effect
+   * at the end of the snapshot, or undefined if the members never changed.
    */
   installSnapshot(snapshot: SnapshotInfo, round: Ballot, configuration?: Configuration): void {
     const { snapshotIdx } = snapshot;
     assert(snapshotIdx > this.#decidedIdx, 'a snapshot brings something new');
-    // If both are equal, too: a stop sign at the end of this log is covered, and may never have been chosen (H23).
+    // This includes equal indices: the snapshot then covers a stop sign at the end of this log,
+    // which may never have been chosen and must be forgotten (H23).
     if (snapshotIdx >= this.#acceptedIdx) {
       this.#undecided.keep(0);
       this.#acceptedIdx = snapshotIdx;
@@ -333,7 +358,7 @@ export class ReplicatedLog<T> {
     ]);
   }
 
-  /** Needs no write of its own: the next batch with entries carries it (P6). */
+  /** Advances decidedIdx in memory only. The next batch with entries persists it (P6). */
   decide(idx: LogIndex): void {
     if (idx <= this.#decidedIdx) return;
     assert(idx <= this.#acceptedIdx, 'only entries in the log are decided');
@@ -341,7 +366,10 @@ export class ReplicatedLog<T> {
     this.#decidedIdx = idx;
   }
 
-  /** Decided entries are equal on all servers, so a difference stops this one (H3). */
+  /**
+   * Asserts that the slice matches this server's decided entries. A mismatch means that safety was
+   * violated, so it stops the server (H3).
+   */
   assertDecidedAgree(slice: LogSlice<T>): void {
     const from = Math.max(slice.firstIdx, this.compactedIdx);
     const to = Math.min(slice.firstIdx + slice.entries.length, this.#decidedIdx);
@@ -355,7 +383,7 @@ export class ReplicatedLog<T> {
     });
   }
 
-  /** Everything up to `position` is durable. True if that is news. */
+  /** Records that all batches up to `position` are durable. Returns false if that was known. */
   markDurable(position: StoragePosition): boolean {
     assert(position <= this.#lastPosition, 'only submitted batches become durable');
     if (position <= this.#durablePosition) return false;
@@ -380,7 +408,10 @@ export class ReplicatedLog<T> {
     return entry === undefined ? undefined : this.#stopSigns.of(entry);
   }
 
-  /** What is decided brings its round, and whoever takes it has promised that one (X1). */
+  /**
+   * Raises the decided round and the promise to the round that came with decided entries, so that
+   * no lower ballot can overwrite them (X1).
+   */
   #raiseRounds(round: Ballot): StorageOperation<T>[] {
     const operations: StorageOperation<T>[] = [];
     if (compareBallots(round, this.#decidedRound) > 0) {
@@ -434,8 +465,9 @@ interface AcceptedAt {
 }
 
 /**
- * The round and the length of the log as the disk has them, which is all that this server may claim to have accepted
- * (P3). The log runs ahead of the disk, so its state at each write is kept until that write is durable.
+ * Tracks the accepted round and log length that are on disk, which is all that this server may
+ * claim to have accepted (P3). The log runs ahead of the disk, so its state at each write is queued
+ * here until that write is durable.
  */
 class AcceptedLog {
   #durable: AcceptedAt;

@@ -8,7 +8,7 @@ import { assert } from '../../assert.js';
 
 export class UndecidedSizes {
   #sizes: number[] = [];
-  /** Sizes before this place belong to decided entries and are dropped now and then. */
+  /** The sizes before this position belong to decided entries, and are dropped periodically. */
   #head = 0;
   #totalBytes = 0;
 
@@ -23,7 +23,10 @@ export class UndecidedSizes {
     }
   }
 
-  /** How many entries behind the oldest `skipCount` fit `maxBytes`, but at least one, and their bytes. */
+  /**
+   * Skips the oldest `skipCount` entries, and returns the number and total size of the following
+   * entries that fit in `maxBytes`. The first of them is always included.
+   */
   fit(skipCount: number, maxBytes: number): { readonly count: number; readonly sizeBytes: number } {
     const start = this.#head + skipCount;
     let sizeBytes = 0;
@@ -35,7 +38,7 @@ export class UndecidedSizes {
     return { count: this.#sizes.length - start, sizeBytes };
   }
 
-  /** The oldest `count` entries have been decided. */
+  /** Removes the oldest `count` entries, which have been decided. */
   decide(count: number): void {
     assert(count <= this.#sizes.length - this.#head, 'decided entries have been appended before');
     for (let i = 0; i < count; i++) this.#totalBytes -= this.#sizes[this.#head + i] ?? 0;
@@ -46,7 +49,7 @@ export class UndecidedSizes {
     }
   }
 
-  /** Keeps the oldest `count` entries: the log was cut. */
+  /** Keeps only the oldest `count` entries, after the log was truncated. */
   keep(count: number): void {
     while (this.#sizes.length - this.#head > count) this.#totalBytes -= this.#sizes.pop() ?? 0;
   }

@@ -1,42 +1,43 @@
 /**
- * Ballots, and the numbers of the protocol that must not be swapped.
+ * Ballots, and distinct types for the protocol's numbers so that they cannot be mixed up.
  *
- * A ballot names one attempt to lead. Ballots are totally ordered by (configuration id, n,
- * priority, pid): the log goes on over configurations, so a ballot of an older one must never beat
- * one of a newer.
+ * A ballot identifies one attempt to lead. Ballots are totally ordered by (configuration id, n,
+ * priority, pid). The configuration id comes first because the log spans configurations, so a
+ * ballot of an older one must never beat a ballot of a newer one.
  */
 
 declare const flavor: unique symbol;
-/** A number with a meaning: plain numbers fit in, another flavor does not. */
+/** A number type that accepts plain numbers, but not numbers of another flavor. */
 export type Flavored<Name extends string> = number & { readonly [flavor]?: Name };
 
 /** The id of a server: 1 to 2^32 - 1. */
 export type Pid = Flavored<'Pid'>;
-/** A length of the log, an exclusive upper bound: `decidedIdx` 3 means entries 0, 1 and 2. */
+/** A position in the log, or a length: a `decidedIdx` of 3 means entries 0, 1 and 2. */
 export type LogIndex = Flavored<'LogIndex'>;
 /** The number of a submitted storage batch: 1, 2, 3 … within one process. */
 export type StoragePosition = Flavored<'StoragePosition'>;
-/** The id of a membership: 1 or more, growing with each change of the members. */
+/** The id of a configuration. It is at least 1, and increases with each membership change. */
 export type ConfigurationId = Flavored<'ConfigurationId'>;
 
-/** One attempt to lead. Of two ballots the higher one wins: compared field by field, in this order. */
+/** One attempt to lead. Ballots are compared field by field in this order; the higher wins. */
 export interface Ballot {
   readonly configurationId: ConfigurationId;
-  /** Grows with each attempt. After a change of members, `FIRST_N` belongs to one server alone. */
+  /** Increases with each attempt. After a membership change, only one server may use `FIRST_N`. */
   readonly n: number;
-  /** The `leaderPriority` of the server that made it. */
+  /** The `leaderPriority` of the server that created the ballot. */
   readonly priority: number;
-  /** Who leads if this ballot wins. */
+  /** The server that leads if this ballot wins. */
   readonly pid: Pid;
 }
 
 /**
- * After a change of members this n belongs to whoever ended the configuration before (M13). All others have promised
- * the ballot that decided the stop sign, and so begin above it.
+ * After a membership change, this n is reserved for the leader that ended the previous
+ * configuration (M13). Every other server has promised the ballot that decided the stop sign, and
+ * so starts above it.
  */
 export const FIRST_N = 1;
 
-/** Smaller than every ballot that was ever led. */
+/** Lower than every ballot that a server can lead with. */
 export const ZERO_BALLOT: Ballot = Object.freeze({
   configurationId: 0,
   n: 0,
@@ -44,20 +45,26 @@ export const ZERO_BALLOT: Ballot = Object.freeze({
   pid: 0,
 });
 
-/** Negative, zero or positive, as for `Array.prototype.sort`. */
+/**
+ * Compares two ballots. Returns a negative number, zero or a positive number, like a sort
+ * comparator.
+ */
 export function compareBallots(a: Ballot, b: Ballot): number {
   return (
     a.configurationId - b.configurationId || a.n - b.n || a.priority - b.priority || a.pid - b.pid
   );
 }
 
-/** What decides which of two logs holds more. */
+/** The fields that determine which of two logs is more up to date. */
 export interface AcceptedLength {
   readonly acceptedRound: Ballot;
   readonly acceptedIdx: LogIndex;
 }
 
-/** By (accepted round, accepted length): the larger log holds everything that was chosen. */
+/**
+ * Orders logs by accepted round and then by length. The greatest log in a prepare quorum contains
+ * every chosen entry.
+ */
 export function compareLogs(a: AcceptedLength, b: AcceptedLength): number {
   return compareBallots(a.acceptedRound, b.acceptedRound) || a.acceptedIdx - b.acceptedIdx;
 }
@@ -70,12 +77,15 @@ export function maxBallot(a: Ballot, b: Ballot): Ballot {
   return compareBallots(a, b) >= 0 ? a : b;
 }
 
-/** `c1.n4.p0@2`: configuration 1, n 4, priority 0, led by server 2. */
+/** Formats a ballot as `c1.n4.p0@2`: configuration 1, n 4, priority 0, led by server 2. */
 export function formatBallot(ballot: Ballot): string {
   return `c${ballot.configurationId}.n${ballot.n}.p${ballot.priority}@${ballot.pid}`;
 }
 
-/** Reads what `formatBallot` wrote. Undefined for n 0, "has not run", and for the text of another version. */
+/**
+ * Parses the output of `formatBallot`. Returns undefined for any other format, and for n = 0, which
+ * means that the server has not tried to lead.
+ */
 export function parseBallot(text: string | undefined): Ballot | undefined {
   const match = /^c(\d+)\.n(\d+)\.p(-?\d+)@(\d+)$/.exec(text ?? '');
   if (match === null) return undefined;

@@ -1,14 +1,15 @@
 /**
  * Structural equality of two log entries.
  *
- * Servers compare decided entries that they both have, and a difference stops them, so entries must be compared by
- * content. This covers primitives, bytes, arrays, dates, maps, sets and the enumerable fields of other objects. A
- * program whose entries have private state passes its own equality to `build`.
+ * Servers compare the decided entries that they both have, and stop if they differ, so entries must
+ * be compared by content. This covers primitives, bytes, arrays, dates, maps, sets and the
+ * enumerable fields of other objects. A program whose entries have private state passes its own
+ * equality function to `build`.
  */
 
 import { hasEqualBytes } from '../../bytes.js';
 
-/** The pairs of objects that are being compared, or were found equal. An entry in memory may contain itself. */
+/** The pairs of objects already visited. This ends the recursion for cyclic entries. */
 type Visited = Map<object, Set<object>>;
 
 export function areEntriesEqual(a: unknown, b: unknown): boolean {

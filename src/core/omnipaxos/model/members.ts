@@ -1,8 +1,8 @@
 /**
- * Who takes part in a configuration, and how many of them it takes to lead and to decide.
+ * The members and quorum sizes of one configuration, shared by all roles of a server.
  *
- * One value for all roles, since they change together. Invariant: every prepare quorum meets every
- * accept quorum (prepare + accept > servers).
+ * Invariant: every prepare quorum intersects every accept quorum (prepareSize + acceptSize > number
+ * of servers).
  */
 
 import type { Membership } from '../../membership.js';
@@ -10,7 +10,7 @@ import type { ConfigurationId, Pid } from './ballot.js';
 
 export class Members {
   readonly configurationId: ConfigurationId;
-  /** All but this server, ascending. */
+  /** All members except this server, in ascending order. */
   readonly peers: readonly Pid[];
   readonly prepareSize: number;
   readonly acceptSize: number;
@@ -31,8 +31,8 @@ export class Members {
   }
 
   /**
-   * The largest index that an accept quorum has reached; 0 if too few have answered. `acceptedIdxs`
-   * holds one exclusive length per server that accepted in this ballot.
+   * Returns the longest log length that an accept quorum has accepted, or 0 if too few servers have
+   * replied. `acceptedIdxs` has one length for each server that has accepted in this ballot.
    */
   chosenIdx(acceptedIdxs: Iterable<number>): number {
     return reachedBy(this.acceptSize, [...acceptedIdxs]) ?? 0;
@@ -40,8 +40,8 @@ export class Members {
 }
 
 /**
- * The largest value that `count` servers have reached; undefined if there are fewer servers. Asked several times
- * an entry, of a handful of servers: comparing them all is quicker than sorting.
+ * Returns the `count`-th largest value, or undefined if there are fewer values. This runs several
+ * times per entry on a handful of values, for which comparing all pairs is faster than sorting.
  */
 export function reachedBy(count: number, values: readonly number[]): number | undefined {
   let reached: number | undefined;

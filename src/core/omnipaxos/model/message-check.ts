@@ -1,9 +1,8 @@
 /**
- * Whether a value has the form of a message that a server of this configuration could have sent.
+ * Validates the shape of an incoming message, for applications whose network does not.
  *
- * For owners whose network hands over whatever has arrived. No handler fails on the form of a
- * message that passes. Every kind and every field is in the table: a new one does not compile
- * without its line.
+ * A message that passes cannot make a handler fail because of its shape. The table covers every
+ * kind and field, and the compiler reports a missing one.
  */
 
 import { MAX_PID } from '../../limits.js';
@@ -23,7 +22,7 @@ interface Scope {
   readonly sizeOf: (entry: unknown) => number;
 }
 
-/** What is wrong: the path of the first such field within the value, or '' for the value itself. */
+/** Returns the path of the first invalid field, '' if the value itself is invalid, or undefined. */
 type Check = (value: unknown, scope: Scope) => string | undefined;
 type Shape<Value> = { readonly [Field in keyof Required<Omit<Value, 'kind'>>]: Check };
 type Shapes = {
@@ -38,11 +37,13 @@ const count: Check = (value) => (isCount(value) ? undefined : ITSELF);
 const pid: Check = (value) => (isCount(value) && value <= MAX_PID ? undefined : ITSELF);
 const flag: Check = (value) => (typeof value === 'boolean' ? undefined : ITSELF);
 
-/** One of a later configuration would beat all that this one can ever have (E1). */
+/** Rejects a ballot of a later configuration, which would beat every ballot of this one (E1). */
 const ballotConfiguration: Check = (value, { configurationId }) =>
   isCount(value) && value <= configurationId ? undefined : ITSELF;
 
-/** What was decided or promised may belong to a configuration that the sender has not entered yet (M10). */
+/**
+ * A promised or decided ballot may belong to a configuration that the sender has not entered (M10).
+ */
 const laterBallot = inside<Ballot>({ configurationId: count, n: count, priority: count, pid });
 
 const ballot = inside<Ballot>({
@@ -130,7 +131,7 @@ const ENVELOPE: Shape<Message<unknown>> = {
 };
 const checkMessage = inside<Message<unknown>>(ENVELOPE);
 
-/** The first field whose form is wrong, such as `body.ballot.pid`; undefined if all is well. */
+/** Returns the path of the first invalid field, such as `body.ballot.pid`, or undefined if none. */
 export function malformedField(
   message: unknown,
   sizeOf: (entry: never) => number,
@@ -140,7 +141,7 @@ export function malformedField(
   return path === ITSELF ? 'the message' : path;
 }
 
-/** This runs for every message, so no path is built until something is wrong. */
+/** Checks an object's fields. This runs for every message, so paths are built only on failure. */
 function inside<Value>(shape: Shape<Value>): Check {
   const fields = Object.entries<Check>(shape);
   return (value, scope) => {

@@ -1,21 +1,25 @@
 /**
- * Every message between two servers, and what each field means.
+ * The messages that servers exchange.
  *
- * A message is an envelope (configuration id, from, to) and a body with a `kind`. Indices are
- * exclusive lengths. `T` is the owner's entry type. Messages are values: never changed once taken.
+ * A message is an envelope (configuration id, from, to) and a body with a `kind`. `decidedIdx` and
+ * `acceptedIdx` are lengths, that is, exclusive upper bounds. `T` is the application's entry type.
+ * Messages are immutable.
  *
- * Which disk write each kind waits for before it leaves: `waits-for.ts`.
+ * `waits-for.ts` lists the writes that must be durable before each kind is sent.
  */
 
 import type { Ballot, ConfigurationId, LogIndex, Pid } from './ballot.js';
 
-/** A run of the log: `entries[0]` stands at index `firstIdx`. */
+/** Consecutive log entries. `entries[0]` is at index `firstIdx`. */
 export interface LogSlice<T> {
   readonly firstIdx: LogIndex;
   readonly entries: readonly T[];
 }
 
-/** A leader asks for a promise, and shows its log so that the answer can be small. */
+/**
+ * Asks for a promise to `ballot`. It describes the leader's log, so that the Promise needs to
+ * include only the entries that the leader lacks.
+ */
 export interface Prepare {
   readonly kind: 'prepare';
   readonly ballot: Ballot;
@@ -25,8 +29,9 @@ export interface Prepare {
 }
 
 /**
- * The answer to Prepare: the sender takes part in `ballot` and in no lower one. It leaves once that is
- * durable. `suffix` is what the leader lacks of the sender's log.
+ * The reply to Prepare: the sender promises to accept nothing from a ballot below `ballot`. It is
+ * sent only after that promise is durable. `suffix` holds the sender's entries that the leader
+ * lacks.
  */
 export interface PromiseMessage<T> {
   readonly kind: 'promise';
@@ -37,107 +42,121 @@ export interface PromiseMessage<T> {
   readonly suffix: LogSlice<T>;
 }
 
-/** A server that was restarted, reconnected or has a gap asks who leads `ballot` or a higher one. */
+/**
+ * Asks the leader of `ballot`, or of a higher one, for a Prepare. A server sends this after a
+ * restart or a reconnection, or when it has missed messages.
+ */
 export interface PrepareRequest {
   readonly kind: 'prepareRequest';
   readonly ballot: Ballot;
 }
 
-/** The leader's log from `firstIdx` on: the receiver cuts its own there and appends, in one batch. */
+/**
+ * Synchronises a follower with the leader's log. The follower atomically truncates its own log at
+ * `firstIdx` and appends the entries.
+ */
 export interface AcceptSync<T> extends LogSlice<T> {
   readonly kind: 'acceptSync';
   readonly ballot: Ballot;
   readonly decidedIdx: LogIndex;
 }
 
-/** New entries of `ballot`. Carries its first index, so that a gap shows. */
+/** Replicates new entries in `ballot`. `firstIdx` lets the follower detect a gap. */
 export interface AcceptDecide<T> extends LogSlice<T> {
   readonly kind: 'acceptDecide';
   readonly ballot: Ballot;
   readonly decidedIdx: LogIndex;
 }
 
-/** Everything below `decidedIdx` is decided. */
+/** Tells a follower that all entries below `decidedIdx` are decided. */
 export interface Decide {
   readonly kind: 'decide';
   readonly ballot: Ballot;
   readonly decidedIdx: LogIndex;
 }
 
-/** Everything below `acceptedIdx` is on the sender's disk, as the leader of `ballot` has it. */
+/** Confirms that the sender has durably accepted the log of `ballot` up to `acceptedIdx`. */
 export interface Accepted {
   readonly kind: 'accepted';
   readonly ballot: Ballot;
   readonly acceptedIdx: LogIndex;
 }
 
-/** The sender has promised `promise`, which is higher than the ballot of the message it got. */
+/** Rejects a message because the sender has promised the higher ballot `promise`. */
 export interface NotAccepted {
   readonly kind: 'notAccepted';
   readonly promise: Ballot;
 }
 
-/** Entries that a client gave to a server that does not lead. */
+/** Forwards entries that were proposed at a follower to its leader. */
 export interface ProposalForward<T> {
   readonly kind: 'proposalForward';
   readonly entries: readonly T[];
 }
 
-/** Asks any server for decided entries from `fromIdx` on. */
+/** Asks any server for the decided entries starting at `fromIdx`. */
 export interface DecidedRequest {
   readonly kind: 'decidedRequest';
   readonly fromIdx: LogIndex;
 }
 
-/** Decided entries, which never change, and the highest ballot that they were decided in. */
+/** Transfers decided entries. `decidedRound` is at least the ballot in which they were decided. */
 export interface DecidedEntries<T> extends LogSlice<T> {
   readonly kind: 'decidedEntries';
-  /** The sender's decided length: more may follow on request. */
+  /** The sender's decided index. The receiver requests more if the entries end below it. */
   readonly decidedIdx: LogIndex;
   readonly decidedRound: Ballot;
 }
 
 /**
- * What an owner says of its snapshot. The protocol only passes it on: snapshots themselves travel past it, as the
- * owner likes.
+ * The application's description of a snapshot. The protocol only passes this metadata on; the
+ * application transfers the snapshot itself.
  */
 export interface SnapshotInfo {
-  /** The snapshot stands for all entries below. */
+  /** The snapshot covers all entries below this index. */
   readonly snapshotIdx: LogIndex;
-  /** Which format it has. */
+  /** The version of the snapshot's format. */
   readonly layout: number;
-  /** Equal states have equal digests, if their index and layout are equal too. */
+  /**
+   * Snapshots of equal states have equal digests, provided that index and layout are also equal.
+   */
   readonly digest: number;
   readonly chunkCount: number;
   readonly sizeBytes: number;
 }
 
-/** "Take my snapshot": the answer to who asks for entries that the sender has no more. */
+/** Offers a snapshot, usually to a server that needs entries which the sender has compacted. */
 export interface SnapshotOffer {
   readonly kind: 'snapshotOffer';
   readonly snapshot: SnapshotInfo;
-  /** False: nothing was asked. The sender has a new snapshot, with which others can compare theirs. */
+  /**
+   * True if the receiver is expected to need the snapshot. False if the sender only announces a new
+   * snapshot, so that its peers can compare digests.
+   */
   readonly isAnswer: boolean;
-  /** The sender's decided length: entries behind the snapshot follow on request. */
+  /** The sender's decided index. The receiver can request the entries after the snapshot. */
   readonly decidedIdx: LogIndex;
   readonly decidedRound: Ballot;
 }
 
-/** "Is your promise still `ballot`?" One round serves all reads that arrived before it. */
+/**
+ * Asks whether the receiver's promise is still `ballot`. One round confirms all reads that arrived
+ * before it started.
+ */
 export interface ReadRequest {
   readonly kind: 'readRequest';
   readonly ballot: Ballot;
   readonly readRound: number;
 }
 
-/** "It is." */
+/** The reply to a ReadRequest if the sender's promise is still `ballot`. */
 export interface ReadConfirmation {
   readonly kind: 'readConfirmation';
   readonly ballot: Ballot;
   readonly readRound: number;
 }
 
-/** How far the log of a leader is; only one that its followers have promised shows this. */
+/** The state of a leader's log. Only a leader in the Accept phase reports it. */
 export interface LeaderProgress {
   readonly ballot: Ballot;
   readonly acceptedIdx: LogIndex;
@@ -145,9 +164,9 @@ export interface LeaderProgress {
 }
 
 /**
- * "Lead." The sender leads `ballot` and has sent the receiver all of its log, which was this long.
- * The receiver takes over if it is fit to. Until a Prepare ends its ballot, the sender goes on
- * leading.
+ * Asks the receiver to take over leadership. The sender leads `ballot`, and has already sent the
+ * receiver its whole log of length `acceptedIdx`. The receiver may decline, and the sender keeps
+ * leading until it promises a higher ballot.
  */
 export interface HandOver {
   readonly kind: 'handOver';
@@ -155,16 +174,21 @@ export interface HandOver {
   readonly acceptedIdx: LogIndex;
 }
 
-/** Who is there, and whom do you follow? All servers ask all others, once in an election timeout. */
+/**
+ * Starts a round of leader election. Every server sends it to all peers once per election timeout.
+ */
 export interface HeartbeatRequest {
   readonly kind: 'heartbeatRequest';
   readonly heartbeatRound: number;
-  /** The sender's bare decided length: may trigger a decided transfer, never moves an index. */
+  /**
+   * The sender's decided index. It is only a hint: it may trigger a decided transfer, but never
+   * advances the receiver's own decided index.
+   */
   readonly decidedIdx: LogIndex;
   readonly progress: LeaderProgress | undefined;
 }
 
-/** The answers decide who leads: see `ElectionStatus`. */
+/** The reply to a heartbeat. A round's replies determine the leader; see `ElectionStatus`. */
 export interface HeartbeatReply {
   readonly kind: 'heartbeatReply';
   readonly heartbeatRound: number;
@@ -173,11 +197,11 @@ export interface HeartbeatReply {
   /** The ballot that the sender follows. */
   readonly followed: Ballot;
   readonly isHappy: boolean;
-  /** The sender's last Accepted once more, in case it was lost. */
+  /** Repeats the sender's last Accepted, in case that message was lost. */
   readonly accepted: { readonly ballot: Ballot; readonly acceptedIdx: LogIndex } | undefined;
 }
 
-/** Every kind of message, told apart by `kind`. */
+/** Every kind of message body, discriminated by `kind`. */
 export type MessageBody<T> =
   | Prepare
   | PromiseMessage<T>
@@ -198,8 +222,8 @@ export type MessageBody<T> =
   | HeartbeatReply;
 
 /**
- * What one server has to say to another: `encodeMessage` makes bytes of it. It may be lost, doubled and
- * overtaken; it must not be changed.
+ * A message from one server to another, which `encodeMessage` can serialise. The network may lose,
+ * duplicate or reorder messages, but must not alter them.
  */
 export interface Message<T> {
   readonly configurationId: ConfigurationId;

@@ -1,20 +1,17 @@
-/**
- * What an owner says when it makes an instance.
- */
 
 import type { FlexibleQuorum } from '../../membership.js';
 import type { Pid } from './ballot.js';
 import type { StopSigns } from './stop-sign.js';
 
-/** What `OmniPaxosConfig.build` fills in. */
+/** The options of an `OmniPaxos` instance, usually supplied by `OmniPaxosConfig.build`. */
 export interface OmniPaxosOptions<T> {
   readonly configurationId: number;
   readonly pid: Pid;
   /** The other servers; empty for a cluster of one. */
   readonly peers: readonly Pid[];
   /**
-   * True for a new server of a cluster that runs: it learns the log from `peers`, and takes part once a stop sign has
-   * named it. Its data knows from then on.
+   * True for a new server that joins a running cluster. It learns the log from `peers`, and takes
+   * part once a stop sign names it. From then on, its stored configuration takes precedence.
    */
   readonly isJoining?: boolean | undefined;
   readonly flexibleQuorum?: FlexibleQuorum | undefined;
@@ -22,14 +19,14 @@ export interface OmniPaxosOptions<T> {
   readonly leaderPriority?: number | undefined;
   readonly electionTickTimeout?: number | undefined;
   readonly resendMessageTickTimeout?: number | undefined;
-  /** Ticks after which a batch that is not full is proposed. */
+  /** The number of ticks after which an incomplete batch is proposed anyway. */
   readonly flushBatchTickTimeout?: number | undefined;
-  /** Entries that a leader gathers before it proposes them. Followers never wait. */
+  /** The number of entries that a leader collects per batch. Followers forward immediately. */
   readonly batchSize?: number | undefined;
-  /** Default: structural equality. */
+  /** Compares two entries. The default is structural equality. */
   readonly isEqualEntry?: ((a: T, b: T) => boolean) | undefined;
-  /** How `reconfigure` writes its entries. Default: objects with a field `stopSign`. */
+  /** How stop signs are represented as entries. The default is an object `{ stopSign }`. */
   readonly stopSigns?: StopSigns<T> | undefined;
-  /** True if a decoder has already checked the form of every message. */
+  /** Skips the validation of incoming messages. Set it only if a decoder has validated them. */
   readonly areMessagesChecked?: boolean | undefined;
 }

@@ -1,8 +1,9 @@
 /**
- * A stop sign: the entry that ends a configuration and names the next one.
+ * A stop sign is the log entry that ends a configuration and names the next one.
  *
- * It stands in the log like any other entry, so what cuts the log cuts it (A6). It counts only if the
- * configuration that it ends is in force: one that was left behind, and is adopted later, does nothing (H23).
+ * It is stored like any other entry, so truncating the log also removes an undecided stop sign
+ * (A6). It takes effect only while the configuration that it ends is current. An obsolete stop sign
+ * that a later leader adopts does nothing (H23).
  */
 
 import type { Configuration } from '../../membership.js';
@@ -10,22 +11,25 @@ import type { ConfigurationId } from './ballot.js';
 
 /** Ends a configuration and names the next one. */
 export interface StopSign {
-  /** The configuration that it ends. */
+  /** The id of the configuration that this stop sign ends. */
   readonly ends: ConfigurationId;
   readonly next: Configuration;
-  /** What you gave to `reconfigure`, for the members to come. */
+  /** The metadata that was passed to `reconfigure`, for use by the next members. */
   readonly metadata?: string | undefined;
 }
 
-/** How stop signs look among your entries. */
+/** Converts between stop signs and your entry type. */
 export interface StopSigns<T> {
-  /** Undefined for every other entry. Asked for each entry, so it should be quick. */
+  /**
+   * Returns the entry's stop sign, or undefined if it is not one. This is called often; keep it
+   * fast.
+   */
   readonly of: (entry: T) => StopSign | undefined;
-  /** The entry that `reconfigure` proposes. */
+  /** Creates the entry that `reconfigure` proposes. */
   readonly entryOf: (stopSign: StopSign) => T;
 }
 
-/** For entries that are plain objects, or mixed with some: `{ stopSign }`. */
+/** Represents stop signs as `{ stopSign }`, for logs that can hold plain objects. */
 export function plainStopSigns<T>(): StopSigns<T> {
   return {
     of: plainStopSignOf,

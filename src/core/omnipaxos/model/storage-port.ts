@@ -1,20 +1,21 @@
 /**
- * The Storage contract: what the protocol needs of a disk.
+ * The contract between the protocol and its storage.
  *
- * Reads are synchronous and see everything that was submitted, durable or not. `submit` never
- * waits. One batch is one atomic unit (D12): after a crash all of it is there or none of it, and a
- * later batch never without the earlier ones. What is durable is told by position: the number of
- * the last batch that was fully written before a successful fdatasync was called.
+ * Reads are synchronous and see everything that was submitted, whether or not it is durable.
+ * `submit` never blocks. Batches are atomic and ordered (D12): after a crash, a batch is either
+ * complete or absent, and is never present without all earlier ones. Durability is reported as a
+ * position: the number of the last batch that was fully written before a successful fdatasync
+ * began.
  *
- * Every implementation passes `test/contract/storage-contract.ts`.
+ * Every implementation must pass `test/contract/storage-contract.ts`.
  */
 
 import type { Configuration, Membership } from '../../membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './ballot.js';
 
-/** One change of what a server must remember. */
+/** One change to a server's persistent state. */
 export type StorageOperation<T> =
-  /** Cuts the log at `fromIdx` (an absolute index, at most the length), then appends. */
+  /** Truncates the log at the absolute index `fromIdx` (at most its length), then appends. */
   | {
       readonly kind: 'appendOnPrefix';
       readonly fromIdx: LogIndex;
@@ -22,44 +23,47 @@ export type StorageOperation<T> =
     }
   | { readonly kind: 'setPromise'; readonly ballot: Ballot }
   | { readonly kind: 'setAcceptedRound'; readonly ballot: Ballot }
-  /** The highest ballot that decided entries came with. */
+  /** Records the highest ballot that has accompanied decided entries. */
   | { readonly kind: 'setDecidedRound'; readonly ballot: Ballot }
   | { readonly kind: 'setDecidedIdx'; readonly idx: LogIndex }
   /**
-   * A snapshot is on the disk, and stands for all entries below `snapshotIdx`. Those below
-   * `compactedIdx` may be removed. A log that is shorter is empty at `snapshotIdx` from now on, and
-   * then both are equal.
+   * Records that a durable snapshot covers all entries below `snapshotIdx`, and that the entries
+   * below `compactedIdx` may be removed. If the log is shorter than `snapshotIdx`, it becomes an
+   * empty log that starts there; the two indices are equal in that case.
    */
   | {
       readonly kind: 'setSnapshot';
       readonly snapshotIdx: LogIndex;
       readonly compactedIdx: LogIndex;
     }
-  /** Its stop sign is decided: all that is promised and accepted from now on is of this configuration (M4). */
+  /**
+   * Records the new configuration after a stop sign is decided. All later promises and accepts
+   * belong to it (M4).
+   */
   | { readonly kind: 'setConfiguration'; readonly configuration: Configuration };
 
-/** Never empty. Applied in order, all or nothing. */
+/** A non-empty list of operations that are applied in order and atomically. */
 export type StorageBatch<T> = readonly StorageOperation<T>[];
 
-/** What a server remembers beside the entries. */
+/** A server's persistent state, other than the entries. */
 export interface StoredState {
   readonly promise: Ballot;
   readonly acceptedRound: Ballot;
   readonly decidedRound: Ballot;
-  /** After opening never more than `acceptedIdx`. */
+  /** Never greater than `acceptedIdx` once the storage is open. */
   readonly decidedIdx: LogIndex;
   readonly acceptedIdx: LogIndex;
-  /** The log names a snapshot of all entries below; 0: none. */
+  /** The recorded snapshot covers all entries below this index. 0 if there is no snapshot. */
   readonly snapshotIdx: LogIndex;
-  /** Entries below are gone. Never above `snapshotIdx`, so the snapshot has them. */
+  /** The entries below this index have been removed. It is never greater than `snapshotIdx`. */
   readonly compactedIdx: LogIndex;
-  /** The one in force; undefined until the members have changed for the first time. */
+  /** The current configuration, or undefined if the members have never changed. */
   readonly configuration?: Configuration | undefined;
 }
 
-/** The state that a storage reports. A storage that knows nothing of snapshots may omit `snapshotIdx`. */
+/** The state that a storage reports. One without snapshot support may omit `snapshotIdx`. */
 export interface ReportedState extends Omit<StoredState, 'snapshotIdx'> {
-  /** A number: the log names a snapshot of all entries below this index. 0 or absent if there is none. */
+  /** A number: the snapshot covers all entries below this index. 0 or absent if there is none. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Programs both omit it and read it as a number.
   readonly snapshotIdx?: any;
 }
@@ -79,67 +83,74 @@ export function storedStateOf(storage: Pick<Storage<unknown>, 'state'>): StoredS
   };
 }
 
-/** How a flush has ended. */
+/** The result of a flush. */
 export type FlushOutcome =
   | { readonly kind: 'durable'; readonly position: StoragePosition }
-  /** The disk cannot be trusted any more: nothing may leave this server from now on. */
+  /** The disk can no longer be trusted, so the server must not send any more messages. */
   | { readonly kind: 'failed'; readonly error: Error };
 
 /**
- * Where a server keeps its log and its promises. `MemoryStorage` and `PersistentStorage` are ready to use;
- * for one of your own, all that is submitted must survive as far as `durablePosition` says.
+ * Stores a server's log and promise. `MemoryStorage` and `PersistentStorage` implement this
+ * interface. In your own implementation, every batch up to `durablePosition` must survive a crash.
  */
 export interface Storage<T> {
-  /** True if an earlier process, or an earlier instance, has written a promise. */
+  /** True if an earlier process or instance has written a promise to this storage. */
   readonly isUsed: boolean;
 
-  /** What was submitted last, durable or not. */
+  /** Returns the state after the last submitted batch, whether or not that is durable. */
   state(): ReportedState;
 
   /**
-   * Remembers what the data is written under, before anything is promised, and throws
-   * `OMNIKV_CONFIG_CHANGED` if it was another server or another membership. Called once, before
-   * the first `submit`. A storage without it leaves this to its owner.
+   * Records the server and membership that the data belongs to, or throws `OMNIKV_CONFIG_CHANGED`
+   * if different ones are already recorded. It is called once, before the first `submit`. If a
+   * storage lacks this method, the application is responsible for the check.
    */
   holdToMembership?(pid: Pid, membership: Membership, isJoining?: boolean): void;
 
-  /** For a storage that keeps the snapshots itself: whether that of all entries below `snapshotIdx` is there. */
+  /**
+   * Whether the snapshot at `snapshotIdx` is stored. Only storages that keep snapshots have this.
+   */
   hasSnapshot?(snapshotIdx: LogIndex): boolean;
 
   /**
-   * Entries [fromIdx, toIdx), or fewer if they would take more than `maxBytes`, but at least one
-   * unless the range is empty. Throws a RangeError outside [compactedIdx, acceptedIdx].
+   * Returns the entries in [fromIdx, toIdx). It returns fewer if they would exceed `maxBytes`, but
+   * at least one unless the range is empty. Throws a RangeError outside [compactedIdx,
+   * acceptedIdx].
    */
   entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[];
 
-  /** The bytes of an entry, by which limits are kept. Throws `OMNIKV_INVALID_ENTRY`. */
+  /** Returns the entry's encoded size, which size limits use. Throws `OMNIKV_INVALID_ENTRY`. */
   sizeOf(entry: T): number;
 
   /**
-   * Returns a copy that shares no mutable memory with `entry`. A storage that has this method also returns copies from
-   * `entries`. Without it, the library copies entries itself, in the way that `MemoryStorage` does by default.
+   * Returns a copy that shares no mutable memory with `entry`. A storage that has this method must
+   * also return copies from `entries`. Without it, the library copies entries itself, as
+   * `MemoryStorage` does by default.
    */
   copyEntry?(entry: T): T;
 
-  /** Applies the batch to what reads see and queues it for the disk. Positions are 1, 2, 3 … */
+  /** Makes the batch visible to reads and queues it for writing. Returns its position: 1, 2, 3 … */
   submit(batch: StorageBatch<T>): StoragePosition;
 
-  /** The last position that is durable; 0 at first. */
+  /** The position of the last durable batch, initially 0. */
   readonly durablePosition: StoragePosition;
 
-  /** Set for ever once a flush has failed; then `submit` throws and nothing is written. */
+  /**
+   * Set permanently once a flush has failed. After that, `submit` throws and nothing is written.
+   */
   readonly failure: Error | undefined;
 
   /**
-   * Starts one write and one fdatasync for everything submitted so far. If a flush is under way,
-   * the next one starts when it ends. `done` is called once: later, or within this call if the disk
-   * was quick.
+   * Starts one write and one fdatasync for everything submitted so far. If a flush is in progress,
+   * the new one starts when that ends. `done` is called exactly once, possibly synchronously.
    */
   startFlush(done: (outcome: FlushOutcome) => void): void;
 
-  /** The same as a promise, for owners that are not in a hurry. Rejects if the disk has failed. */
+  /**
+   * Like `startFlush`, but returns a promise of the durable position. Rejects if the disk fails.
+   */
   flush(): Promise<StoragePosition>;
 
-  /** Makes everything durable and gives the data directory back. */
+  /** Makes everything durable and releases the data directory. */
   close(): Promise<void>;
 }

@@ -1,30 +1,32 @@
 /**
- * What must be on this server's disk before a message leaves, by its kind (P0 to P3).
+ * The writes that must be durable before each kind of message is sent (P0 to P3).
  *
- * Whatever a message tells must be true after a power cut, too: otherwise others count on a promise or on
- * entries that nobody has any more. A new kind does not compile without its line.
+ * What a message claims must still be true after a power failure. Otherwise other servers would
+ * rely on a promise or on entries that the sender has forgotten. The compiler requires a row for
+ * every kind.
  */
 
 import type { MessageBody } from './messages.js';
 
 export type Wait =
-  /** All that was written so far: it tells what this server has promised or accepted. */
+  /** All writes so far, because the message reports what this server has promised or accepted. */
   | 'allWritten'
-  /** The write that made this server's latest own ballot its promise: it may show that ballot. */
+  /** The promise of this server's latest own ballot, because the message may reveal that ballot. */
   | 'ownBallot'
-  /** All but the last megabytes of what was fetched: it brings more of that (X12). */
+  /** All but the last few MiB of fetched entries, because the message requests more (X12). */
   | 'mostFetched'
-  /** It tells nothing that a power cut could take back. */
+  /** No write, because the message claims nothing that a power failure could undo. */
   | 'nothing';
 
 export const WAITS_FOR: Readonly<Record<MessageBody<unknown>['kind'], Wait>> = {
-  // A quorum is made of these two (P1, P3). The next two show a promise as well.
+  // Quorums are formed from the first two (P1, P3). The other two also reveal the promise.
   promise: 'allWritten',
   accepted: 'allWritten',
   notAccepted: 'allWritten',
   prepareRequest: 'allWritten',
 
-  // Entries need not be on the leader's own disk yet: it does not count itself before they are (P2, P5).
+  // The leader may send entries before they are on its own disk, because it does not count its own
+  // vote until they are (P2, P5).
   prepare: 'ownBallot',
   acceptSync: 'ownBallot',
   acceptDecide: 'ownBallot',
@@ -33,13 +35,14 @@ export const WAITS_FOR: Readonly<Record<MessageBody<unknown>['kind'], Wait>> = {
   readRequest: 'ownBallot',
   heartbeatRequest: 'ownBallot',
   heartbeatReply: 'ownBallot',
-  // The round that was decided in may be the sender's own.
+  // The decided round in these messages may be the sender's own ballot.
   decidedEntries: 'ownBallot',
   snapshotOffer: 'ownBallot',
 
   decidedRequest: 'mostFetched',
 
-  // Only an elected leader asks, and no lower ballot decides without a disk that has promised its own (Q2).
+  // Forgetting a confirmed promise in a crash is harmless. Only an elected leader asks, so a
+  // prepare quorum has durably promised its ballot and no lower one can decide anything (Q2).
   readConfirmation: 'nothing',
   proposalForward: 'nothing',
 };

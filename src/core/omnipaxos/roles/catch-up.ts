@@ -1,8 +1,10 @@
 /**
- * How a server gets what was decided without it, and gives it to others, member or not (M7).
+ * Lets a server fetch decided entries that it missed, and serve them to others, including
+ * non-members (M7).
  *
- * Decided entries and snapshots are the only messages that cross configurations (X8). What they change beside the
- * log is up to the server's role: a leader may have to step down, a follower must show where it stands.
+ * Decided entries and snapshot offers are the only messages that cross configurations (X8). Their
+ * effect beyond the log depends on the server's role: a leader may have to step down, and a
+ * follower must tell its leader where its log now ends.
  */
 
 import type { Configuration } from '../../membership.js';
@@ -24,12 +26,14 @@ export function isTransfer<T>(body: MessageBody<T>): body is TransferBody<T> {
 
 interface Roles<T> {
   readonly leadership: () => Leader<T> | undefined;
-  /** Others know a newer round: as a leader, this server would spread a stale suffix (X2). */
+  /** Steps down on learning of a higher round, so that a stale suffix is not replicated (X2). */
   readonly giveUpLead: () => void;
   readonly handleTransferEnd: () => void;
-  /** The leader has stopped its stream, and goes on where this log ends now (L4). */
+  /** Tells the leader, which has paused replication, where this log now ends (L4). */
   readonly askWhereToGoOn: () => void;
-  /** It sends what is missing by itself, as soon as it is asked where to go on. */
+  /**
+   * Whether `pid` is the promised leader, which sends missing entries without a separate request.
+   */
   readonly isLedBy: (pid: Pid) => boolean;
 }
 
@@ -55,7 +59,9 @@ export class CatchUp<T> {
     }
   }
 
-  /** False if the log has gone on without it, or if a leader has no use for it. */
+  /**
+   * Returns false if the log has already passed the snapshot, or if this leader does not need it.
+   */
   installSnapshot(from: Pid, offer: SnapshotOffer, configuration?: Configuration): boolean {
     if (!this.#isOfUse(offer)) return false;
     const { log } = this.#context;
@@ -68,7 +74,7 @@ export class CatchUp<T> {
       return true;
     }
     this.#roles.askWhereToGoOn();
-    // The offer may be old: what was decided since then, it does not tell.
+    // The offer may be old, so ask for the entries that have been decided since.
     if (!this.#roles.isLedBy(from)) requestDecided(this.#context, from);
     return true;
   }
@@ -81,7 +87,7 @@ export class CatchUp<T> {
       return;
     }
     if (!installChunk(this.#context, from, message)) {
-      // No entries, but the news that there are some (X8).
+      // An empty message announces that the sender has decided more entries (X8).
       const isNews = message.entries.length === 0 && message.decidedIdx > log.decidedIdx;
       if (isNews) requestDecided(this.#context, from);
       return;
@@ -102,8 +108,9 @@ export class CatchUp<T> {
   }
 
   /**
-   * The log of a leader in Accept has everything that was chosen up to its ballot, so the length alone tells it what is
-   * decided. It may be the only way to learn of the stop sign: whoever voted for that has left the configuration (X10).
+   * Advances the decided index of a leader in the Accept phase. Its log holds everything chosen up
+   * to its ballot, so the index alone is enough. This may be the only way to learn that a stop sign
+   * was decided, because the servers that accepted it may have left the configuration (X10).
    */
   #takeDecidedIdx({ decidedIdx }: { readonly decidedIdx: number }): void {
     const { log } = this.#context;

@@ -1,10 +1,11 @@
 /**
- * Decided transfer: decided entries never change, so any server may give them to any other.
+ * Decided transfer: decided entries never change, so any server may send them to any other.
  *
- * This is how a lagging server catches up before an AcceptSync, or without a link to the leader. Who lacks entries
- * that are gone is offered a snapshot instead (P9).
- * The message carries the source's *decided round*, not its promise: a bare promise would spread a
- * dead candidate's ballot through the cluster and depose a healthy leader (X1).
+ * A lagging server uses this to catch up before an AcceptSync, or when it has no link to the
+ * leader. A server that needs compacted entries is offered a snapshot instead (P9).
+ *
+ * The message carries the source's decided round rather than its promise. Sending the promise could
+ * spread a failed candidate's ballot through the cluster and depose a healthy leader (X1).
  */
 
 import type { LogIndex, Pid } from '../model/ballot.js';
@@ -18,11 +19,11 @@ import type { ProtocolContext } from './protocol-context.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { MAX_TRANSFER_ENTRIES } from '../../limits.js';
 
-/** Sends decided entries from `fromIdx` on, as many as one chunk holds; nothing if there are none. */
+/** Sends one chunk of decided entries starting at `fromIdx`, if there are any. */
 export function sendChunk<T>(context: ProtocolContext<T>, to: Pid, fromIdx: LogIndex): void {
   const { log, transferPace } = context;
   if (fromIdx >= log.decidedIdx) return;
-  // Who has nothing yet takes in a state faster than all that led to it.
+  // An empty server is also offered the snapshot, which is faster than replaying the whole log.
   if (fromIdx < log.compactedIdx || (fromIdx === 0 && log.snapshot !== undefined)) {
     offerSnapshot(context, to);
     return;
@@ -33,7 +34,8 @@ export function sendChunk<T>(context: ProtocolContext<T>, to: Pid, fromIdx: LogI
   const chunk = log.entries(fromIdx, toIdx, maxBytes);
   const endIdx = fromIdx + chunk.length;
   transferPace.sent(to, { endIdx, maxBytes, isFull: endIdx < toIdx });
-  // One configuration ends at a time, and always at the end of the receiver's log (X10).
+  // End the chunk at a stop sign, so that the receiver changes configuration one step at a time,
+  // with the stop sign at the end of its log (X10).
   const stopSignAt = chunk.findIndex((entry) => log.isStopSign(entry));
   const entries = stopSignAt < 0 ? chunk : chunk.slice(0, stopSignAt + 1);
   context.outbox.send(to, {
@@ -45,7 +47,9 @@ export function sendChunk<T>(context: ProtocolContext<T>, to: Pid, fromIdx: LogI
   });
 }
 
-/** Undefined: there is none yet, or the owner has not described it since its start. */
+/**
+ * Returns undefined if there is no snapshot, or if `compact` has not described it since startup.
+ */
 export function snapshotOffer<T>(
   { snapshot, decidedIdx, decidedRound }: ReplicatedLog<T>,
   isAnswer: boolean,
@@ -59,7 +63,7 @@ export function offerSnapshot<T>({ log, outbox }: ProtocolContext<T>, to: Pid): 
   if (offer !== undefined) outbox.send(to, offer);
 }
 
-/** A new snapshot is shown to all, so that they can compare it with theirs. */
+/** Compacts the log, and announces a new snapshot to all peers so that they can compare digests. */
 export function compactLog<T>(
   { log, members, outbox }: ProtocolContext<T>,
   snapshot: SnapshotInfo,
@@ -76,14 +80,15 @@ export function handleDecidedRequest<T>(
   from: Pid,
   message: DecidedRequest,
 ): void {
-  // Two servers may each have what the other lacks: one of them must begin (X10).
+  // If the requester is ahead, request its entries in turn. Otherwise two servers that each need
+  // something from the other could wait forever (X10).
   if (message.fromIdx > context.log.decidedIdx) requestDecided(context, from);
   else sendChunk(context, from, message.fromIdx);
 }
 
 /**
- * Installs a chunk; the caller asks for the next one. False if it held nothing new, or leaves a
- * gap.
+ * Installs a chunk. Returns false if it holds nothing new or would leave a gap. The caller requests
+ * the next chunk.
  */
 export function installChunk<T>(
   context: ProtocolContext<T>,
@@ -100,14 +105,17 @@ export function installChunk<T>(
   return true;
 }
 
-/** "This much is decided here", and no more. */
+/** Announces this server's decided index, without any entries. */
 export function sendNews<T>({ log, outbox }: ProtocolContext<T>, to: Pid): void {
   const { decidedIdx, decidedRound } = log;
   const decided = { firstIdx: decidedIdx, entries: [], decidedIdx, decidedRound };
   outbox.send(to, { kind: 'decidedEntries', ...decided });
 }
 
-/** Not while the answer to the same question may be under way: a slow link would carry all of it again (L8). */
+/**
+ * Requests decided entries from a server, unless the reply to an identical request may still be in
+ * transit. A slow link would otherwise carry the same chunk repeatedly (L8).
+ */
 export function requestDecided<T>(context: ProtocolContext<T>, from: Pid): void {
   const { asked, election, log, outbox } = context;
   const fromIdx = log.decidedIdx;

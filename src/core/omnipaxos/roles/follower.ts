@@ -1,9 +1,11 @@
 /**
- * The acceptor in every server: what it promises, what it accepts, and how it asks for what it lacks.
+ * The acceptor role, which every server has: it promises ballots, accepts entries, and requests the
+ * entries that it lacks.
  *
- * Entries of a ballot are taken only if it is the promise (AcceptSync), or promise and accepted round
- * (AcceptDecide, Decide); a higher promise answers NotAccepted (L5). In one ballot the log only
- * grows (H3). Whatever is missing is asked for: at once, then every resend timeout (L6).
+ * AcceptSync is accepted only if its ballot equals the promise. AcceptDecide and Decide also
+ * require it to equal the accepted round. A lower ballot is answered with NotAccepted (L5). Within
+ * one ballot, the log only grows (H3). Missing entries are requested immediately, and then once per
+ * resend timeout (L6).
  */
 
 import {
@@ -29,24 +31,24 @@ type Question = 'whereToStart' | 'whoLeads' | 'whatIsDecided';
 
 export class Follower<T> {
   readonly #context: ProtocolContext<T>;
-  /** What the log of the promise's leader looked like. Outdated if a transfer has raised the promise since. */
+  /** The last Prepare that was answered. It is stale if a transfer has raised the promise since. */
   #prepare: Prepare | undefined;
-  /** After a restart: until the leader of the promise is heard, or another. Only with a promise. */
+  /** True after a restart with a stored promise, until this server hears from a leader. */
   #isRecovering: boolean;
-  /** Entries are known to be missing: asked for every resend timeout until some come. */
+  /** True if entries are known to be missing. They are requested until some arrive. */
   #hasGap = false;
   #tick = 0;
-  /** When each kind of question was last asked: a burst asks one, and none silences another. */
+  /** When each kind of request was last sent. Each kind is rate-limited independently. */
   readonly #askedAtTick = new Map<Question, number>();
-  /** The accepted length at the last question where to start. */
+  /** The accepted index at the time of the last `whereToStart` request. */
   #askedAtIdx: LogIndex | undefined;
-  /** The heartbeat round of the last Promise. */
+  /** The heartbeat round in which the last Promise was sent. */
   #promisedInRound = 0;
-  /** Since when heartbeats have shown a longer leader's log, and the accepted length then. */
+  /** The heartbeat round and accepted index when the leader's log was first seen to be longer. */
   #shortSince: { readonly round: number; readonly acceptedIdx: LogIndex } | undefined;
-  /** Since when some server has been known to have decided more, and our decided length then. */
+  /** The tick and decided index when another server was first seen to have decided more. */
   #behindSince: { readonly tick: number; readonly decidedIdx: LogIndex } | undefined;
-  /** The last one that an event has named: each ballot is announced once. */
+  /** The ballot of the last `leaderKnown` event, so that each ballot is announced only once. */
   #knownLeader: Ballot = ZERO_BALLOT;
 
   constructor(context: ProtocolContext<T>) {
@@ -61,32 +63,34 @@ export class Follower<T> {
     return log.isSynced ? 'accept' : 'prepare';
   }
 
-  /** The leader to forward to: only while in step with it. */
+  /**
+   * The leader to forward proposals to, or undefined unless this server is synchronised with it.
+   */
   get leaderPid(): Pid | undefined {
     const { promise } = this.#context.log;
     return this.phase === 'accept' && promise.pid !== this.#context.pid ? promise.pid : undefined;
   }
 
-  /** A restart, or the loss of leadership without a new leader (X2). */
+  /** Enters the Recover phase, after a restart or after stepping down with no known leader (X2). */
   startRecovery(): void {
     this.#isRecovering = !ballotsEqual(this.#context.log.promise, ZERO_BALLOT);
     this.#prepare = undefined;
     if (this.#isRecovering) this.ask();
   }
 
-  /** This server leads: it follows nobody. */
+  /** Cancels all pending requests because this server has become the leader. */
   stopAsking(): void {
     this.#isRecovering = false;
     this.#hasGap = false;
     this.#prepare = undefined;
   }
 
-  /** True if the promise is new: an earlier leader leads no more. */
+  /** Returns true if the promise was raised, in which case this server must stop leading. */
   handlePrepare(from: Pid, prepare: Prepare): boolean {
     const { log } = this.#context;
     const order = compareBallots(prepare.ballot, log.promise);
     if (order < 0) {
-      // A stale candidate learns at once that it is too late (H22).
+      // Tell a stale candidate immediately that its ballot has been superseded (H22).
       this.#context.outbox.send(from, { kind: 'notAccepted', promise: log.promise });
       return false;
     }
@@ -96,7 +100,7 @@ export class Follower<T> {
       log.setPromise(prepare.ballot);
       this.#hasGap = false;
     }
-    // A Prepare of the promised ballot is answered again, and changes nothing (L6).
+    // A repeated Prepare for the promised ballot gets another Promise and changes no state (L6).
     this.#sendPromise();
     return order > 0;
   }
@@ -105,7 +109,7 @@ export class Follower<T> {
     const { log } = this.#context;
     if (!this.#isPromised(from, message.ballot, message.decidedIdx)) return;
     if (ballotsEqual(log.acceptedRound, message.ballot)) {
-      // A duplicate or a late one must never cut what this ballot has appended (H2).
+      // A duplicate or late AcceptSync must not truncate entries accepted in this ballot (H2).
       this.#appendNew(message);
       return;
     }
@@ -132,12 +136,16 @@ export class Follower<T> {
     this.#decide(message.decidedIdx);
   }
 
-  /** Repairs a lost last message without new traffic (H5). */
+  /**
+   * Compares this log with the leader's progress from a heartbeat. This detects a lost message even
+   * if no further entries are replicated (H5).
+   */
   handleProgress(from: Pid, progress: LeaderProgress): void {
     const { log, election } = this.#context;
     const order = compareBallots(progress.ballot, log.promise);
     if (order > 0) this.#askSoon('whoLeads', () => this.#requestPrepare(from));
-    // Only if promise and accepted round are its ballot do the leader's indices speak of our log.
+    // The leader's indices apply to this log only if both promise and accepted round are its
+    // ballot.
     if (order !== 0 || !log.isSynced) return;
     this.#heardLeader(progress.ballot);
     this.#decide(progress.decidedIdx);
@@ -149,7 +157,10 @@ export class Follower<T> {
     } else if (election.hasAnsweredSince(from, this.#shortSince.round)) this.#askAboutGap();
   }
 
-  /** A bare decided length moves no index; it may start a transfer after an idle timeout. */
+  /**
+   * Handles a peer's decided index. Without a ballot it proves nothing about this log, so it only
+   * starts a decided transfer, and only after an election timeout without progress.
+   */
   handleDecidedHint(from: Pid, decidedIdx: LogIndex): void {
     const { log, electionTickTimeout } = this.#context;
     if (decidedIdx <= log.decidedIdx) return;
@@ -161,7 +172,7 @@ export class Follower<T> {
     }
   }
 
-  /** A transfer has ended: a server that waits for its AcceptSync promises afresh (L4). */
+  /** Called when a decided transfer ends. A server that awaits AcceptSync promises again (L4). */
   handleTransferEnd(): void {
     if (this.#context.log.isSynced) this.#hasGap = false;
     else this.ask();
@@ -182,13 +193,16 @@ export class Follower<T> {
     if (this.isWaiting && !this.#isAnswerUnderWay) this.ask();
   }
 
-  /** For the leader, or for entries. */
+  /** Whether this server is waiting for a leader or for missing entries. */
   get isWaiting(): boolean {
     const phase = this.phase;
     return phase === 'prepare' || phase === 'recover' || this.#hasGap;
   }
 
-  /** Shows the leader how long this log is, or asks every server if the leader is not known. */
+  /**
+   * Requests synchronisation. It sends the leader a Promise with the current log length or, if the
+   * leader is unknown, sends every peer a PrepareRequest.
+   */
   ask(): void {
     this.#askedAtTick.set('whereToStart', this.#tick);
     this.#askedAtIdx = this.#context.log.acceptedIdx;
@@ -200,7 +214,10 @@ export class Follower<T> {
     return this.#canPromiseAgain && !this.#isRecovering;
   }
 
-  /** A Promise is answered with entries, which may take longer than any timeout (L8). */
+  /**
+   * Whether the leader's reply may still be in transit. The reply carries entries and can outlast
+   * any timeout, so it counts as lost only once a later heartbeat has been answered (L8).
+   */
   get #isAnswerUnderWay(): boolean {
     const { asked, election, log } = this.#context;
     const { pid } = log.promise;
@@ -245,7 +262,10 @@ export class Follower<T> {
     return false;
   }
 
-  /** True if it is the promise; otherwise answers, or asks (L5, L6). */
+  /**
+   * Whether `ballot` is the promised ballot. A lower one is answered with NotAccepted, and a higher
+   * one with a PrepareRequest (L5, L6).
+   */
   #isPromised(from: Pid, ballot: Ballot, decidedIdx: LogIndex): boolean {
     const { log } = this.#context;
     const order = compareBallots(ballot, log.promise);
@@ -268,14 +288,13 @@ export class Follower<T> {
 
   #askAboutGap(): void {
     this.#hasGap = true;
-    // At least part of the answer has come since, so this is another gap (L6).
+    // If the log has grown since the last request, this is a new gap: ask immediately (L6).
     if (this.#context.log.acceptedIdx !== this.#askedAtIdx) this.ask();
     else this.#askSoon('whereToStart', () => this.ask());
   }
 
   /**
-   * Asks at once, and then at most once a resend timeout, so that a burst of messages asks only
-   * once.
+   * Sends a request at most once per resend timeout, so that a burst of messages triggers only one.
    */
   #askSoon(question: Question, send: () => void): void {
     const lastTick = this.#askedAtTick.get(question) ?? Number.NEGATIVE_INFINITY;
@@ -306,7 +325,7 @@ export class Follower<T> {
     });
   }
 
-  /** Waits for everything written so far, even if this call wrote nothing (P3). */
+  /** Sends Accepted once all writes so far are durable, even if this message caused none (P3). */
   #sendAccepted(): void {
     const { acceptedRound, acceptedIdx } = this.#context.log;
     this.#context.outbox.send(acceptedRound.pid, {

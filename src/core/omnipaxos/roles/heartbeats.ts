@@ -1,12 +1,13 @@
 /**
- * The heartbeat messages: what the election and the log repair (H5) tell one another.
+ * Builds heartbeat messages. They drive leader election, and also carry log positions so that lost
+ * replication messages are detected (H5).
  */
 
 import { ballotsEqual, type Pid } from '../model/ballot.js';
 import type { HeartbeatReply, LeaderProgress } from '../model/messages.js';
 import type { ProtocolContext } from './protocol-context.js';
 
-/** Asks every peer, even one whose connection is closed: it may have come back. */
+/** Sends a heartbeat to every peer, even a disconnected one, because it may have come back. */
 export function sendHeartbeatRequests<T>(
   context: ProtocolContext<T>,
   progress: LeaderProgress | undefined,
@@ -34,14 +35,16 @@ export function sendHeartbeatReply<T>(
   });
 }
 
-/** The last Accepted that may have left: its round and entries are on the disk (H5, P3). */
+/**
+ * Returns the latest Accepted that is safe to send, as its round and entries are durable (H5, P3).
+ */
 function durableAccepted<T>({ log }: ProtocolContext<T>): HeartbeatReply['accepted'] {
   const { acceptedRound, acceptedIdx } = log.durableAccept;
   const isOfPromise = log.isSynced && ballotsEqual(acceptedRound, log.promise);
   return isOfPromise ? { ballot: acceptedRound, acceptedIdx } : undefined;
 }
 
-/** How many ticks the oldest outstanding flush has taken so far (P5). */
+/** Counts the ticks that the oldest outstanding flush has taken so far (P5). */
 export class FlushAge {
   ticks = 0;
   #durablePosition = 0;

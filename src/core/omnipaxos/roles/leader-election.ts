@@ -1,13 +1,14 @@
 /**
- * Ballot Leader Election: who should lead, by quorum connectivity.
+ * Ballot Leader Election (BLE), which elects a server that is connected to a quorum.
  *
- * Every election timeout is one heartbeat round. A server is *happy* while it hears a happy leader,
- * or leads and hears a quorum. An unhappy one takes over only if a quorum has answered, and all of
- * them are unhappy too. So a chained cut changes no leader at all.
+ * A heartbeat round lasts one election timeout. A server is *happy* if it hears from a happy
+ * leader, or if it leads and hears from a quorum. An unhappy server takes over only if a quorum has
+ * replied and every reply is unhappy too. In the paper's chained scenario, where a server loses
+ * only its link to the leader, the leader therefore does not change.
  *
- * This decides liveness only: safety is up to Sequence Paxos. Ballots of others are never passed
- * on. A connection that closes, or comes up for the first time, may shorten a round (the hint), but
- * changes no rule and no quorum.
+ * BLE affects only liveness; Sequence Paxos guarantees safety. A server never adopts a ballot that
+ * it has only heard about from a third party. A connection that closes, or opens for the first
+ * time, may shorten a round (a *hurried* round), but changes no rule or quorum.
  */
 
 import {
@@ -22,20 +23,20 @@ import {
 import type { HeartbeatReply } from '../model/messages.js';
 import type { Members } from '../model/members.js';
 
-/** What Sequence Paxos tells the election at the end of a round. */
+/** The state of Sequence Paxos that the election needs at the end of a round. */
 export interface ElectionView {
   readonly promise: Ballot;
   /** True if this server leads its own ballot, in the Accept phase. */
   readonly isAccepting: boolean;
   /** Ticks since the oldest outstanding flush began; 0 if there is none (P5). */
   readonly flushAgeTicks: number;
-  /** Ticks that this leader has been fetching decided entries in its Prepare phase (L3). */
+  /** The ticks that this leader has spent fetching decided entries in its Prepare phase (L3). */
   readonly fetchAgeTicks: number;
 }
 
 export type RoundResult =
   | { readonly kind: 'unchanged' }
-  /** Lead this ballot: larger than every promise this server knows of. */
+  /** This server should lead `ballot`, which is higher than every promise that it knows of. */
   | { readonly kind: 'takeover'; readonly ballot: Ballot };
 
 interface LeaderElectionOptions {
@@ -43,26 +44,31 @@ interface LeaderElectionOptions {
   readonly members: Members;
   readonly priority: number;
   readonly electionTickTimeout: number;
-  /** The stored promise: after a restart it is followed until a round says otherwise. */
+  /**
+   * The stored promise. After a restart, the server follows it until a round finds a higher ballot.
+   */
   readonly promise: Ballot;
-  /** Another configuration has just ended: its leader may be gone, and rounds end as soon as all have answered (E5). */
+  /**
+   * True right after a membership change. The old leader may be gone, so rounds end as soon as all
+   * peers have replied (E5).
+   */
   readonly isHurried: boolean;
 }
 
 export class LeaderElection {
   readonly #options: LeaderElectionOptions;
-  /** By pid, so that a duplicate reply does not count twice (E2). */
+  /** The replies of the current round, keyed by pid so that a duplicate counts only once (E2). */
   #replies = new Map<Pid, HeartbeatReply>();
-  /** The answers of the last round that was closed. */
+  /** The replies of the last completed round. */
   #lastReplies: ReadonlyMap<Pid, HeartbeatReply> = new Map();
-  /** The last round that each peer has answered, in time or late. */
+  /** The latest round that each peer has answered, including late replies. */
   readonly #answeredRounds = new Map<Pid, number>();
   readonly #connected: Set<Pid>;
   #round = 0;
   #ticksInRound = 0;
-  /** Peers whose connection has not come up since the start. */
+  /** The peers that have not connected since startup. */
   readonly #awaited: Set<Pid>;
-  /** Ticks left in which rounds end early: the leader's connection closed, or all peers are there. */
+  /** The remaining ticks during which rounds end as soon as all connected peers have replied. */
   #hurriedTicks = 0;
   #isRoundOpen = true;
   #ballot: Ballot;
@@ -70,7 +76,7 @@ export class LeaderElection {
   #isHappy = false;
   #hasAcceptQuorum = false;
   #largestSeenN = 0;
-  /** Full rounds in a row in which a peer was stranded with a dead candidate. */
+  /** The number of consecutive rounds in which a peer was stuck on a failed candidate's ballot. */
   #strandedRounds = 0;
 
   constructor(options: LeaderElectionOptions) {
@@ -79,7 +85,7 @@ export class LeaderElection {
     this.#awaited = new Set(options.members.peers);
     const { pid, members, priority, promise } = options;
     const { configurationId } = members;
-    // n = 0 after every start: a restarted leader must not silently keep its ballot.
+    // Start with n = 0, so that a restarted leader must be elected again with a new ballot.
     this.#ballot = { configurationId, n: 0, priority, pid };
     this.#followed = promise;
     if (options.isHurried) this.#hurriedTicks = options.electionTickTimeout;
@@ -107,23 +113,24 @@ export class LeaderElection {
   }
 
   /**
-   * Whether it has answered in this round or the last. A paused or cut-off server soon has not
-   * (E8).
+   * Whether the peer has replied in this round or the last. This soon becomes false for a paused or
+   * partitioned server (E8).
    */
   hasAnsweredLately(pid: Pid): boolean {
     return this.#connected.has(pid) && (this.#replies.has(pid) || this.#lastReplies.has(pid));
   }
 
-  /** What it answered in the last round that was closed; undefined: nothing. */
+  /** Returns the peer's reply in the last completed round, or undefined if it sent none. */
   lastReplyOf(pid: Pid): HeartbeatReply | undefined {
     return this.#lastReplies.get(pid);
   }
 
   /**
-   * The servers through which requests reach the leader, best first: the leader itself, if it has
-   * answered lately, then those that have answered and are happy with it (X7). `inStep` is the
-   * ballot that this server follows. If it is newer than all answers, its leader has just been
-   * heard.
+   * Returns the servers through which requests can reach the leader, best first: the leader itself
+   * if it has replied recently, and then the peers that are happy with it (X7).
+   *
+   * `inStep` is the ballot that this server is synchronised with. If it is higher than those in all
+   * replies, its leader has only just been elected and is used directly.
    */
   routesToLeader(
     inStep: Ballot | undefined,
@@ -144,10 +151,7 @@ export class LeaderElection {
     };
   }
 
-  /**
-   * Remembers a higher promise that refused our ballot, so that the next takeover goes beyond it
-   * (H22).
-   */
+  /** Records a ballot seen elsewhere, so that the next takeover uses a higher one (H22). */
   noteBallot(ballot: Ballot): void {
     this.#largestSeenN = Math.max(this.#largestSeenN, ballot.n);
   }
@@ -160,15 +164,19 @@ export class LeaderElection {
   }
 
   /**
-   * Whether a peer has answered a heartbeat that was sent after `round`. Links keep the order, so what it sent before that
-   * is here, or lost (L8). Who has no heartbeats with it cannot tell: true.
+   * Whether the peer has answered a heartbeat sent after `round`. Links are FIFO, so anything that
+   * the peer sent before that reply has either arrived or been lost (L8). Returns true if the two
+   * servers exchange no heartbeats, since there is no way to tell.
    */
   hasAnsweredSince(pid: Pid, round: number): boolean {
     if (this.#round === 0 || !this.#options.members.peers.includes(pid)) return true;
     return (this.#answeredRounds.get(pid) ?? 0) > round;
   }
 
-  /** Members that have gone on to another configuration send what is decided instead of replies. */
+  /**
+   * Counts a decided transfer as an answer for `hasAnsweredSince`. A peer that has moved to another
+   * configuration sends those instead of heartbeat replies.
+   */
   noteAnswer(pid: Pid): void {
     this.#answeredRounds.set(pid, this.#round);
   }
@@ -181,7 +189,10 @@ export class LeaderElection {
     this.#largestSeenN = Math.max(this.#largestSeenN, reply.followed.n);
   }
 
-  /** True if a short round should start: no leader is known, and now every peer is there (E5). */
+  /**
+   * Returns true if a hurried round should start, because no leader is known and the last peer has
+   * now connected (E5).
+   */
   reconnected(pid: Pid): boolean {
     if (!this.#options.members.peers.includes(pid)) return false;
     this.#connected.add(pid);
@@ -191,7 +202,7 @@ export class LeaderElection {
     return true;
   }
 
-  /** True if a short round should start, because the connection was the leader's. */
+  /** Returns true if a hurried round should start, because the lost peer is the leader. */
   disconnected(pid: Pid): boolean {
     this.#connected.delete(pid);
     if (pid !== this.#followed.pid) return false;
@@ -199,7 +210,7 @@ export class LeaderElection {
     return true;
   }
 
-  /** Advances time by one tick; tells whether to end the round, or to open a hurried one. */
+  /** Advances time by one tick, and tells the caller whether to end or start a round. */
   tick(): 'wait' | 'endRound' | 'startRound' {
     this.#ticksInRound += 1;
     if (this.#hurriedTicks > 0) this.#hurriedTicks -= 1;
@@ -210,20 +221,23 @@ export class LeaderElection {
     return isAlone || this.#ticksInRound >= electionTickTimeout ? 'endRound' : 'wait';
   }
 
-  /** How many of the next ticks only count. */
+  /** The number of upcoming ticks in which nothing will happen. */
   get quietTicks(): number {
     if (this.#hurriedTicks > 0 || !this.#isRoundOpen) return 0;
     if (this.#options.members.peers.length === 0 && !this.#isHappy) return 0;
     return Math.max(0, this.#options.electionTickTimeout - this.#ticksInRound - 1);
   }
 
-  /** True if a hurried round has every answer that it can get. */
+  /** True if every connected peer has replied in a hurried round. */
   get isHurriedRoundComplete(): boolean {
     if (this.#hurriedTicks === 0 || !this.#isRoundOpen) return false;
     return [...this.#connected].every((pid) => this.#replies.has(pid));
   }
 
-  /** Closes the round; the caller opens the next with `startRound`, at once or one tick later. */
+  /**
+   * Ends the round and evaluates its replies. The caller starts the next round immediately if
+   * `opensNextNow` is true, and otherwise on the next tick.
+   */
   endRound(view: ElectionView): RoundResult & { readonly opensNextNow: boolean } {
     const result = this.#judge(view);
     const goesOnHurrying = this.#hurriedTicks > 0 && result.kind === 'unchanged' && !this.#isHappy;
@@ -234,9 +248,9 @@ export class LeaderElection {
   }
 
   /**
-   * The ballot to lead, because the leader said so (E8). That replaces the condition that all are
-   * unhappy. Everything else that a takeover needs must have held in the last round (H15);
-   * undefined if it did not.
+   * Takes over at the leader's request (E8), and returns the new ballot. The request replaces the
+   * condition that all servers are unhappy. Returns undefined unless every other condition for a
+   * takeover held in the last round (H15).
    */
   takeOverFromLeader(view: Pick<ElectionView, 'promise' | 'flushAgeTicks'>): Ballot | undefined {
     const { members, electionTickTimeout } = this.#options;
@@ -247,20 +261,23 @@ export class LeaderElection {
     return this.takeOver(view.promise);
   }
 
-  /** The next ballot of this server, above `promise`. */
+  /** Starts leading with a new ballot above `promise`, and returns it. */
   takeOver(promise: Ballot): Ballot {
     this.noteBallot(promise);
     return this.#takeOver();
   }
 
-  /** The lowest ballot of this configuration, for whoever ended the one before (M13). */
+  /**
+   * Starts leading with the configuration's lowest ballot, which is reserved for the leader that
+   * ended the previous configuration (M13).
+   */
   takeFirst(): Ballot {
     return this.#lead(FIRST_N);
   }
 
   /**
-   * This configuration has ended, and the server has yet to learn of it. No ballot of it can be promised any more, not
-   * even by the server itself (M10).
+   * Whether this server has promised a ballot of a later configuration, which it has not entered
+   * yet. It must not run then, since it could not even promise its own ballot (M10).
    */
   #isOutdated({ promise }: Pick<ElectionView, 'promise'>): boolean {
     return promise.configurationId > this.#options.members.configurationId;
@@ -268,7 +285,7 @@ export class LeaderElection {
 
   #judge(view: ElectionView): RoundResult {
     if (compareBallots(view.promise, this.#followed) > 0) {
-      // Must come first: a server that has just promised a new leader must not run against it.
+      // Check this first: a server that has just promised a new leader must not run against it.
       this.#followed = view.promise;
       this.#isHappy = true;
       this.#hasAcceptQuorum = false;
@@ -290,7 +307,7 @@ export class LeaderElection {
     }
     const followers = replies.filter((reply) => compareBallots(reply.followed, this.#ballot) <= 0);
     this.#hasAcceptQuorum = members.isAcceptQuorum(followers.length + 1);
-    // A leader that cannot write, or cannot finish its Prepare phase, gives way (P5, L3).
+    // A leader whose disk or Prepare phase has stalled becomes unhappy, to be replaced (P5, L3).
     if (view.flushAgeTicks >= 2 * electionTickTimeout) return false;
     if (view.fetchAgeTicks >= electionTickTimeout) return false;
     const hasQuorum = view.isAccepting
@@ -304,8 +321,8 @@ export class LeaderElection {
 
   #judgeTakeover(view: ElectionView): RoundResult {
     const { members, electionTickTimeout } = this.#options;
-    // A whole round must have replied (H15), and both quorums: with only one of them, a candidate
-    // could win again and again and never decide (E3).
+    // Enough servers for both quorums must have replied within one round (H15). A candidate that
+    // reaches only one of the quorums could win repeatedly and never decide anything (E3).
     const reachedCount = this.#replies.size + 1;
     const hasQuorum = members.isPrepareQuorum(reachedCount) && members.isAcceptQuorum(reachedCount);
     const isUnhappy =
@@ -334,9 +351,9 @@ export class LeaderElection {
   }
 
   /**
-   * A happy leader leads anew if a peer has promised a candidate that died (E7). That peer accepts
-   * nothing of a lower ballot, so the cluster would go on with one server less. It must be unhappy
-   * for two rounds, because a living candidate would have won by then.
+   * Whether a peer has promised a higher ballot whose candidate has failed (E7). That peer rejects
+   * this leader's entries, which costs the cluster one server until the leader raises its ballot.
+   * The peer must be unhappy for two rounds, because a live candidate would have won by then.
    */
   #hasStrandedPeer(view: ElectionView): boolean {
     const isStranded =
@@ -344,7 +361,8 @@ export class LeaderElection {
       this.#hasAcceptQuorum &&
       [...this.#replies.values()].some(
         ({ followed, isHappy }) =>
-          // Of a later configuration it is no candidate's: the peer has moved on, or will.
+          // A ballot of a later configuration means that the peer is moving on, not that it is
+          // stuck.
           followed.configurationId === this.#ballot.configurationId &&
           compareBallots(followed, this.#ballot) > 0 &&
           !isHappy,

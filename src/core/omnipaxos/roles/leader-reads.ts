@@ -1,8 +1,8 @@
 /**
- * The linearizable reads that were asked of one server.
+ * Handles the linearizable reads that are requested from one server.
  *
- * It confirms them while it leads, and refuses them otherwise (Q1). Every read gets one outcome, which
- * waits here until the owner takes it.
+ * The server confirms reads while it leads, and rejects them otherwise (Q1). Every read gets
+ * exactly one outcome, which is queued here until the application collects it.
  */
 
 import { MAX_WAITING_READS } from '../../limits.js';
@@ -14,7 +14,7 @@ import { ReadRounds, type ReadFailure, type ReadOutcome } from './reads.js';
 
 export class LeaderReads<T> {
   readonly #context: ProtocolContext<T>;
-  /** Undefined while this server does not lead. */
+  /** Returns the leader role, or undefined if this server does not lead. */
   readonly #leadership: () => Leader<T> | undefined;
   #rounds: ReadRounds;
   #outcomes: ReadOutcome[] = [];
@@ -37,7 +37,7 @@ export class LeaderReads<T> {
     return outcomes;
   }
 
-  /** What was confirmed in an earlier ballot counts no more. */
+  /** Discards the confirmations of earlier ballots, which do not count in a new one. */
   beginBallot(): void {
     this.#rounds = new ReadRounds(this.#context.members);
   }
@@ -46,7 +46,10 @@ export class LeaderReads<T> {
     this.#outcomes.push(...this.#rounds.failAll(code));
   }
 
-  /** One round for all reads of a turn. The leader is ready: before, it may not know what was decided (Q4). */
+  /**
+   * Starts one round for all new reads. The leader must be ready, because until then its decided
+   * index may be stale (Q4).
+   */
   startRound(): void {
     const round = this.#rounds.startRound(this.#context.log.decidedIdx);
     if (round !== undefined) this.#send(round);
@@ -69,7 +72,7 @@ export class LeaderReads<T> {
   }
 
   takeConfirmed(): void {
-    // Asked after every message, and mostly there is none.
+    // This runs after every message, so return early in the common case that no read is waiting.
     if (this.#rounds.openRound === undefined || this.#leadership()?.phase !== 'accept') return;
     this.#outcomes.push(...this.#rounds.takeConfirmed());
   }

@@ -1,10 +1,13 @@
 /**
- * The leader of one ballot: prepare, adopt, replicate, decide.
+ * The Sequence Paxos leader for one ballot.
  *
- * Lives from the takeover to a higher promise or a restart. Nothing else ends it (H11). In Prepare
- * it gathers promises until a prepare quorum holds, adopts the best log in one batch (P4), and from
- * then on (Accept) only appends. It counts its own promise and its own accepts last, when they are
- * on its own disk (P2, P5), and hands entries to the followers before that.
+ * In the Prepare phase, the leader collects promises from a prepare quorum and adopts the most
+ * up-to-date log in one atomic batch (P4). In the Accept phase, it only appends. It may send
+ * entries before they are on its own disk, but counts its own promise and accepts only once they
+ * are durable (P2, P5).
+ *
+ * Losing the quorum does not end the role (H11). Only a higher promise, the end of the
+ * configuration or a restart does.
  */
 
 import { assert } from '../../assert.js';
@@ -32,7 +35,7 @@ import { MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES } from '../../limits.js';
 interface Fetch {
   readonly from: Pid;
   readonly upToIdx: LogIndex;
-  /** Ticks since the last chunk. */
+  /** The ticks since the last chunk arrived. */
   silentTicks: number;
 }
 
@@ -41,26 +44,33 @@ export class Leader<T> {
   readonly #context: ProtocolContext<T>;
   readonly #replication: Replication<T>;
   #phase: 'prepare' | 'accept' = 'prepare';
-  /** The latest of each peer; the own one counts once it is durable, and is not in here (P2). */
+  /**
+   * The latest promise from each peer. The leader's own is counted separately, once durable (P2).
+   */
   readonly #promises = new Map<Pid, Candidate<T>>();
   /** Peers that have promised a higher ballot, so that asking them again is useless. */
   readonly #lost = new Set<Pid>();
-  /** How much of this ballot's log each server has on its disk, this one included. Lengths only grow. */
+  /**
+   * How much of this ballot's log each server, including the leader, has on disk. Never decreases.
+   */
   readonly #acceptedIdxs = new Map<Pid, LogIndex>();
-  /** The log as Prepare left it, set once: what stands behind `length` was proposed in this ballot. */
+  /**
+   * The log that was adopted at the end of the Prepare phase. Entries from `length` on were
+   * proposed in this ballot.
+   */
   #adopted: { readonly acceptedRound: Ballot; readonly length: LogIndex } = {
     acceptedRound: ZERO_BALLOT,
     length: 0,
   };
-  /** Only in Prepare. */
+  /** The decided transfer that the Prepare phase is waiting for, if any. */
   #fetch: Fetch | undefined;
-  /** Ticks spent fetching in this Prepare phase, from whomever. */
+  /** The ticks spent fetching in this Prepare phase, summed over all sources. */
   #fetchAgeTicks = 0;
-  /** Only in Accept, and never taken back. */
+  /** Becomes true during the Accept phase, and then stays true. */
   #isReady = false;
-  /** The end of the log with the stop sign that this leader has proposed. */
+  /** The length of the log including the stop sign, if this leader has proposed one. */
   #stopSignEndIdx: LogIndex | undefined;
-  /** To be told to lead as soon as it has been sent the whole log (E8). */
+  /** The follower that will be asked to take over once it has been sent the whole log (E8). */
   #successor: { readonly pid: Pid; ticks: number } | undefined;
 
   constructor(context: ProtocolContext<T>, ballot: Ballot) {
@@ -80,25 +90,25 @@ export class Leader<T> {
   get isReady(): boolean {
     return this.#isReady;
   }
-  /** A peer has not promised, and is asked again. */
+  /** Whether some peer has not answered the Prepare, which must therefore be resent. */
   get isWaiting(): boolean {
     return this.#promises.size + this.#lost.size < this.#context.members.peers.length;
   }
-  /** It counts ticks until it gives something up. */
+  /** Whether a fetch or a leadership transfer is in progress, whose timeout needs every tick. */
   get isCounting(): boolean {
     return this.#fetch !== undefined || this.#successor !== undefined;
   }
   get fetchAgeTicks(): number {
     return this.#fetchAgeTicks;
   }
-  /** Shown in heartbeats, but only by a leader in Accept (H5). */
+  /** The log positions to include in heartbeats. Undefined before the Accept phase (H5). */
   get progress(): LeaderProgress | undefined {
     if (this.#phase !== 'accept') return undefined;
     const { acceptedIdx, decidedIdx } = this.#context.log;
     return { ballot: this.ballot, acceptedIdx, decidedIdx };
   }
 
-  /** How long the log was with which it began: all of it is decided before this leader serves. */
+  /** The length of the adopted log, all of which is decided before this leader serves reads. */
   get adoptedIdx(): LogIndex {
     return this.#adopted.length;
   }
@@ -107,7 +117,10 @@ export class Leader<T> {
     return this.#acceptedIdxs.get(pid);
   }
 
-  /** Asks a peer for its promise; again after a reconnection (H19). Forgets nothing (L6). */
+  /**
+   * Sends Prepare to a peer, initially or after a reconnection (H19). The peer's earlier promise
+   * and progress remain valid (L6).
+   */
   prepare(pid: Pid): void {
     const { acceptedRound, decidedIdx, acceptedIdx } = this.#context.log;
     const { ballot } = this;
@@ -131,11 +144,11 @@ export class Leader<T> {
     this.#lost.add(from);
   }
 
-  /** A late Accepted never takes anything back (H10). */
+  /** Records a server's accepted index. A delayed Accepted never lowers it (H10). */
   handleAccepted(from: Pid, ballot: Ballot, acceptedIdx: LogIndex): void {
     if (this.#phase !== 'accept' || !ballotsEqual(ballot, this.ballot)) return;
     assert(acceptedIdx <= this.#context.log.acceptedIdx, 'a follower has only what it was sent');
-    // Even if it says nothing new, something that was sent again has arrived (R3).
+    // Update the window even if the index is not new, as it may acknowledge resent entries (R3).
     this.#replication.accepted(from, acceptedIdx);
     if (acceptedIdx <= (this.#acceptedIdxs.get(from) ?? -1)) return;
     this.#acceptedIdxs.set(from, acceptedIdx);
@@ -144,7 +157,7 @@ export class Leader<T> {
     this.#decideChosen();
   }
 
-  /** The disk has caught up: own promise and own accepts count from now on (P2, P5). */
+  /** Counts the leader's own promise and accepts, now that they are durable (P2, P5). */
   handleDurable(): void {
     if (this.#phase === 'prepare') {
       this.tryFinishPrepare();
@@ -156,12 +169,17 @@ export class Leader<T> {
     }
   }
 
-  /** False while its log ends in a stop sign: nothing follows one in its configuration (M9). */
+  /**
+   * Whether entries can be appended: the leader is in the Accept phase, and its log does not end in
+   * a stop sign (M9).
+   */
   get takesEntries(): boolean {
     return this.#phase === 'accept' && this.#context.log.stopSign === undefined;
   }
 
-  /** True once an accept quorum of this ballot holds the stop sign that this leader itself has proposed. */
+  /**
+   * True once an accept quorum in this ballot has accepted a stop sign that this leader proposed.
+   */
   get hasChosenStopSign(): boolean {
     const chosenIdx = this.#context.members.chosenIdx(this.#acceptedIdxs.values());
     return this.#stopSignEndIdx !== undefined && chosenIdx >= this.#stopSignEndIdx;
@@ -173,8 +191,10 @@ export class Leader<T> {
   }
 
   /**
-   * With the first ballot, instead of waiting for promises: nothing can have been accepted below it (M13). Each peer has the
-   * same log, or does not take part yet. The AcceptSync follows the Prepare on its way.
+   * Enters the Accept phase without waiting for promises. This is safe only for the first ballot of
+   * a configuration, because nothing can have been accepted in a lower one (M13). Each peer either
+   * has the same log or has not entered the configuration yet. The AcceptSync is sent directly
+   * after the Prepare.
    */
   adoptOwnLog(): void {
     const { log, members } = this.#context;
@@ -185,18 +205,21 @@ export class Leader<T> {
     }
   }
 
-  /** One batch, one AcceptDecide per follower. */
+  /** Appends the entries in one storage batch. `replicate()` later sends them to the followers. */
   append(entries: MeasuredEntries<T>): void {
     assert(this.takesEntries, 'a leader appends after its Prepare phase, and behind no stop sign');
     this.#context.log.append(entries, this.#context.log.decidedIdx);
   }
 
-  /** How much may still be proposed (R2). */
+  /** The bytes that may still be proposed before the limit on undecided entries is reached (R2). */
   get roomBytes(): number {
     return Math.max(0, MAX_UNDECIDED_BYTES - this.#context.log.undecidedBytes);
   }
 
-  /** How much may be appended now. The rest waits, so that the next leader inherits less (R10). */
+  /**
+   * The bytes that may be appended now. Further proposals wait, so that the next leader does not
+   * inherit more than its links can carry (R10).
+   */
   get paceBytes(): number {
     const { log, members } = this.#context;
     const paceBytes = this.#replication.paceBytes(members.acceptSize - 1);
@@ -204,8 +227,8 @@ export class Leader<T> {
   }
 
   /**
-   * If a quorum has promised, and the own promise is durable: adopts the best log, or fetches what
-   * is missing.
+   * Finishes the Prepare phase if a prepare quorum has promised and the leader's own promise is
+   * durable. The leader adopts the best log, after fetching any decided entries that it lacks.
    */
   tryFinishPrepare(): void {
     const { log, members } = this.#context;
@@ -227,7 +250,7 @@ export class Leader<T> {
     }
   }
 
-  /** A chunk of decided entries from `from` was installed. */
+  /** Called after a chunk of decided entries from `from` was installed. */
   handleTransfer(from: Pid): void {
     if (this.#phase !== 'prepare' || this.#fetch?.from !== from) return;
     this.#fetch.silentTicks = 0;
@@ -236,7 +259,10 @@ export class Leader<T> {
     if (this.#fetch === undefined) this.tryFinishPrepare();
   }
 
-  /** What was to be fetched may be in the snapshot. If a promise was forgotten meanwhile, it is asked for again. */
+  /**
+   * Called after a snapshot was installed, which may cover the entries being fetched. If a promise
+   * was discarded in the meantime, `resend()` requests it again.
+   */
   handleSnapshot(): void {
     if (this.#fetch === undefined) this.tryFinishPrepare();
     else this.handleTransfer(this.#fetch.from);
@@ -247,8 +273,8 @@ export class Leader<T> {
   }
 
   /**
-   * Begins a hand-over, for one election timeout at most (E8). This server goes on leading until a
-   * Prepare ends its ballot. False if the peer is not in step.
+   * Starts a leadership transfer, which is abandoned after one election timeout (E8). This server
+   * keeps leading until it promises a higher ballot. Returns false if the peer is not synchronised.
    */
   handOver(pid: Pid): boolean {
     if (!this.#isReady || this.#lost.has(pid) || !this.#acceptedIdxs.has(pid)) return false;
@@ -268,7 +294,7 @@ export class Leader<T> {
     if (this.#fetch.silentTicks >= this.#context.electionTickTimeout) this.#forgetFetch();
   }
 
-  /** Sends Prepare again to peers that have not promised, and asks again for a lost chunk. */
+  /** Resends Prepare to the peers that have not promised, and repeats a lost fetch request. */
   resend(): void {
     for (const pid of this.#context.members.peers) {
       if (!this.#promises.has(pid) && !this.#lost.has(pid)) this.prepare(pid);
@@ -276,14 +302,16 @@ export class Leader<T> {
     if (this.#fetch !== undefined) requestDecided(this.#context, this.#fetch.from);
   }
 
-  /** AcceptDecide and Decide to the followers, made when the owner takes messages. */
+  /**
+   * Creates the AcceptDecide and Decide messages. Called when the application collects messages.
+   */
   replicate(): void {
     if (this.#phase !== 'accept') return;
     this.#replication.sendAll((to, body) => this.#context.outbox.send(to, body));
     this.#tellSuccessor();
   }
 
-  /** After the entries, so that the new leader has them (E8). */
+  /** Sends HandOver only after all entries, so that the successor has the whole log (E8). */
   #tellSuccessor(): void {
     const pid = this.#successor?.pid;
     if (pid === undefined || !this.#replication.isAllSent(pid)) return;
@@ -314,25 +342,28 @@ export class Leader<T> {
     const { log } = this.#context;
     const isInRound = ballotsEqual(follower.acceptedRound, this.ballot);
     const firstIdx = isInRound ? follower.acceptedIdx : syncIdx(follower, this.#adopted);
-    // By what would be sent: whoever only missed a Decide needs no snapshot (P9).
+    // Compare `firstIdx` and not the follower's decided index, so that a follower that only missed
+    // a Decide does not need a snapshot (P9).
     if (firstIdx < log.compactedIdx) {
       this.#replication.stop(pid);
       offerSnapshot(this.#context, pid);
       return;
     }
     if (isInRound) {
-      // A Promise is stamped like an Accepted, so it counts as one.
+      // A Promise is sent only once the log that it describes is durable, so it counts as an
+      // Accepted.
       this.#replication.start(pid, follower.acceptedIdx, follower.decidedIdx);
       this.handleAccepted(pid, this.ballot, follower.acceptedIdx);
       return;
     }
-    // The follower's log must hold everything adopted before its accepted round becomes this ballot
-    // (P4).
+    // The AcceptSync must include the whole adopted log. Otherwise the follower could have this
+    // ballot as its accepted round while it lacks chosen entries (P4).
     const endIdx = Math.max(firstIdx, this.#adopted.length);
     const sizedEntries = log.entries(firstIdx, endIdx, MAX_SYNC_BYTES);
     const isWhole = firstIdx + sizedEntries.length === endIdx;
     if (!isWhole && follower.decidedIdx < log.decidedIdx) {
-      // The decided part goes first, in chunks. Then the follower promises again (L4).
+      // The entries do not fit in one message. Transfer the decided ones in chunks first, after
+      // which the follower promises again (L4).
       this.#replication.stop(pid);
       sendChunk(this.#context, pid, follower.decidedIdx);
       return;
@@ -365,7 +396,10 @@ export class Leader<T> {
     requestDecided(this.#context, from);
   }
 
-  /** Any prepare quorum will do, so judge the remaining promises again (L2). */
+  /**
+   * Abandons a fetch and discards its source's promise. Any prepare quorum is sufficient, so the
+   * remaining promises are evaluated again (L2).
+   */
   #forgetFetch(): void {
     if (this.#fetch !== undefined) this.#promises.delete(this.#fetch.from);
     this.#fetch = undefined;

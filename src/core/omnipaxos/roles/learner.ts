@@ -1,8 +1,9 @@
 /**
- * The part of a server that is no member of the configuration in force: it will join, or was removed (M7).
+ * The role of a server that is not a member of the current configuration, because it is joining or
+ * has been removed (M7).
  *
- * It has no acceptor and no election, so it cannot promise, accept or lead. It follows the decided log, asking one
- * member after the other, and gives what is decided to whoever asks.
+ * A learner has no acceptor and no election, so it cannot promise, accept or lead. It follows the
+ * decided log by polling the members in turn, and serves decided entries to any server that asks.
  */
 
 import { ZERO_BALLOT, type Pid } from '../model/ballot.js';
@@ -15,7 +16,7 @@ import type { Proposals } from './proposals.js';
 import type { ProtocolContext } from './protocol-context.js';
 import type { ReadOutcome } from './reads.js';
 
-/** What an instance asks of its part in a configuration, whichever that is. */
+/** The interface that `Participant` (a member) and `Learner` (a non-member) have in common. */
 export interface Part<T> extends Pick<
   Participant<T>,
   | 'catchUp'
@@ -38,13 +39,13 @@ export interface Part<T> extends Pick<
   readonly proposals: Pick<Proposals<T>, 'appendNow' | 'canReplicateMore' | 'propose' | 'refusal'>;
 }
 
-/** One question in so many goes to a source that did not answer the last one. */
+/** One in this many requests goes to a source that did not answer its previous request. */
 const SILENT_TURN = 8;
-/** 3.2 s with the usual timeouts. */
+/** Caps the exponential back-off, at 3.2 s with the default timeouts. */
 const MAX_DOUBLINGS = 4;
 
 function nothing(): void {
-  // There is no role that it would concern.
+  // A learner has no role that reacts to this input.
 }
 
 export class Learner<T> implements Part<T> {
@@ -56,31 +57,34 @@ export class Learner<T> implements Part<T> {
     propose: nothing,
   };
   readonly currentLeader = undefined;
-  /** It asks for entries all the time. */
+  /** A learner polls continuously, so it needs every tick. */
   readonly quietTicks = 0;
   readonly routesToLeader = undefined;
   readonly failRecovery = nothing;
   readonly handleDurable = nothing;
   readonly prepareMessages = nothing;
-  /** It is told what there is, and asks then. */
+  /** Nothing to do: a server that connects announces its decided index, which prompts a request. */
   readonly reconnected = nothing;
   readonly disconnected = nothing;
   readonly #context: ProtocolContext<T>;
-  /** Who was not asked for the longest time comes first. */
+  /** The servers to poll, least recently asked first. */
   readonly #sources: Pid[];
-  /** Who did not answer the last question. */
+  /** The sources that did not answer their last request. */
   readonly #silent = new Set<Pid>();
   #readOutcomes: ReadOutcome[] = [];
   #ticks = 0;
   #askedCount = 0;
-  /** Since when no answer has ended the last question. */
+  /** The tick at which the current wait began, or undefined if the next request is due now. */
   #waitsSinceTick: number | undefined;
-  /** Over a slow link an answer takes its time, and each question would add another one. */
+  /**
+   * The requests sent since the last reply. They lengthen the timeout, because on a slow link every
+   * retry would queue another large reply.
+   */
   #unansweredCount = 0;
 
   /**
-   * `firstPeers`: whom its owner named. While it learns it passes through old configurations, and all members of one may
-   * be gone for good.
+   * `firstPeers` are the peers from the options. They are always polled too, because a learner
+   * passes through old configurations whose members may all be gone.
    */
   constructor(context: ProtocolContext<T>, firstPeers: readonly Pid[]) {
     this.#context = context;
@@ -111,20 +115,21 @@ export class Learner<T> implements Part<T> {
     if (body.kind === 'decidedRequest') return;
     this.#unansweredCount = 0;
     this.#silent.delete(from);
-    // Of a chunk that is not the last, the next one was asked for at once. A snapshot takes its time.
+    // If more is to come, the next chunk has already been requested or a snapshot is being fetched,
+    // so wait before polling again.
     const isMoreToCome = this.#context.log.decidedIdx < body.decidedIdx;
     this.#waitsSinceTick = isMoreToCome || this.#isRemoved ? this.#ticks : undefined;
   }
 
-  /** It never votes again (M5), so what it learns is not worth the members' time: it asks now and then. */
+  /** A removed server never votes again (M5), so it polls less often to spare the members. */
   get #isRemoved(): boolean {
     const { log, pid } = this.#context;
     return pid <= (log.configuration?.lastPid ?? 0);
   }
 
   /**
-   * Every member hears from it in turn, and so knows how far it is (M6). One question at a time: each may be answered
-   * by a chunk as large as a message may be.
+   * Polls the members in turn, so that each of them knows this learner's progress (M6). Only one
+   * request is outstanding, because each reply may be as large as a message can be.
    */
   tick(): void {
     const { resendMessageTickTimeout } = this.#context;
@@ -143,7 +148,10 @@ export class Learner<T> implements Part<T> {
     requestDecided(this.#context, to);
   }
 
-  /** Each silent one costs a whole timeout, in which the others go on: so it is asked now and then. */
+  /**
+   * Picks the next source. Unresponsive ones are tried only occasionally, because each attempt
+   * costs a full timeout during which the learner falls further behind.
+   */
   #nextSource(): Pid | undefined {
     const isTurnOfSilent = this.#askedCount % SILENT_TURN === SILENT_TURN - 1;
     const at = this.#sources.findIndex((pid) => this.#silent.has(pid) === isTurnOfSilent);

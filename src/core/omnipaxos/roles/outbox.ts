@@ -1,9 +1,9 @@
 /**
- * Outgoing messages, each held back until what it says is durable (P1, P2, P3).
+ * Holds each outgoing message until the writes that it depends on are durable (P1, P2, P3).
  *
- * A message is stamped when its content is fixed, and its content is never computed again. It
- * leaves when the position of its stamp is durable; those that wait do not hold up the others.
- * `WAITS_FOR` says which position that is.
+ * A message is stamped with a storage position when it is created, and its content is never
+ * recomputed. It is released once that position is durable. A held message does not delay others.
+ * `WAITS_FOR` determines the position for each kind.
  */
 
 import type { ConfigurationId, Pid, StoragePosition } from '../model/ballot.js';
@@ -26,7 +26,10 @@ interface OutboxOptions<T> {
 
 export class Outbox<T> {
   readonly #options: OutboxOptions<T>;
-  /** Of the messages that are made from now on. Those that wait keep theirs: one may be the vote that ends it. */
+  /**
+   * The configuration id for new messages. Held messages keep the id that they were created with,
+   * because one of them may be the Accepted that decides the old configuration's stop sign.
+   */
   configurationId: ConfigurationId = 0;
   #held: Held<T>[] = [];
 
@@ -48,7 +51,10 @@ export class Outbox<T> {
     return released.map((held) => held.message);
   }
 
-  /** While the disk stalls it is repeated, and each copy would bring a chunk (X12). */
+  /**
+   * Drops a held DecidedRequest before another is queued. Retries would otherwise pile up while the
+   * disk stalls, and each would fetch the same chunk (X12).
+   */
   #dropWaitingRequest(to: Pid): void {
     const { durablePosition } = this.#options.log;
     this.#held = this.#held.filter(({ after, message }) => {

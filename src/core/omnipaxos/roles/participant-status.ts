@@ -1,7 +1,6 @@
 /**
- * What one server says of its part in the protocol: its role, and the phase in it.
- *
- * ARCHITECTURE.md draws what moves a server from one to the other.
+ * The status that a server reports about its role and phase. ARCHITECTURE.md has a diagram of the
+ * transitions.
  */
 
 import type { Ballot, LogIndex, Pid } from '../model/ballot.js';
@@ -9,33 +8,33 @@ import type { Follower } from './follower.js';
 import type { Leader } from './leader.js';
 import type { ProtocolContext } from './protocol-context.js';
 
-/** What a server says of the election when the others ask. */
+/** A server's election state, as sent in its heartbeat replies. */
 export interface ElectionStatus {
-  /** The ballot that it would lead with. */
+  /** The server's own latest ballot. n is 0 if it has not tried to lead since it started. */
   readonly ballot: Ballot;
-  /** The ballot that it follows. */
+  /** The ballot that the server follows. */
   readonly followed: Ballot;
-  /** It hears a leader that reaches a quorum. */
+  /** True if the server has a working leader, possibly itself, that is connected to a quorum. */
   readonly isHappy: boolean;
 }
 
-/** A server's part in the protocol. */
+/** A server's role and phase, and its view of its peers. */
 export interface ParticipantStatus {
   readonly role: 'leader' | 'follower';
   readonly phase: 'none' | 'prepare' | 'accept' | 'recover';
   readonly leaderPid: Pid | undefined;
-  /** Leads, is ready for reads, and has an accept quorum. */
+  /** True if this server leads, is ready for reads, and has an accept quorum. */
   readonly isServing: boolean;
   readonly election: ElectionStatus & {
-    /** As a leader: enough servers followed it in the last round of heartbeats. */
+    /** True if this server leads and an accept quorum followed it in the last heartbeat round. */
     readonly hasQuorum: boolean;
   };
   readonly peers: readonly {
     readonly pid: Pid;
     readonly isConnected: boolean;
-    /** Known to a leader only. */
+    /** The peer's accepted index. Only a leader knows it. */
     readonly acceptedIdx: LogIndex | undefined;
-    /** Its answer in the last full round; undefined: it gave none. */
+    /** The peer's reply in the last completed heartbeat round, or undefined if it sent none. */
     readonly lastReply: ElectionStatus | undefined;
   }[];
 }

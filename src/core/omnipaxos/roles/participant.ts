@@ -1,8 +1,9 @@
 /**
- * One server's part in the protocol: routes each input to its roles, and changes between them.
+ * A member of one configuration. It routes each input to the server's roles and switches between
+ * them.
  *
- * Every server is an acceptor (Follower) always; while it leads a ballot it has a Leader too. The
- * role changes in three places only: a takeover of the election, a higher promise, a restart.
+ * Every member is always an acceptor (`Follower`), and also has a `Leader` while it leads a ballot.
+ * Within a configuration, the role changes only on a takeover, a higher promise or a restart.
  */
 
 import { unreachable } from '../../assert.js';
@@ -26,7 +27,10 @@ import type { ProtocolContext } from './protocol-context.js';
 import type { ReadOutcome } from './reads.js';
 import type { MeasuredEntries } from '../log/replicated-log.js';
 
-/** What a server was in a configuration that is over. `ended`: a leader whose own stop sign its own ballot chose. */
+/**
+ * A server's role in a configuration that has ended. `ended` means that it led, proposed the stop
+ * sign itself, and saw it chosen in its own ballot. `led` is any other leader.
+ */
 export type EndedPart = 'followed' | 'led' | 'ended';
 
 export class Participant<T> {
@@ -65,7 +69,10 @@ export class Participant<T> {
     this.#follower.startRecovery();
   }
 
-  /** Whoever led the configuration before goes on at once: nobody else can know of this one yet. */
+  /**
+   * Starts leading a new configuration without an election, which is how the previous leader or its
+   * successor continues (M11). With `isFirst`, it also skips waiting for promises (M13).
+   */
   lead({ isFirst }: { readonly isFirst: boolean }): void {
     const { election, log } = this.#context;
     this.#becomeLeader(isFirst ? election.takeFirst() : election.takeOver(log.promise));
@@ -73,7 +80,9 @@ export class Participant<T> {
     this.#openRound();
   }
 
-  /** The stop sign is decided. If this server led, it has told the others. */
+  /**
+   * Ends this role once the stop sign is decided. A leader first sends its followers the Decide.
+   */
   end(): EndedPart {
     const leadership = this.#leadership;
     if (leadership === undefined) return 'followed';
@@ -83,7 +92,7 @@ export class Participant<T> {
     return hasChosenStopSign ? 'ended' : 'led';
   }
 
-  /** How long the log was with which this server began to lead; 0 if it does not. */
+  /** The length of the log that this leader adopted, or 0 if this server does not lead. */
   get adoptedIdx(): number {
     return this.#leadership?.adoptedIdx ?? 0;
   }
@@ -92,7 +101,7 @@ export class Participant<T> {
     return this.#leadership?.acceptedIdxOf(pid);
   }
 
-  /** Ends this configuration. The caller has checked the next members. */
+  /** Proposes the end of this configuration. The caller must have validated the next members. */
   appendStopSign(entry: MeasuredEntries<T>): void {
     this.#leadership?.appendStopSign(entry);
   }
@@ -104,7 +113,8 @@ export class Participant<T> {
   get currentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
     const ballot = this.#context.log.promise;
     if (this.#leadership !== undefined) {
-      // Behind a stop sign, requests wait for the next configuration as they wait for a leader (M9).
+      // After a stop sign, report "not ready" so that requests wait for the next configuration
+      // (M9).
       const isReady = this.#leadership.isReady && this.#leadership.takesEntries;
       return { pid: this.#context.pid, ballot, isReady };
     }
@@ -121,8 +131,8 @@ export class Participant<T> {
   }
 
   /**
-   * Tells a follower to take over (E8). False if this server does not lead, or the other is not in
-   * step.
+   * Starts transferring leadership to a follower (E8). Returns false if this server does not lead
+   * with a quorum, or if the follower is not synchronised and responsive.
    */
   handOver(pid: Pid): boolean {
     const { election } = this.#context;
@@ -130,10 +140,13 @@ export class Participant<T> {
     return canBegin && this.#leadership?.handOver(pid) === true;
   }
 
-  /** Who can pass a request on to the leader; undefined if this server leads, or hears of none (X7). */
+  /**
+   * The peers that can forward a request to the leader (X7). Undefined if this server leads or
+   * knows of no leader.
+   */
   get routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
     const { election, log } = this.#context;
-    // A leader without its quorum may have missed that another one leads.
+    // A leader without a quorum still looks for a route, because it may have been superseded.
     if (this.#leadership !== undefined && election.hasAcceptQuorum) return undefined;
     const leader = this.#follower.leaderPid;
     const isHeard =
@@ -149,7 +162,7 @@ export class Participant<T> {
     return this.#reads.takeOutcomes();
   }
 
-  /** What one turn has gathered becomes messages when the owner takes them. */
+  /** Turns new entries and reads into messages, just before the application collects them. */
   prepareMessages(): void {
     const leadership = this.#leadership;
     if (leadership === undefined) return;
@@ -163,10 +176,10 @@ export class Participant<T> {
   }
 
   reconnected(pid: Pid): void {
-    // What was under way is lost.
+    // Any reply in transit was lost with the old connection.
     this.#context.asked.delete(pid);
     if (this.#context.election.reconnected(pid)) this.#openRound();
-    // A new Promise shows whatever was lost on the way (H19).
+    // A fresh Promise tells the leader which messages were lost (H19).
     if (this.#leadership !== undefined) this.#leadership.prepare(pid);
     else this.#follower.reconnected(pid);
   }
@@ -272,14 +285,17 @@ export class Participant<T> {
     this.#leadership.handleNotAccepted(from, promise);
   }
 
-  /** As a leader, a server that learns of a newer round would spread a stale suffix (X2). */
+  /** Steps down on learning of a higher round, so that a stale suffix is not replicated (X2). */
   #giveUpLead(): void {
     if (this.#leadership === undefined) return;
     this.#stepDown();
     this.#follower.startRecovery();
   }
 
-  /** Only the promise of Sequence Paxos speaks, never the election's leader (Q2). */
+  /**
+   * Confirms a read based on the Sequence Paxos promise. The election's choice of leader is not a
+   * safe basis for that (Q2).
+   */
   #handleReadRequest(from: Pid, { ballot, readRound }: ReadRequest): void {
     const { promise } = this.#context.log;
     const order = compareBallots(ballot, promise);
@@ -288,7 +304,10 @@ export class Participant<T> {
     if (order < 0) outbox.send(from, { kind: 'notAccepted', promise });
   }
 
-  /** In step with the sender's ballot, as long as its log, and connected to a quorum (E8). */
+  /**
+   * Takes over at the leader's request, provided that this server is synchronised with its ballot,
+   * has its whole log, and is connected to a quorum (E8).
+   */
   #handleHandOver(from: Pid, { ballot: told, acceptedIdx }: HandOver): void {
     const { log, election } = this.#context;
     const isInStep = this.#follower.leaderPid === from && ballotsEqual(told, log.promise);
@@ -345,7 +364,9 @@ export class Participant<T> {
     this.#context.emit({ kind: 'becameLeader', ballot });
   }
 
-  /** A higher ballot was promised: the only way, but for a restart, to stop leading (H11). */
+  /**
+   * Stops leading after a higher promise or a stop sign. Losing the quorum is no reason to (H11).
+   */
   #stepDown(): void {
     this.#endLeadership();
     this.#leadership = undefined;
@@ -358,8 +379,8 @@ export class Participant<T> {
   }
 
   /**
-   * Refuses requests while the quorum is away, but keeps ballot, role and log, which may still be
-   * chosen (H11).
+   * Reports the loss or return of the accept quorum. Without it, the leader rejects requests but
+   * keeps its ballot, role and log, because its entries may still be chosen (H11).
    */
   #noteQuorum(): void {
     const leadership = this.#leadership;
@@ -382,7 +403,9 @@ export class Participant<T> {
     this.#reads.resend();
   }
 
-  /** After any input that may have moved the log: reads, waiting proposals. */
+  /**
+   * Releases confirmed reads and waiting proposals after any input that may have advanced the log.
+   */
   #afterProgress(): void {
     this.#reads.takeConfirmed();
     this.proposals.afterProgress();

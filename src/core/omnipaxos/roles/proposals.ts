@@ -1,9 +1,9 @@
 /**
- * Proposals on their way to a leader: taken, refused, forwarded, gathered into batches.
+ * Admits, batches and forwards proposals.
  *
- * Proposals wait here for a leader, or until a leader's batch is full. What waits is bounded (R1,
- * R2). The core forwards a proposal once and never repeats it, so the owner keeps it until it is
- * decided (H12).
+ * Proposals are buffered here until there is a leader, or until the leader's batch is full. The
+ * buffer is bounded (R1, R2). A proposal is forwarded once and never resent, so the application
+ * must keep it until it is decided (H12).
  */
 
 import type { ErrorId } from '../../errors.js';
@@ -18,11 +18,11 @@ export interface BatchOptions {
   readonly flushBatchTickTimeout: number;
 }
 
-/** Where proposals go now. */
+/** The current destination of proposals. */
 interface Destination<T> {
-  /** This server, if it leads. */
+  /** The leader role, if this server leads. */
   readonly leadership: Leader<T> | undefined;
-  /** The leader that this server is in step with. */
+  /** The leader that this server is synchronised with, if any. */
   readonly forwardTo: Pid | undefined;
 }
 
@@ -44,27 +44,27 @@ export class Proposals<T> {
     this.#destination = options.destination;
   }
 
-  /** Why entries of this encoded size would be refused now. */
+  /** Returns the error for proposing entries of this encoded size now, or undefined if none. */
   refusal(sizeBytes: number): ErrorId | undefined {
     if (sizeBytes > MAX_UNDECIDED_BYTES) return 'OMNIKV_INVALID_ENTRY';
     const { leadership, forwardTo } = this.#destination();
     if (forwardTo !== undefined) return undefined;
     const isAccepting = leadership?.takesEntries === true;
-    // Without its quorum, a leader must not accept what it may never decide (H11).
+    // A leader without a quorum must not accept entries that it may never decide (H11).
     if (isAccepting && !this.#context.election.hasAcceptQuorum) return 'OMNIKV_NO_QUORUM';
-    // Counts what waits here and what is undecided, together (R2, L1).
+    // Buffered and undecided entries count against the same limit (R2, L1).
     const roomBytes = isAccepting ? leadership.roomBytes : MAX_BUFFERED_PROPOSAL_BYTES;
     return this.#waitingBytes + sizeBytes <= roomBytes ? undefined : 'OMNIKV_OVERLOADED';
   }
 
   get canReplicateMore(): boolean {
     const { leadership } = this.#destination();
-    // A leader without its quorum refuses at once, so waiting would gain nothing (H11).
+    // A leader without a quorum rejects proposals immediately, so there is no reason to wait (H11).
     if (leadership?.takesEntries !== true || !this.#context.election.hasAcceptQuorum) return true;
     return this.#waitingBytes === 0 && leadership.paceBytes > 0;
   }
 
-  /** The caller has asked `refusal`. */
+  /** Buffers or forwards the entries. The caller must have checked `refusal()` first. */
   propose({ entries, sizes }: MeasuredEntries<T>): void {
     const { forwardTo } = this.#destination();
     if (forwardTo !== undefined) {
@@ -79,7 +79,10 @@ export class Proposals<T> {
     if (this.#entries.length >= this.#options.batchSize) this.#dispatch();
   }
 
-  /** See `OmniPaxos.appendNow`. Waiting proposals go first, even if the links are full or their batch is not. */
+  /**
+   * See `OmniPaxos.appendNow`. Buffered proposals are appended first, regardless of flow control
+   * and batch size.
+   */
   appendNow({ entries, sizes }: MeasuredEntries<T>): boolean {
     const { leadership } = this.#destination();
     if (leadership?.takesEntries !== true) return false;
@@ -93,7 +96,10 @@ export class Proposals<T> {
     return true;
   }
 
-  /** From another server. One that cannot be taken is dropped: its owner repeats it (H12). */
+  /**
+   * Proposes entries that a follower forwarded. An entry that cannot be admitted is dropped
+   * silently, and the application that proposed it retries (H12).
+   */
   proposeForwarded(entries: readonly T[]): void {
     if (this.#destination().leadership === undefined) return;
     for (const entry of entries) {
@@ -103,7 +109,7 @@ export class Proposals<T> {
     }
   }
 
-  /** There are entries that the next ticks may send. */
+  /** Whether there are buffered entries that a later tick may send. */
   get isWaiting(): boolean {
     return this.#entries.length > 0;
   }
@@ -113,12 +119,12 @@ export class Proposals<T> {
     if (this.#ticks >= this.#options.flushBatchTickTimeout) this.#dispatch();
   }
 
-  /** After any input that may have found a leader or made room. */
+  /** Called after any input that may have established a leader or freed capacity. */
   afterProgress(): void {
     if (this.#options.batchSize === 1) this.#dispatch();
   }
 
-  /** Gives what waits to the current leader, which takes as much as it has room for (R2). */
+  /** Passes buffered proposals to the current leader, as far as its capacity allows (R2). */
   #dispatch(): void {
     this.#ticks = 0;
     if (this.#entries.length === 0) return;
@@ -135,7 +141,10 @@ export class Proposals<T> {
     }
   }
 
-  /** The oldest entries that fit `roomBytes`, until there are `paceBytes` of them or more. */
+  /**
+   * Removes and returns the oldest entries. It stops once their size reaches `paceBytes`, and never
+   * exceeds `roomBytes`.
+   */
   #take({ paceBytes, roomBytes }: Pick<Leader<T>, 'paceBytes' | 'roomBytes'>): MeasuredEntries<T> {
     let count = 0;
     let bytes = 0;

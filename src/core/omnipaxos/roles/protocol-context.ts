@@ -1,6 +1,4 @@
-/**
- * What the roles of one server share. Owned by the facade; holds no rule of its own.
- */
+/** The state and event types that the roles of one server share. */
 
 import type { Configuration } from '../../membership.js';
 import type { Ballot, LogIndex, Pid } from '../model/ballot.js';
@@ -11,44 +9,50 @@ import type { Members } from '../model/members.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { TransferPace } from './transfer-pace.js';
 
-/** What has changed in this server's part, for logs and screens. Only `snapshotOffered` asks for something. */
+/**
+ * A change in this server's state, for logging and monitoring. Only `snapshotOffered` may require
+ * the application to act.
+ */
 export type ProtocolEvent =
   | { readonly kind: 'becameLeader'; readonly ballot: Ballot }
-  /** The leader has decided an entry of its own ballot: it can answer linearizable reads. */
+  /** An accept quorum has accepted the leader's adopted log, so it can serve linearizable reads. */
   | { readonly kind: 'ready'; readonly ballot: Ballot }
   | { readonly kind: 'lostLeadership'; readonly ballot: Ballot }
-  /** This server leads `ballot` because the leader before told it to. */
+  /** This server leads `ballot` at the request of the previous leader. */
   | { readonly kind: 'tookOver'; readonly ballot: Ballot }
-  /** The leader of `ballot` refuses proposals and reads until its quorum is back. */
+  /**
+   * The leader of `ballot` has lost its quorum, and rejects proposals and reads until it returns.
+   */
   | { readonly kind: 'quorumLost'; readonly ballot: Ballot }
   | { readonly kind: 'quorumBack'; readonly ballot: Ballot }
-  /** This server's log is in step with the leader of `ballot`, itself or another. */
+  /** This server's log is synchronised with the leader of `ballot`, which may be itself. */
   | { readonly kind: 'leaderKnown'; readonly ballot: Ballot }
   | {
       readonly kind: 'decidedTransfer';
       readonly from: Pid;
       readonly toIdx: number;
-      /** Nothing more was decided at `from` when it sent them. */
+      /** True if `from` had no further decided entries when it sent this chunk. */
       readonly isLast: boolean;
     }
-  /** The members have changed: this server is one of them, or is not any more. */
+  /** The membership has changed. This server may or may not be in the new configuration. */
   | { readonly kind: 'configurationEntered'; readonly configuration: Configuration }
-  /** A peer has a snapshot. */
+  /** A peer has offered or announced a snapshot. */
   | {
       readonly kind: 'snapshotOffered';
       readonly from: Pid;
       readonly offer: SnapshotOffer;
       /**
-       * Entries that this server lacks are gone there: fetch the snapshot from `from`, or from whoever offers an equal
-       * one, and say `installSnapshot`. Unless somebody else has the entries, it stays behind until then.
+       * True if this server lacks entries that the snapshot covers. Fetch the snapshot from `from`,
+       * or from any peer that offers an identical one, and call `installSnapshot`. Until then this
+       * server stays behind, unless another peer still has the entries.
        */
       readonly isNeeded: boolean;
     };
 
-/** A question for decided entries. */
+/** A request for decided entries that this server has sent. */
 export interface Asked {
   readonly fromIdx: LogIndex;
-  /** The heartbeat round in which it was sent. */
+  /** The heartbeat round in which the request was sent. */
   readonly round: number;
 }
 
@@ -58,7 +62,7 @@ export interface ProtocolContext<T> {
   readonly log: ReplicatedLog<T>;
   readonly outbox: Outbox<T>;
   readonly election: LeaderElection;
-  /** The last question to each server (L8). */
+  /** The last DecidedRequest to each server, used to suppress premature retries (L8). */
   readonly asked: Map<Pid, Asked>;
   readonly transferPace: TransferPace;
   readonly electionTickTimeout: number;

@@ -1,23 +1,25 @@
 /**
- * Linearizable reads by read rounds (Q1). There is no other path, and no lease.
+ * Linearizable reads, confirmed by a round of messages and never by a lease (Q1).
  *
- * A leader notes its decidedIdx, then asks "is your promise still n?". Once an accept quorum has
- * said yes to a round that began after the read arrived, no later ballot can have decided anything
- * that the read must see. Heartbeats never count. Losing the ballot fails every waiting read.
+ * The leader records its decidedIdx, and then asks its peers whether their promise is still its
+ * ballot. Suppose an accept quorum confirms a round that began after the read arrived. That quorum
+ * intersects every prepare quorum, so no higher ballot can have decided anything before the read
+ * arrived. Heartbeats never count as confirmations. If the leader loses its ballot, every waiting
+ * read fails.
  *
- * Invariant: decidedIdx is noted only once the leader is ready (Q4): before, it may lag behind what
- * an earlier leader acknowledged.
+ * Invariant: decidedIdx is recorded only once the leader is ready (Q4). Before that, it may lag
+ * behind writes that an earlier leader acknowledged.
  */
 
 import type { LogIndex, Pid } from '../model/ballot.js';
 import type { Members } from '../model/members.js';
 
-/** Why a read was not confirmed; ask again, or ask the leader. */
+/** Why a read was not confirmed. Retry the read, at the leader if this server does not lead. */
 export type ReadFailure = 'OMNIKV_NOT_LEADER' | 'OMNIKV_NO_QUORUM' | 'OMNIKV_OVERLOADED';
 
-/** What became of a linearizable read. */
+/** The outcome of a linearizable read. */
 export type ReadOutcome =
-  /** Answer from a state that has applied at least the entries below `readIdx`. */
+  /** The read may be served once the state machine has applied all entries below `readIdx`. */
   | { readonly kind: 'ready'; readonly id: number; readonly readIdx: LogIndex }
   | { readonly kind: 'failed'; readonly id: number; readonly code: ReadFailure };
 
@@ -32,7 +34,7 @@ export class ReadRounds {
   #lastRound = 0;
   #arrived: number[] = [];
   #rounds: ReadRound[] = [];
-  /** The latest round that each peer has confirmed; it confirms all earlier ones too. */
+  /** The latest round that each peer has confirmed, which also confirms all earlier rounds. */
   readonly #confirmed = new Map<Pid, number>();
 
   constructor(members: Members) {
@@ -51,7 +53,7 @@ export class ReadRounds {
     this.#arrived.push(id);
   }
 
-  /** Starts one round for all reads that arrived since the last; undefined if there are none. */
+  /** Starts a round for all new reads and returns its number, or undefined if there are none. */
   startRound(decidedIdx: LogIndex): number | undefined {
     if (this.#arrived.length === 0) return undefined;
     this.#lastRound += 1;
@@ -65,7 +67,9 @@ export class ReadRounds {
     this.#confirmed.set(from, Math.max(round, this.#confirmed.get(from) ?? 0));
   }
 
-  /** The caller leads its ballot: its own vote counts. */
+  /**
+   * Removes and returns the confirmed reads. The caller must still lead, as its own vote counts.
+   */
   takeConfirmed(): ReadOutcome[] {
     const outcomes: ReadOutcome[] = [];
     while (this.#rounds[0] !== undefined && this.#isConfirmed(this.#rounds[0].round)) {

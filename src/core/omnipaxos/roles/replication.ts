@@ -1,10 +1,10 @@
 /**
- * What a leader knows of each follower's log, and the stream of AcceptDecide to it.
+ * Tracks each follower's progress and streams AcceptDecide messages to it.
  *
- * Messages are created when the owner takes them, so one message per follower holds everything
- * appended since the last. The stream is optimistic: it runs ahead of Accepted, up to a window
- * (R3), and restarts at the index that a new Promise names (H2, H5). A slow follower never holds up
- * the others.
+ * Messages are created when the application collects them, so everything appended since the last
+ * collection is batched. The stream is pipelined: it runs ahead of the Accepted replies by up to
+ * one window (R3), and restarts from the index in a new Promise (H2, H5). A slow follower never
+ * delays the others.
  */
 
 import type { Ballot, LogIndex, Pid } from '../model/ballot.js';
@@ -18,7 +18,7 @@ interface InflightChunk {
   readonly endIdx: LogIndex;
   readonly sizeBytes: number;
   readonly sentAtTick: number;
-  /** In flight once it was sent, itself included. */
+  /** The bytes in flight just after this chunk was sent, including the chunk. */
   readonly inflightBytes: number;
 }
 
@@ -30,15 +30,18 @@ interface Chunk<T> {
 }
 
 interface FollowerProgress {
-  /** The next entry to send: all below is there or on its way. Undefined: it must promise (again) first. */
+  /**
+   * The index of the next entry to send; all earlier ones are delivered or in transit. Undefined
+   * while replication is paused until the follower's next Promise.
+   */
   nextIdx: LogIndex | undefined;
-  /** How much it was last told is decided; never beyond `nextIdx`. */
+  /** The last decided index that was sent to the follower. It never exceeds `nextIdx`. */
   announcedDecidedIdx: LogIndex;
-  /** Sent and not yet accepted, in log order. */
+  /** The chunks that were sent but not yet acknowledged, in log order. */
   inflight: InflightChunk[];
-  /** The sum of `inflight`. Below `windowBytes` one more chunk may go, so it is passed by one at most. */
+  /** The total size of `inflight`. It can exceed `windowBytes` by at most one chunk. */
   inflightBytes: number;
-  /** Grows with answers that come in time, shrinks with late ones (R10). */
+  /** The flow control window. It grows with timely replies and shrinks with late ones (R10). */
   windowBytes: number;
 }
 
@@ -46,10 +49,10 @@ export class Replication<T> {
   readonly #ballot: Ballot;
   readonly #log: ReplicatedLog<T>;
   readonly #followers: Map<Pid, FollowerProgress>;
-  /** How long an Accepted may take before less is sent at once (R10). */
+  /** An Accepted that takes longer than this shrinks the window (R10). */
   readonly #patienceTicks: number;
   #ticks = 0;
-  /** Of the messages that are being made. */
+  /** The chunk that was last read during the current `sendAll()` call. */
   #lastChunk: Chunk<T> | undefined;
 
   constructor(options: {
@@ -61,25 +64,26 @@ export class Replication<T> {
     this.#ballot = options.ballot;
     this.#log = options.log;
     this.#patienceTicks = Math.max(1, Math.floor(options.electionTickTimeout / 4));
-    // By pid, because pids may be sparse and large (A5).
+    // Use a map rather than an array, because pids may be sparse and large (A5).
     this.#followers = new Map(options.peers.map((pid) => [pid, startingAt(undefined, 0)]));
   }
 
   /**
-   * The follower's log agrees with ours up to `nextIdx`, or will when an AcceptSync arrives. Little
-   * at first (R3, R10): nobody knows yet what the link carries, or whether it still loses.
+   * Starts replicating to a follower whose log matches the leader's up to `nextIdx`, or will once
+   * the AcceptSync arrives. The window starts small, because the link's capacity is unknown and it
+   * may still be losing messages (R3, R10).
    */
   start(pid: Pid, nextIdx: LogIndex, announcedDecidedIdx: LogIndex): void {
     this.#followers.set(pid, startingAt(nextIdx, announcedDecidedIdx));
   }
 
-  /** Sends nothing more until a new Promise arrives. */
+  /** Pauses replication to a follower until it sends a new Promise. */
   stop(pid: Pid): void {
     const follower = this.#followers.get(pid);
     if (follower !== undefined) follower.nextIdx = undefined;
   }
 
-  /** Everything in the log is on its way to it. */
+  /** Whether the whole log has been sent to this follower. */
   isAllSent(pid: Pid): boolean {
     return this.#followers.get(pid)?.nextIdx === this.#log.acceptedIdx;
   }
@@ -88,7 +92,9 @@ export class Replication<T> {
     this.#ticks += 1;
   }
 
-  /** What the links to the `count` quickest followers carry without delaying a heartbeat (R10). */
+  /**
+   * The bytes that each of the `count` fastest links can carry without delaying heartbeats (R10).
+   */
   paceBytes(count: number): number {
     if (count === 0) return MAX_INFLIGHT_BYTES;
     const windows: number[] = [];
@@ -107,16 +113,17 @@ export class Replication<T> {
       acknowledged++;
     }
     follower.inflight.splice(0, acknowledged);
-    // A Promise that was made before the AcceptSync came names an earlier index (M13).
+    // The follower can be ahead of `nextIdx` if the stream was restarted by a Promise that it sent
+    // before the AcceptSync arrived (M13).
     if (follower.nextIdx !== undefined) follower.nextIdx = Math.max(follower.nextIdx, acceptedIdx);
   }
 
-  /** Sends everything that may be sent now. */
+  /** Sends each follower as many entries as its window allows, and any new decided index. */
   sendAll(send: (to: Pid, body: AcceptDecide<T> | Decide | SnapshotOffer) => void): void {
     for (const [to, follower] of this.#followers) {
       if (follower.nextIdx === undefined) continue;
       if (follower.nextIdx < this.#log.compactedIdx) {
-        // The log was trimmed while the follower's window was full (P9).
+        // The log was compacted while the follower's window was full, so it needs a snapshot (P9).
         follower.nextIdx = undefined;
         const offer = snapshotOffer(this.#log, true);
         if (offer !== undefined) send(to, offer);
@@ -137,7 +144,10 @@ export class Replication<T> {
     this.#lastChunk = undefined;
   }
 
-  /** Doubles with each answer in time. After a late one, it is what would have come in time. */
+  /**
+   * Returns the window after a chunk is acknowledged. A timely reply grows it by the chunk's size,
+   * which doubles it per round trip. A late one shrinks it to what would have arrived in time.
+   */
   #windowAfter(windowBytes: number, chunk: InflightChunk): number {
     const ageTicks = this.#ticks - chunk.sentAtTick;
     if (ageTicks <= this.#patienceTicks) {
@@ -165,7 +175,7 @@ export class Replication<T> {
     return { kind: 'acceptDecide', ballot: this.#ballot, firstIdx, entries, decidedIdx } as const;
   }
 
-  /** Followers in step get the same array, so that its entries are read and encoded once. */
+  /** Gives followers at the same index the same array, so its entries are read and encoded once. */
   #chunkAt(firstIdx: LogIndex, maxBytes: number): Chunk<T> {
     const last = this.#lastChunk;
     if (last?.firstIdx === firstIdx && last.maxBytes === maxBytes) return last;

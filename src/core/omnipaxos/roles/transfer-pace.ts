@@ -1,8 +1,9 @@
 /**
- * How large the next chunk of decided entries to each server may be (X11).
+ * Adapts the chunk size of decided transfers to each receiver's link (X11).
  *
- * One chunk is under way at a time. If it were always small, a server would get less in a round trip than clients write
- * in one, and never reach the end of the log. If it were always large, heartbeats would wait behind it on a slow link.
+ * Only one chunk is in flight at a time. With small chunks, a server could receive less per round
+ * trip than clients write, and never catch up. With large chunks, heartbeats would be delayed on a
+ * slow link.
  */
 
 import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../limits.js';
@@ -16,7 +17,7 @@ interface SentChunk {
 
 export class TransferPace {
   readonly #patienceTicks: number;
-  /** The last one to each server, if that was full. */
+  /** The last chunk sent to each server, if it was full. */
   readonly #sent = new Map<Pid, SentChunk>();
   #ticks = 0;
 
@@ -28,7 +29,10 @@ export class TransferPace {
     this.#ticks += 1;
   }
 
-  /** What would have come in time, by how long the last chunk took; twice as much as that one at most. */
+  /**
+   * Returns the size limit for the next chunk: what would arrive within the target time at the rate
+   * of the last chunk, but at most twice that chunk's limit.
+   */
   maxBytes(to: Pid, fromIdx: LogIndex): number {
     const last = this.#sent.get(to);
     if (last?.endIdx !== fromIdx) return MIN_TRANSFER_BYTES;
@@ -37,7 +41,7 @@ export class TransferPace {
     return Math.max(MIN_TRANSFER_BYTES, Math.min(bytes, MAX_TRANSFER_BYTES));
   }
 
-  /** A chunk that was not full says nothing about the link. */
+  /** Records a chunk. One that was not full says nothing about the link, and resets the size. */
   sent(to: Pid, chunk: Omit<SentChunk, 'atTick'> & { readonly isFull: boolean }): void {
     if (chunk.isFull) this.#sent.set(to, { ...chunk, atTick: this.#ticks });
     else this.#sent.delete(to);
