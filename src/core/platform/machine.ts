@@ -1,8 +1,8 @@
 /**
- * The one place that knows on which system we run.
+ * Selects the adapters for the operating system that `system.ts` detects.
  *
- * Linux has its own adapters if they know more or are faster. All other systems share the portable
- * ones. `system.ts` says which it is.
+ * Linux has its own adapters where they are faster or provide more information. All other systems
+ * share the portable ones.
  */
 
 import { lstatSync } from 'node:fs';
@@ -33,32 +33,41 @@ import { systemKind, unsupportedSystem } from './system.js';
 export interface Machine {
   readonly processes: ProcessTable;
   readonly guard: DirectoryGuard;
-  /** Who holds the data directories in `parent`. */
+  /** Finds the processes that hold the data directories in `parent`. */
   readHeldDirectories(parent: string): Promise<HeldDirectories>;
-  /** For one log; undefined if all writes go through the page cache. */
+  /**
+   * Creates the direct I/O files for one log. Returns undefined if the system has no direct I/O.
+   */
   newDirectFiles(): DirectFiles | undefined;
-  /** Undefined if they, too, go through the page cache. */
+  /** Direct I/O for large files, or undefined if they go through the page cache. */
   readonly largeFiles: LargeFiles | undefined;
-  /** The system cuts a longer path silently, or refuses it (N2). */
+  /** The longest Unix socket path. A longer one is silently truncated or rejected (N2). */
   readonly maxSocketPathBytes: number;
-  /** Sockets included. Node raises `ulimit -Sn` to `ulimit -Hn` when it starts. */
+  /** The limit on open files and sockets. Node raises `ulimit -Sn` to `ulimit -Hn` at startup. */
   openFileLimit(): number;
-  /** How many processes the kernel has killed for lack of memory; undefined if it does not say. */
+  /**
+   * The number of processes killed for lack of memory, or undefined if the system does not tell.
+   */
   oomKillCount(): number | undefined;
-  /** Call this before the program opens any file itself (S10). */
+  /** Closes inherited file descriptors. Call it before the program opens any file itself (S10). */
   closeInheritedFiles(): void;
   /**
-   * Lets the other processes of this machine go first, or no longer. False: not now, try again soon. Where the system
-   * has nothing that could be taken back, this does nothing.
+   * Lowers or restores this process's CPU priority. Returns false if the caller should retry soon.
+   * Does nothing on systems where a lowered priority cannot be restored.
    */
   setModest(isModest: boolean): boolean;
-  /** The event loop goes before all other threads that this process has now, if the system can tell them apart. */
+  /**
+   * Lowers the priority of all current threads except the event loop, if the system allows that.
+   */
   lowerOtherThreads(): void;
-  /** For paths without links. */
+  /** Returns a function that tests whether a path is a mount point. Resolve symlinks first. */
   newMountCheck(): (path: string) => boolean;
-  /** The kind of network disk that a directory lies on; undefined: none that we know. */
+  /**
+   * Returns the name of the network file system that holds `path`, or undefined if none is
+   * detected.
+   */
   networkDiskOf(path: string): string | undefined;
-  /** For people: what shows who has a data directory open. */
+  /** A shell command, for error hints, that shows which process holds a data directory. */
   readonly holderCommand: string;
 }
 
@@ -103,7 +112,8 @@ function createPortable(): Machine {
     maxSocketPathBytes: MAX_PORTABLE_SOCKET_PATH_BYTES,
     openFileLimit: reportOpenFileLimit,
     oomKillCount: () => undefined,
-    // Nothing tells which of them are Node's own. On macOS, Node passes none on to its children.
+    // Inherited descriptors cannot be told from Node's own here. On macOS, Node passes none on to
+    // its children.
     closeInheritedFiles: () => undefined,
     setModest: () => true,
     lowerOtherThreads: () => undefined,
@@ -118,7 +128,7 @@ function choose(): Machine {
   if (kind === 'linux') return linux;
   const portable = createPortable();
   if (kind === 'portable') return portable;
-  // The library loads there, and runs with other storages.
+  // On an unsupported system the library still loads, and works with other storages.
   return { ...portable, guard: { acquire: () => Promise.reject(unsupportedSystem()) } };
 }
 

@@ -1,12 +1,10 @@
-/**
- * What the process around a cluster command or a client says of itself. Read here and nowhere deeper.
- */
+/** Reads the working directory and environment on behalf of cluster commands and clients. */
 
 import { tmpdir } from 'node:os';
 
 /**
- * Where the process was started, even if that directory has been removed since: a directory that is
- * named does not need it, and a search for the cluster begins at what is left above it.
+ * Returns the working directory, even if it has been removed. A command with an explicit directory
+ * does not need it, and the search for a cluster can start at a parent that still exists.
  */
 export function workingDirectory(): string {
   try {
@@ -16,7 +14,7 @@ export function workingDirectory(): string {
   }
 }
 
-/** Where sockets may lie. */
+/** Returns the directories in which sockets may be placed. */
 export function socketSurroundings(): {
   readonly runtimeDirectory: string | undefined;
   readonly temporaryDirectory: string;

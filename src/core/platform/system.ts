@@ -1,8 +1,9 @@
 /**
- * Which adapters fit this system; `machine.ts` takes them.
+ * Detects the operating system, from which `machine.ts` selects the adapters. No other file in src/
+ * may check the platform.
  *
- * OMNIKV_PLATFORM=portable asks for the general ones on Linux, too, and the nodes that a command
- * starts obey it as well. Nothing else in src/ may ask which system this is.
+ * OMNIKV_PLATFORM=portable selects the portable adapters on Linux too. Nodes inherit the variable
+ * from the command that starts them.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -11,7 +12,7 @@ const FORCED = 'portable';
 
 export type SystemKind = 'linux' | 'portable' | 'unsupported';
 
-/** `platform` as in `process.platform`. */
+/** `platform` is a value of `process.platform`. */
 export function systemKind(platform: string = process.platform): SystemKind {
   if (platform === 'win32') return 'unsupported';
   return platform === 'linux' && process.env.OMNIKV_PLATFORM !== FORCED ? 'linux' : 'portable';
@@ -32,7 +33,9 @@ export function unsupportedSystem(): OmnikvError {
   return new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', message);
 }
 
-/** The programs that open an address in a browser, the best first; none without a display. */
+/**
+ * Lists the programs that can open a URL in a browser, best first. Empty if there is no display.
+ */
 export function browserOpeners(
   environment: Readonly<Record<string, string | undefined>> = process.env,
   platform: string = process.platform,

@@ -1,4 +1,3 @@
-
 import type { FlexibleQuorum } from '../../membership.js';
 import type { Pid } from './ballot.js';
 import type { StopSigns } from './stop-sign.js';

@@ -1,21 +1,20 @@
-/**
- * What all direct access (O_DIRECT) has in common: whole blocks, and file systems that refuse it.
- */
+/** Helpers for direct I/O (O_DIRECT): block alignment, and detecting file systems that lack it. */
 
 import * as fs from 'node:fs';
 
 import type { FileSystemError } from '../ports/index.js';
 
-/** A multiple of the logical block of every common disk, and its physical one. */
+/** A multiple of the logical block size of every common disk, and equal to its physical one. */
 export const BLOCK_BYTES = 4_096;
 
-/** Only some systems have it. */
+/** Undefined on systems without direct I/O. */
 export const { O_DIRECT }: Partial<Pick<typeof fs.constants, 'O_DIRECT'>> = fs.constants;
 
 const REFUSALS: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP']);
 
 /**
- * Undefined if the file system has no direct access. Some say so at `open`, some at the first read.
+ * Runs `access`, and returns undefined if the file system does not support direct I/O. Some file
+ * systems report that at `open`, and others only at the first read.
  */
 export function ifTaken(access: () => number): number | undefined {
   try {
@@ -26,7 +25,7 @@ export function ifTaken(access: () => number): number | undefined {
   }
 }
 
-/** The descriptor of an existing file, for reading and writing; undefined if it is refused. */
+/** Opens an existing file for direct reads and writes. Returns undefined if that is unsupported. */
 export function openDirectly(path: string, flags = 0): number | undefined {
   if (O_DIRECT === undefined) return undefined;
   return ifTaken(() => fs.openSync(path, fs.constants.O_RDWR | O_DIRECT | flags));

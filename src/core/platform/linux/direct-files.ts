@@ -1,10 +1,10 @@
 /**
- * Log files that are written past the page cache, with O_DIRECT and O_DSYNC (D32).
+ * Log files that bypass the page cache, using O_DIRECT and O_DSYNC (D32).
  *
- * One system call takes a batch to the disk, no page is allocated for it, and no copy is made of it
- * in the kernel. The price is alignment: whole blocks from page-aligned memory. So the last block,
- * mostly part full, stays in memory and is written again with what follows it. It must never be
- * written with anything but what the file holds there, and zeros behind its end.
+ * A single system call makes a batch durable, with no page allocation or copy in the kernel. In
+ * return, writes must be whole blocks from page-aligned memory. The last block, which is usually
+ * only partly full, is therefore kept in memory and rewritten with the next batch. A rewrite must
+ * repeat the block's existing bytes exactly, and pad the rest with zeros.
  */
 
 import * as fs from 'node:fs';
@@ -18,9 +18,11 @@ import { alignUp, BLOCK_BYTES, ifTaken, openDirectly, O_DIRECT } from './direct-
 
 type Done = (error: Error | undefined) => void;
 
-/** What one system call writes at most. */
+/** The most bytes that one system call writes. */
 const STAGE_BYTES = 1_048_576;
-/** Zeros may begin inside a block that they began in before. */
+/**
+ * Allows one extra block, because a fill may start in the middle of a block that is already zero.
+ */
 const ZERO_BYTES = FILL_BYTES + BLOCK_BYTES;
 
 const { O_DSYNC, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
@@ -29,15 +31,15 @@ const { O_DSYNC, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
 interface StagedBlocks {
   readonly blocks: Uint8Array;
   readonly position: number;
-  /** How many of the given bytes are in them. */
+  /** The number of the caller's bytes that the blocks contain. */
   readonly takenBytes: number;
 }
 
-/** The memory that one log is written from: what is under way, and zeros. */
+/** The aligned memory of one log: a staging buffer for writes, and a region of zeros. */
 class Stage {
   readonly #memory: Uint8Array;
   readonly #zeros: Uint8Array;
-  /** Whose last block is in the memory. */
+  /** The file whose last block is in the staging buffer. */
   holder: LogFile | undefined;
 
   constructor(memory: Uint8Array) {
@@ -47,18 +49,20 @@ class Stage {
 
   static readonly bytes = STAGE_BYTES + ZERO_BYTES;
 
-  /** Where the block that holds the end of a file is read to. */
+  /** The buffer into which a file's last block is read when the file is opened. */
   get lastBlock(): Uint8Array {
     return this.#memory.subarray(0, BLOCK_BYTES);
   }
 
-  /** Never written, so all of it is the kernel's one page of zeros. */
+  /** Returns zeros. This region is never written, so it maps to the kernel's shared zero page. */
   zeros(length: number): Uint8Array {
     assert(length <= ZERO_BYTES, 'zeros are written in pieces');
     return this.#zeros.subarray(0, alignUp(length));
   }
 
-  /** Takes as many bytes as fit, after what the block already holds before `position`. */
+  /**
+   * Stages as many bytes as fit, after the bytes that the block already holds before `position`.
+   */
   put(bytes: Uint8Array, position: number): StagedBlocks {
     const before = position % BLOCK_BYTES;
     const takenBytes = Math.min(bytes.length, STAGE_BYTES - before);
@@ -69,7 +73,10 @@ class Stage {
     return { blocks, position: position - before, takenBytes };
   }
 
-  /** The blocks are on the disk. The last one, if it has room, is the first of the next write. */
+  /**
+   * Moves the last written block to the front, because the next write rewrites it unless it is
+   * full.
+   */
   keepLast({ blocks }: StagedBlocks): void {
     this.#memory.copyWithin(0, blocks.length - BLOCK_BYTES, blocks.length);
   }
@@ -122,7 +129,7 @@ class DirectLogFile implements LogFile {
     this.#file.write(this.#stage.zeros(before + length), position - before, done);
   }
 
-  /** There is nothing that is not on the disk. */
+  /** Does nothing, because O_DSYNC has already made every write durable. */
   sync(done: Done): void {
     done(undefined);
   }
@@ -131,7 +138,10 @@ class DirectLogFile implements LogFile {
     this.#file.close();
   }
 
-  /** At another place, or with another file's last block, a write would change existing bytes. */
+  /**
+   * Checks a write's preconditions. A write at another position, or with another file's last block
+   * staged, would corrupt existing data.
+   */
   #begin(position: number): void {
     assert(!this.#isBusy, 'D14: two writes at a time');
     assert(position === this.#end, 'a write begins where the last one ended');
@@ -146,11 +156,13 @@ class DirectLogFile implements LogFile {
   }
 }
 
-/** For one log: its segments are written one after the other, from the same memory. */
+/** Opens the segments of one log. They are written one after another, and share one buffer. */
 export class NodeDirectFiles implements DirectFiles {
   #stage: Stage | undefined;
 
-  /** Tried by reading the block that holds the end, which is needed anyway. */
+  /**
+   * Reads the file's last block, which the first write needs and which also tests for direct I/O.
+   */
   open(path: string, end: number): LogFile | undefined {
     const memory = O_DIRECT === undefined ? undefined : alignedMemory(Stage.bytes);
     if (memory === undefined) return undefined;
@@ -163,7 +175,7 @@ export class NodeDirectFiles implements DirectFiles {
       const count = ifTaken(() =>
         fs.readSync(descriptor, stage.lastBlock, 0, BLOCK_BYTES, end - heldBytes),
       );
-      // The first write repeats these bytes, so what was not read would be lost.
+      // The first write rewrites these bytes, so a short read would lose data.
       isHeld = count !== undefined && count >= heldBytes;
     } finally {
       if (!isHeld) fs.closeSync(descriptor);

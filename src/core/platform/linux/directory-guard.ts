@@ -1,12 +1,12 @@
 /**
- * Exclusive use of a data directory, by listening on an abstract Unix socket named after it (D29).
+ * Locks a data directory by listening on an abstract Unix socket that is named after it (D29).
  *
- * The kernel frees the name when the process dies, even by SIGKILL, and keeps it while the holder
- * is stopped; a lock file does neither. The name comes from `dev:inode`, so two paths of one
- * directory give one name, and the second process fails at once.
+ * Unlike a lock file, the name is freed by the kernel when the process dies, even by SIGKILL, and
+ * stays taken while the process is merely suspended. The name is derived from `dev:inode`, so all
+ * paths to a directory give the same name and a second process fails immediately.
  *
- * Abstract sockets belong to a network namespace. So the holder takes the guard that has a name, too
- * (D36): it keeps two containers on one directory apart.
+ * Abstract sockets are local to a network namespace. The holder therefore also acquires the
+ * file-based guard (D36), which excludes a process in another container.
  */
 
 import { createServer, type Server } from 'node:net';
@@ -19,7 +19,9 @@ import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';
 
 export const namedGuard = new NamedDirectoryGuard();
 
-/** The size of `sun_path`, to which Node 20 pads an abstract name with zeros. Node 22 and later do not pad. */
+/**
+ * The size of `sun_path`. Node 20 pads abstract names to it with zeros; Node 22 and later do not.
+ */
 const SOCKET_PATH_BYTES = 108;
 
 function releaser(server: Server): HeldGuard {
@@ -44,7 +46,7 @@ function inUse(directoryIdentity: string): OmnikvError {
 /** Resolves to undefined if the name is taken. */
 function listen(path: string): Promise<HeldGuard | undefined> {
   return new Promise((resolve, reject) => {
-    // Nothing is said over this socket, so connections are closed at once.
+    // The socket carries no data, so connections are closed immediately.
     const server = createServer((socket) => socket.destroy());
     server.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE') resolve(undefined);
@@ -58,9 +60,10 @@ function listen(path: string): Promise<HeldGuard | undefined> {
 }
 
 /**
- * The kernel treats the padded and the unpadded name as different addresses, so the holder binds both. If the padded
- * one is taken, either Node 20 has just bound it for this call or another process has it. The kernel's list of sockets
- * tells which, and also shows an unpadded name, which Node 20 cannot bind.
+ * Binds the name both with and without padding, which the kernel treats as different addresses. If
+ * the padded name is taken, either Node 20 has just bound it for this call or another process holds
+ * it. The kernel's socket list tells which, and also shows an unpadded name, which Node 20 cannot
+ * bind.
  */
 async function bindBothNames(identity: string, held: HeldGuard[]): Promise<void> {
   // The leading zero byte makes the name abstract.
@@ -73,7 +76,10 @@ async function bindBothNames(identity: string, held: HeldGuard[]): Promise<void>
   else if (countAbstractGuards(identity) > 1) throw inUse(identity);
 }
 
-/** If the file system takes no sockets or is full, only the second guard is missing: see above. */
+/**
+ * Acquires the file-based guard. If the file system is full or does not support sockets, this
+ * returns undefined and only the abstract guard is held.
+ */
 async function addNamed(identity: string, directory: string): Promise<HeldGuard | undefined> {
   try {
     return await namedGuard.acquire(identity, directory);

@@ -1,9 +1,9 @@
 /**
- * Who holds the abstract guard of a data directory (D29)? The kernel knows, whatever became of the
- * files by which a process is usually found.
+ * Asks the kernel which processes hold the abstract guards of data directories (D29). This works
+ * even if the files that normally identify a node's process are gone.
  *
- * `/proc/net/unix` lists the guards, and `/proc/PID/fd` those of one process. Like the guards
- * themselves, this sees one network namespace.
+ * `/proc/net/unix` lists all guards, and `/proc/PID/fd` those of one process. Like the guards
+ * themselves, this is limited to one network namespace.
  */
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
@@ -13,10 +13,10 @@ import type { HeldDirectories } from '../ports/held-directories.js';
 /** The prefix of every guard's name, before the `dev:inode`. */
 export const GUARD_NAME = 'omnikv-data-';
 
-/** `dev:inode` of the guarded directories, by the inode of the guard's socket. */
+/** Maps the inode of each guard's socket to the `dev:inode` of the directory that it guards. */
 type Guards = ReadonlyMap<string, string>;
 
-/** The zero byte before an abstract name shows as `@`, and so do those that Node adds behind it. */
+/** The kernel prints each zero byte as `@`: the leading one, and any padding that Node adds. */
 const GUARD_LINE = new RegExp(`^(?:\\S+ +){6}(\\d+) @${GUARD_NAME}(\\d+:\\d+)@*$`);
 
 export function readAbstractGuards(): HeldDirectories {
@@ -28,12 +28,12 @@ export function readAbstractGuards(): HeldDirectories {
   };
 }
 
-/** How many sockets guard this directory, under either spelling of the name. */
+/** Counts the sockets that guard this directory, with either the padded or the unpadded name. */
 export function countAbstractGuards(identity: string): number {
   return [...readGuards().values()].filter((directory) => directory === identity).length;
 }
 
-/** None if the machine does not show them. */
+/** Returns an empty map if `/proc/net/unix` cannot be read. */
 function readGuards(): Guards {
   try {
     return parseGuards(readFileSync('/proc/net/unix', 'latin1'));
@@ -52,7 +52,7 @@ export function parseGuards(text: string): Guards {
   return guards;
 }
 
-/** Those of the process; none if it is gone, or if we may not look into it. */
+/** Returns the directories that a process guards; none if it has exited or is inaccessible. */
 function guardsOf(osPid: number, guards: Guards): readonly string[] {
   const directory = `/proc/${osPid}/fd`;
   return readEntries(directory).flatMap((name) => {
@@ -69,7 +69,7 @@ function readEntries(directory: string): readonly string[] {
   }
 }
 
-/** A descriptor may be closed while we look. */
+/** Returns '' on failure, because a descriptor may be closed while the directory is scanned. */
 function readTarget(path: string): string {
   try {
     return readlinkSync(path);

@@ -1,14 +1,14 @@
 /**
- * Closes files that a process inherited without knowing of them.
+ * Closes file descriptors that the process inherited unintentionally.
  *
- * Node marks its own files as not to be inherited, and of those it finds at its start only the first
- * ones. So one from a script (`exec 200>lock; flock 200; omnikv start`) comes through, and a node
- * would hold that lock, or keep that pipe open, for as long as it lives.
+ * Node sets close-on-exec on its own descriptors, but only on the lowest-numbered inherited ones. A
+ * descriptor from a script (`exec 200>lock; flock 200; omnikv start`) therefore leaks through, and
+ * a node would hold that lock or keep that pipe open for its whole lifetime.
  */
 
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
 
-/** As /proc/self/fdinfo shows it, in octal. */
+/** The flag's value in /proc/self/fdinfo, which prints flags in octal. */
 const O_CLOEXEC = 0o2000000;
 const LAST_STANDARD_STREAM = 2;
 
@@ -23,7 +23,7 @@ function inheritedFiles(): readonly number[] {
       .map(Number)
       .filter((descriptor) => descriptor > LAST_STANDARD_STREAM && isInherited(descriptor));
   } catch {
-    // Without /proc nobody can tell them from Node's own.
+    // Without /proc, inherited descriptors cannot be distinguished from Node's own.
     return [];
   }
 }
@@ -33,7 +33,7 @@ function isInherited(descriptor: number): boolean {
   try {
     info = readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8');
   } catch {
-    // The one that the directory was read through.
+    // This was the descriptor used to list the directory, which is closed by now.
     return false;
   }
   const flags = /^flags:\s*([0-7]+)$/m.exec(info)?.[1];

@@ -1,9 +1,9 @@
 /**
- * Large files that are written and read past the page cache, with O_DIRECT.
+ * Reads and writes large files with O_DIRECT, bypassing the page cache.
  *
- * The kernel takes whole blocks from page-aligned memory, so what was appended last waits here until
- * its block is full; a sync writes it with zeros behind it, and gives the file its length. Each open
- * file has memory of its own: the log's writes (direct-files.ts) never meet these.
+ * Direct I/O needs whole blocks in page-aligned memory, so a partial last block is buffered until
+ * it fills. A sync writes that block padded with zeros, and then truncates the file to its true
+ * length. Each open file has its own buffer, separate from the log's (direct-files.ts).
  */
 
 import * as fs from 'node:fs';
@@ -18,20 +18,22 @@ import { alignUp, BLOCK_BYTES, ifTaken, openDirectly } from './direct-access.js'
 
 type Done = (error: Error | undefined) => void;
 
-/** What one system call writes or reads at most: small pieces leave the disk to the log between. */
+/**
+ * The most bytes per system call. Small transfers let the log's writes reach the disk in between.
+ */
 const STAGE_BYTES = SNAPSHOT_RUN_BYTES + BLOCK_BYTES;
 
 class DirectLargeFile implements LargeFile {
   readonly #descriptor: number;
   readonly #memory: Uint8Array;
   readonly #closed: () => void;
-  /** Where the memory's first byte belongs in the file. */
+  /** The file offset of the buffer's first byte. */
   #position = 0;
-  /** What waits in the memory for the rest of its block. */
+  /** The number of buffered bytes that do not fill a block yet. */
   #heldBytes = 0;
   #isBusy = false;
 
-  /** `memory` is free again when `closed` is called. */
+  /** `closed` is called when the file is closed and `memory` can be reused. */
   constructor(descriptor: number, memory: Uint8Array, closed: () => void) {
     this.#descriptor = descriptor;
     this.#memory = memory;
@@ -122,7 +124,7 @@ class DirectLargeFile implements LargeFile {
     );
   }
 
-  /** The blocks that hold `at` and what follows it, as far as the memory reaches. */
+  /** Reads the aligned blocks that start with offset `at`, as many as fit in the buffer. */
   #readPiece(into: Uint8Array, at: number, wasRead: Parameters<ReadOnce>[3]): void {
     const before = at % BLOCK_BYTES;
     const wantedBytes = Math.min(into.length, STAGE_BYTES - before);
@@ -136,10 +138,10 @@ class DirectLargeFile implements LargeFile {
 }
 
 export class NodeLargeFiles implements LargeFiles {
-  /** Memory of files that were closed. Each piece reserves 8 GiB of addresses. */
+  /** The buffers of closed files. They are reused, as each reserves 8 GiB of address space. */
   readonly #idle: Uint8Array[] = [];
 
-  /** Tried by reading the first block: some file systems refuse only then. */
+  /** Reads the first block as a test, because some file systems reject direct I/O only then. */
   open(path: string): LargeFile | undefined {
     const descriptor = openDirectly(path);
     if (descriptor === undefined) return undefined;

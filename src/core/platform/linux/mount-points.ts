@@ -1,11 +1,8 @@
-/**
- * Which files and directories are mounted by themselves, as /proc tells: a bind mount shows nowhere
- * else.
- */
+/** Lists the mount points from /proc, which is the only place where a bind mount is visible. */
 
 import { readFileSync } from 'node:fs';
 
-/** Field 5 of /proc/self/mountinfo, where a space is written \040. */
+/** Reads field 5 of /proc/self/mountinfo, in which a space is escaped as \040. */
 export function readMountPoints(): ReadonlySet<string> {
   const lines = readFileSync('/proc/self/mountinfo', 'utf8').split('\n');
   const unescape = (text: string) =>

@@ -1,7 +1,4 @@
-/**
- * Does a directory lie on the disk of another machine? By the type of its file system, as statfs(2)
- * numbers them on Linux.
- */
+/** Detects network file systems by the type numbers that statfs(2) reports on Linux. */
 
 import { statfsSync } from 'node:fs';
 
@@ -11,7 +8,10 @@ const NETWORK_DISKS: ReadonlyMap<number, string> = new Map([
   [0xfe534d42, 'SMB'],
 ]);
 
-/** Also undefined if there is no such path: opening it will report that. */
+/**
+ * Returns the name of the network file system, or undefined for any other. A missing path also
+ * gives undefined, and is reported later when it is opened.
+ */
 export function networkDiskOf(
   path: string,
   readType: (path: string) => number = (of) => statfsSync(of).type,

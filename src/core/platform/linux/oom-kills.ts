@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** How many processes the OOM killer has killed since the boot, in any cgroup. Needs Linux 4.13. */
+/** Counts the processes that the OOM killer has killed since boot, in any cgroup (Linux 4.13+). */
 export function readOomKillCount(): number | undefined {
   try {
     const count = /^oom_kill (\d+)$/m.exec(readFileSync('/proc/vmstat', 'utf8'))?.[1];

@@ -1,6 +1,4 @@
-/**
- * How many files this process may have open at once, as /proc tells.
- */
+/** Reads this process's limit on open files from /proc. */
 
 import { readFileSync } from 'node:fs';
 

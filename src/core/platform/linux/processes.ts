@@ -1,8 +1,8 @@
 /**
- * Processes as /proc shows them.
+ * The process table on Linux, read from /proc.
  *
- * The start time is field 22 of /proc/PID/stat: clock ticks since boot. The boot id changes with
- * every boot of the machine.
+ * A start time is field 22 of /proc/PID/stat, in clock ticks since boot. The boot id changes each
+ * time the machine boots.
  */
 
 import { readdirSync, readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ import type {
 const UNKNOWN_BOOT_ID = 'unknown';
 
 export interface ProcessStat {
-  /** R, S, D, T, Z … as in proc(5). */
+  /** The state letter from proc(5), such as R, S, D, T or Z. */
   readonly state: string;
   readonly group: number;
   readonly session: number;
@@ -59,7 +59,7 @@ export function readProcessStat(osPid: number): ProcessStat | undefined {
   return parseProcessStat(text);
 }
 
-/** The command name stands in brackets and may hold anything: fields count from the last one. */
+/** Counts fields from the last `)`, because the parenthesised command name may contain anything. */
 export function parseProcessStat(text: string): ProcessStat | undefined {
   const fields = text
     .slice(text.lastIndexOf(')') + 1)
@@ -88,7 +88,7 @@ function isOfThisBoot({ bootId }: ProcessIdentity): boolean {
   return bootId === ours || bootId === UNKNOWN_BOOT_ID || ours === UNKNOWN_BOOT_ID;
 }
 
-/** A process that has ended already has start time 0, which no live one has. */
+/** A process that has already exited gets start time 0, which matches no live process. */
 function identify(osPid: number): ProcessIdentity {
   return { osPid, startTime: readProcessStat(osPid)?.startTime ?? 0, bootId: readBootId() };
 }
@@ -97,7 +97,7 @@ function lookAt(identity: ProcessIdentity): LivingProcess | undefined {
   if (!isOfThisBoot(identity)) return undefined;
   const stat = readProcessStat(identity.osPid);
   if (stat?.startTime !== identity.startTime || stat.state === 'X') return undefined;
-  // The first thread can be a zombie while others still hold files and sockets.
+  // The main thread can be a zombie while other threads still hold files and sockets.
   if (stat.state === 'Z' && countThreads(identity.osPid) <= 1) return undefined;
   const { state, group } = stat;
   const nodePid = numberIn(readCommand(identity.osPid));
@@ -114,8 +114,8 @@ function countThreads(osPid: number): number {
 
 function readNode(osPid: number): NodeCommand | undefined {
   if (!readCommand(osPid).includes('--node')) return undefined;
-  // Must come first: a process that gets this pid later has another start time, and is not
-  // signalled.
+  // Read the identity before the command line. If the pid is reused afterwards, the start time
+  // differs and the new process is never signalled.
   const identity = identify(osPid);
   const words = readCommand(osPid);
   const directory = wordAfter(words, '--dir');
@@ -143,7 +143,7 @@ function wordAfter(words: readonly string[], name: string): string | undefined {
   return at === -1 ? undefined : words[at + 1];
 }
 
-/** Empty if the process is gone, which the caller notices by itself. */
+/** Returns the command line, or an empty list if the process has exited. */
 function readCommand(osPid: number): readonly string[] {
   try {
     return readFileSync(`/proc/${osPid}/cmdline`, 'utf8').split('\0');

@@ -1,24 +1,28 @@
 /**
- * What the processes of a session get of the processors, beside other sessions: sched(7), "The autogroup feature".
+ * Changes the CPU share of a session relative to other sessions; see "The autogroup feature" in
+ * sched(7).
  *
- * Users may lower this for their own processes, and raise it again. The nice value of a single process counts within
- * its session, and only root may raise it again.
+ * An unprivileged user can lower this priority and raise it again. A process's own nice value is
+ * unsuitable: it applies only within its session, and only root can raise the priority again.
  */
 
 import { writeFileSync } from 'node:fs';
 
 import { readProcessStat } from './processes.js';
 
-/** What nobody else wants, and hardly more. */
+/** The lowest priority, which gets little more than otherwise idle CPU time. */
 const MODEST_NICE = 19;
 
-/** The kernel knows no such priority, the process is gone, or somebody forbids it. */
+/** Errors that a retry cannot fix: no autogroup support, no such process, or no permission. */
 const IN_VAIN = new Set(['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EROFS', 'EINVAL']);
 
-/** False: not now, try again soon. The kernel takes one such change in 100 ms, of all users together. */
+/**
+ * Lowers or restores the priority of the process's session. Returns false if the caller should
+ * retry soon, because the kernel allows one such change per 100 ms across all users.
+ */
 export function setModest(osPid: number, isModest: boolean): boolean {
   try {
-    // A node in the foreground shares its session with a terminal and all that runs there.
+    // A node in the foreground shares its session with the terminal, which must not be slowed.
     if (readProcessStat(osPid)?.session !== osPid) return true;
     writeFileSync(`/proc/${osPid}/autogroup`, isModest ? `${MODEST_NICE}` : '0');
   } catch (error) {

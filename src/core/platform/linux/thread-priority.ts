@@ -1,14 +1,14 @@
 /**
- * Lets the event loop go before the threads on which the engine compiles and collects garbage (S14).
+ * Gives the event loop priority over V8's compiler and garbage collector threads (S14).
  *
- * A new role, or a change of members, makes the engine compile much of a node anew, at the moment at which clients wait
- * for it. On Linux each thread has a nice value of its own.
+ * A new role or a membership change makes V8 recompile much of a node, just when clients are
+ * waiting for it. On Linux, each thread has its own nice value.
  */
 
 import { readdirSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 
-/** They get a tenth of a processor that the loop wants, too. */
+/** At this nice difference, a thread gets about a tenth of a CPU that the event loop also wants. */
 const NICER_BY = 10;
 
 /** Threads that start later are not affected. */
@@ -19,6 +19,6 @@ export function lowerOtherThreads(osPid: number): void {
       if (thread !== osPid) setPriority(thread, nice);
     }
   } catch {
-    // A sandbox may forbid it, and a node works without.
+    // A sandbox may forbid this, and the node works without it.
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Memory that begins at a page boundary, which direct I/O needs.
+ * Allocates page-aligned memory, which direct I/O requires.
  *
- * An ArrayBuffer does not: it begins 16 bytes after a page boundary, or anywhere. The memory of a
- * WebAssembly module does, as V8 maps it separately to guard its ends.
+ * An ordinary ArrayBuffer is not aligned. WebAssembly memory is, because V8 maps it separately with
+ * guard regions around it.
  */
 
-/** Absent if Node runs without a compiler (`--jitless`). */
+/** Undefined if Node runs with `--jitless`. */
 declare const WebAssembly:
   | {
       readonly Memory: new (pages: { readonly initial: number; readonly maximum: number }) => {
@@ -17,7 +17,7 @@ declare const WebAssembly:
 const WASM_PAGE_BYTES = 65_536;
 
 /**
- * Zeros that take no memory until they are written. Undefined if the machine has no such memory.
+ * Returns zeroed memory that uses no RAM until it is written, or undefined if it is unavailable.
  */
 export function alignedMemory(bytes: number): Uint8Array | undefined {
   if (typeof WebAssembly === 'undefined') return undefined;
@@ -25,7 +25,7 @@ export function alignedMemory(bytes: number): Uint8Array | undefined {
   try {
     return new Uint8Array(new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer);
   } catch (error) {
-    // It reserves 8 GiB of address space, which `ulimit -v` may forbid.
+    // WebAssembly memory reserves 8 GiB of address space, which `ulimit -v` may forbid.
     if (error instanceof RangeError) return undefined;
     throw error;
   }

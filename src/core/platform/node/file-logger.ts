@@ -1,10 +1,10 @@
 /**
- * The Logger port: one JSON object a line, appended to a file (S9).
+ * A `Logger` that appends one JSON object per line to a file (S9).
  *
- * It never blocks the event loop: lines gather in memory and leave with one asynchronous write at a
- * time. Memory and file are capped: what does not fit is dropped and counted, and a full file
- * becomes `<path>.1`. Before each write it checks that the path still leads to the open file, and
- * opens a new one if somebody moved or removed it. A log that cannot be written never stops a node.
+ * Logging never blocks the event loop: lines are buffered and written asynchronously, one write at
+ * a time. Lines that overflow the buffer are dropped and counted, and a full file is renamed to
+ * `<path>.1`. Before each write, the logger reopens the path if the file was moved or removed. A
+ * failure to write never stops the node.
  */
 
 import * as fs from 'node:fs';
@@ -20,7 +20,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 export interface FileLoggerOptions {
   readonly path: string;
-  /** Fields of every line. */
+  /** Fields that are added to every line. */
   readonly base?: Fields;
   readonly maxBytes?: number;
 }
@@ -36,7 +36,7 @@ export class FileLogger implements Logger {
   #droppedCount = 0;
   #isWriting = false;
 
-  /** Opens for append, and makes the directory if it is missing. Throws if it cannot. */
+  /** Opens the file for appending, and creates its directory if needed. Throws on failure. */
   constructor(options: FileLoggerOptions) {
     this.#path = options.path;
     this.#base = options.base ?? {};
@@ -57,13 +57,13 @@ export class FileLogger implements Logger {
     this.#log('error', event, fields);
   }
 
-  /** For the last words of a process: writes what waits, and blocks while it does. */
+  /** Writes the buffered lines synchronously. Call it just before the process exits. */
   flushNow(): void {
     const text = this.#takeWaiting();
     if (text.length === 0) return;
     const ways = [
       () => fs.appendFileSync(this.#path, text, { mode: 0o600 }),
-      // A process may end because it can open no more files.
+      // Fall back to the open descriptor, as the process may be exiting because it ran out of them.
       () => fs.writeSync(this.#descriptor, text),
     ];
     for (const write of ways) {
@@ -101,7 +101,10 @@ export class FileLogger implements Logger {
     });
   }
 
-  /** Compared as bigints: on some file systems, inodes are too large for a number (S11). */
+  /**
+   * Reopens the path if it no longer refers to the open file. Inodes are compared as bigints,
+   * because on some file systems they are too large for a number (S11).
+   */
   #openWhereMoved(done: () => void): void {
     fs.stat(this.#path, { bigint: true }, (pathError, found) => {
       fs.fstat(this.#descriptor, { bigint: true }, (fileError, own) => {
@@ -114,9 +117,9 @@ export class FileLogger implements Logger {
     });
   }
 
-  /** If no new file can be made, the old one stays in use. */
+  /** Opens the path again. If that fails, the old file stays in use. */
   #openAnew(done: () => void): void {
-    // Only the log's own directory: a cluster that was removed on purpose must not come back.
+    // Do not create parent directories, which would bring back a cluster that was deleted.
     fs.mkdir(dirname(this.#path), { mode: 0o700 }, () => {
       fs.open(this.#path, 'a', 0o600, (error, descriptor) => {
         if (error === null) {
@@ -162,7 +165,7 @@ function plain(value: unknown): unknown {
   return value;
 }
 
-/** Writes nothing: for tests, and for programs that want silence. */
+/** A logger that discards everything. */
 export const silentLogger: Logger = {
   info: () => undefined,
   warn: () => undefined,

@@ -1,10 +1,9 @@
 /**
- * Where the next fdatasync runs: on the event loop while the disk is quick, else on a thread (R8).
+ * Decides whether the next fdatasync runs on the event loop or in the thread pool (R8).
  *
- * A thread costs about as much time as the sync of a quick disk. With a slow disk, it keeps
- * heartbeats alive. So the loop only waits for a disk that has been quick many times, and a single
- * slow sync sends the next ones back to the thread. It starts on the thread, so a disk that is
- * always slow never holds the loop.
+ * On a fast disk, the hand-off to a thread costs about as much as the sync itself. On a slow disk,
+ * using a thread keeps heartbeats flowing. Syncs therefore start in the thread pool, and move to
+ * the event loop only after many fast ones. A single slow sync moves them back.
  */
 
 import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../limits.js';
@@ -12,7 +11,7 @@ import type { Clock, SyncPace } from '../ports/index.js';
 
 export class MeasuredSyncPace implements SyncPace {
   readonly #clock: Clock;
-  /** Of the syncs on the thread: how many more were quick than slow; never below 0. */
+  /** The number of fast syncs minus the number of slow ones, from 0 to QUICK_SYNC_LEAD. */
   #lead = 0;
   #beganAtMs = 0;
 

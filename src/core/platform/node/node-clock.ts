@@ -1,8 +1,8 @@
 /**
- * The Clock port on a real machine.
+ * The real `Clock`. It is monotonic, so changing the system time affects no timer (P12).
  *
- * Monotonic: it never follows the wall clock, so a changed system time moves no timer (P12). It is the
- * clock of `performance`, whose module takes half a megabyte.
+ * `process.hrtime` reads the same clock as `performance.now`, whose module would cost half a
+ * megabyte of memory.
  */
 
 import process from 'node:process';

@@ -1,8 +1,8 @@
 /**
- * The real FileSystem: node:fs, on a local disk.
+ * The real `FileSystem`, built on node:fs.
  *
- * It must stay thin: nothing is cached, retried or repaired here, and no error is swallowed (the
- * storage decides, D17). New files are 0600 and new directories 0700 whatever the umask (D1).
+ * This layer must stay thin. It does not cache, retry, repair or swallow errors, because the
+ * storage decides how to handle them (D17). New files get mode 0600 and new directories 0700 (D1).
  */
 
 import * as fs from 'node:fs';
@@ -91,9 +91,9 @@ function status(path: string): FileStatus | undefined {
 }
 
 /**
- * Many shared folders (exFAT, 9p, Windows drives) show one mode for everything and ignore `chmod`,
- * so it would be useless advice there. Finds out by removing the write permission of others for a
- * moment.
+ * Whether `chmod` has any effect in this directory. Many shared folders (exFAT, 9p, Windows drives)
+ * report one mode for everything, so advising `chmod` there would be useless. The test briefly
+ * removes the write permission for group and others.
  */
 export function keepsPermissions(directory: string): boolean {
   const modeNow = (): number => fs.statSync(directory).mode & 0o7777;
@@ -101,7 +101,7 @@ export function keepsPermissions(directory: string): boolean {
   try {
     fs.chmodSync(directory, before & ~WRITABLE_BY_OTHERS);
   } catch {
-    // It belongs to somebody else, who can change it.
+    // The directory belongs to another user, who can presumably change its mode.
     return true;
   }
   if (modeNow() === before) return false;
@@ -114,13 +114,13 @@ function remove(path: string): void {
   else fs.unlinkSync(path);
 }
 
-/** A plain Uint8Array: views of a Buffer cost several times as much. */
+/** Returns a plain Uint8Array, because views of a Buffer are several times slower to create. */
 function readFile(path: string): Uint8Array {
   const { buffer, byteOffset, length } = fs.readFileSync(path);
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** A directory is synced through a descriptor of its own; fsync, as fdatasync may skip entries. */
+/** Syncs a directory with fsync, because fdatasync may skip its entries. */
 function syncDirectory(path: string): void {
   const descriptor = fs.openSync(path, 'r');
   try {
@@ -146,8 +146,9 @@ const FUSE_SUPER_MAGIC = 0x65735546;
 const USUAL_FRAGMENT_BYTES = 4096;
 
 /**
- * Blocks are counted in `frsize`, which only recent versions of Node report. `bsize` is the preferred size of a
- * transfer and usually equal, but on FUSE (such as the shared folders of Docker Desktop) it can be 256 times as much.
+ * Computes the free space. Blocks are counted in units of `frsize`, which only recent versions of
+ * Node report. `bsize`, the preferred transfer size, is usually equal, but on FUSE (such as Docker
+ * Desktop's shared folders) it can be 256 times larger.
  */
 export function freeBytesOf(
   stats: Pick<fs.StatsFs, 'type' | 'bavail' | 'bsize'> & { readonly frsize?: number },

@@ -1,7 +1,6 @@
 /**
- * The Random port on a real machine: bytes from the kernel, fractions for jitter.
- *
- * Nonces come from `bytes`, so two processes never draw the same one.
+ * The real `Random`. `bytes` is cryptographically secure, so that the nonces of different processes
+ * do not collide. `fraction` is used only for jitter.
  */
 
 import process from 'node:process';
@@ -9,7 +8,7 @@ import process from 'node:process';
 import type { Random } from '../ports/index.js';
 
 export const nodeRandom: Random = {
-  // Loaded on first use: it takes a megabyte, and a node never needs it.
+  // node:crypto is loaded lazily, because it costs a megabyte and a server node never needs it.
   bytes: (count: number): Uint8Array =>
     new Uint8Array(process.getBuiltinModule('node:crypto').randomBytes(count)),
   fraction: () => Math.random(),

@@ -1,8 +1,8 @@
 /**
- * The Scheduler port on the event loop of Node.
+ * The real `Scheduler`, on Node's event loop.
  *
- * `defer` runs in the check phase: after every socket and file event that this turn of the loop
- * has already collected. That is what makes one turn one batch.
+ * `defer` runs in the check phase, after all I/O events of the current turn of the loop. This lets
+ * all the work of one turn be batched.
  */
 
 import type { Scheduler, Timer } from '../ports/index.js';

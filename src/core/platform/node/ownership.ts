@@ -17,7 +17,10 @@ interface OwnedDirectory {
   nodeDataDirectory(pid: number): string;
 }
 
-/** The user who owns the data of these nodes, if files created by this process would not belong to that user. */
+/**
+ * Returns the uid that owns these nodes' data, if files created by this process would belong to a
+ * different user. Otherwise returns undefined.
+ */
 export function otherOwnerOf(layout: OwnedDirectory, pids: readonly number[]): number | undefined {
   const paths = [...pids.map((pid) => layout.nodeDataDirectory(pid)), layout.configDirectory];
   const owner = paths.map(ownerOf).find((uid) => uid !== undefined);
@@ -36,7 +39,7 @@ export function requireOwner(layout: OwnedDirectory, pids: readonly number[]): v
   });
 }
 
-/** If access was denied because a file of a cluster belongs to another user, says so and gives the remedy. */
+/** Adds an explanation and a remedy to an access error caused by another user's cluster file. */
 export function withOwnerAdvice(error: OmnikvError): OmnikvError {
   const denied = deniedPathOf(error);
   if (denied === undefined) return error;

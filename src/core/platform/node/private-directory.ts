@@ -1,11 +1,12 @@
 /**
- * A directory that only we may enter, in a place where others can write (N1).
+ * Provides a directory that only the current user can access, inside a shared one such as /tmp
+ * (N1).
  */
 
 import { lstatSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Makes it if it is missing. Undefined if it can be used, else the reason why not. */
+/** Creates the directory if needed. Returns why it cannot be used, or undefined if it can. */
 export function tryPrivateDirectory(path: string): string | undefined {
   try {
     mkdirSync(path, { mode: 0o700 });

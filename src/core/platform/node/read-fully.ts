@@ -1,6 +1,4 @@
-/**
- * Continues short reads until the memory is full or the file has ended.
- */
+/** Continues after short reads until the buffer is full or the file ends. */
 
 import type { ReadDone } from '../ports/index.js';
 

@@ -1,9 +1,9 @@
 /**
- * Real files around Unix sockets: the adapter of the `SocketFiles` port.
+ * The real `SocketFiles`, which manages the files of Unix sockets.
  *
- * The umask belongs to the whole process, so it is changed only for the length of one synchronous
- * call (N1). Nothing here decides whether a file may be removed: that is the rule of the transport,
- * which knows who holds the guard (N3).
+ * The umask is process-wide, so it is changed only for the duration of one synchronous call (N1).
+ * This adapter does not decide whether a file may be removed. The transport does, because it knows
+ * that the directory guard is held (N3).
  */
 
 import { lstatSync, statSync, unlinkSync } from 'node:fs';

@@ -1,7 +1,6 @@
 /**
- * Does this directory take Unix sockets? Many shared folders do not: exFAT, FUSE, Docker on a Mac.
- *
- * Tried once with a socket of its own; nothing stays behind.
+ * Tests whether a directory supports Unix sockets, by briefly listening on one. Many shared folders
+ * do not, such as exFAT, FUSE and Docker on macOS.
  */
 
 import { createServer } from 'node:net';
@@ -12,13 +11,12 @@ const REFUSALS: ReadonlySet<string | undefined> = new Set([
   ...['EIO', 'ENOTSUP', 'EOPNOTSUPP', 'EPERM', 'EINVAL'],
 ]);
 
-/** The errno by which the file system refuses; undefined if it does not. */
+/** Resolves to the error code if the file system does not support sockets, or else to undefined. */
 export function socketRefusal(directory: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', ({ code }: NodeJS.ErrnoException) => {
-      // Any other error is about this directory as it is now, and the next `listen` there reports
-      // it.
+      // Any other error says nothing about socket support, and the real `listen` will report it.
       resolve(REFUSALS.has(code) ? code : undefined);
     });
     server.listen(join(directory, `probe${process.pid}.sock`), () => {

@@ -1,8 +1,8 @@
 /**
- * Continues short writes until all bytes are down, or says that they are not (D14).
+ * Continues after short writes until all bytes are written, or reports an error (D14).
  *
- * A call that writes fewer bytes than asked is not an error. One that writes none is, as the loop
- * would never end. It must never report success for less than everything.
+ * A short write is not an error, but a write of zero bytes is, because the loop would never end.
+ * Success is never reported for a partial write.
  */
 
 export type WriteDone = (error: Error | undefined) => void;
@@ -45,7 +45,7 @@ export function writeFully(
   writeFrom(0);
 }
 
-/** The synchronous form. `writeOnce` answers how many bytes went down, or throws. */
+/** The synchronous form of `writeFully`. `writeOnce` returns the bytes written, or throws. */
 export function writeFullySync(
   writeOnce: (bytes: Uint8Array, from: number, position: number) => number,
   bytes: Uint8Array,

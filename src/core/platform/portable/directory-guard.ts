@@ -1,12 +1,13 @@
 /**
- * Exclusive use of a data directory on any Unix: show yourself, then look around (D36).
+ * Locks a data directory on any Unix: a process announces itself, and then checks for others (D36).
  *
- * A guard listens on a socket beside the data, under a name that nobody else ever had, and only
- * then asks all others that it finds. Of two that come together at least one sees the other, and no
- * file is removed that could belong to a living process. A process that sees a living guard gives
- * up its own, and tries again after a random moment.
+ * The process listens on a uniquely named socket in the directory, and only then probes every other
+ * guard socket that it finds. Of two concurrent processes, at least one therefore sees the other. A
+ * process that finds a live guard releases its own and retries after a random delay. A file that
+ * could belong to a live process is never removed.
  *
- * If the directory takes no sockets, they lie in a short one, and every process looks in both.
+ * If the directory does not support sockets, the guard goes in a private temporary directory. Every
+ * process checks both locations.
  */
 
 import { createHash } from 'node:crypto';
@@ -29,14 +30,15 @@ import {
   type GuardMaker,
 } from './guard-socket.js';
 
-/** Together a quarter of a second: enough for a process that is just ending. */
+/** The retries take about 250 ms in total, which is enough for an exiting holder to finish. */
 const ATTEMPTS = 10;
 const MAX_REST_MS = 50;
 
 export interface NamedGuardOptions {
   /**
-   * Some systems also refuse a connection if too many wait for a stopped process. Undefined if a
-   * refusal certainly means that the process is dead.
+   * Checks whether a guard's process is alive. Some systems also refuse connections when the
+   * backlog of a suspended process is full. Omit this if a refusal always means that the process is
+   * dead.
    */
   readonly isRunning?: ((maker: GuardMaker) => Promise<boolean>) | undefined;
 }
@@ -70,7 +72,7 @@ export class NamedDirectoryGuard implements DirectoryGuard {
     );
   }
 
-  /** Whose guards of this directory live. */
+  /** Returns the processes that hold a live guard on this directory. */
   async holders(directoryIdentity: string, directory: string): Promise<readonly GuardMaker[]> {
     const living: GuardMaker[] = [];
     for (const file of placesOf(directoryIdentity, directory).flatMap(filesIn)) {
@@ -82,7 +84,7 @@ export class NamedDirectoryGuard implements DirectoryGuard {
   async #seesAnother(places: readonly Place[], own: string): Promise<boolean> {
     let isSeen = false;
     for (const file of places.flatMap(filesIn)) {
-      // One that is still being made will look around later than we do, and see us.
+      // Skip a guard that is still being created. Its process will check later, and see this one.
       if (file.name === own || file.maker === undefined) continue;
       if (await this.#lives(file)) isSeen = true;
       else removeDeadGuard(file);
@@ -93,7 +95,8 @@ export class NamedDirectoryGuard implements DirectoryGuard {
   async #lives(file: GuardFile): Promise<boolean> {
     if ((await askGuard(file)) === 'lives') return true;
     const { isRunning } = this.#options;
-    // This process is not stopped: its refusal is one.
+    // Without `isRunning`, a refusal is conclusive. It is also conclusive for this process's own
+    // guards, as this process is not suspended, and for copies of a guard file.
     if (isRunning === undefined || file.maker === undefined) return false;
     if (file.maker.osPid === process.pid || !isOriginal(file)) return false;
     return await isRunning(file.maker);
@@ -102,11 +105,14 @@ export class NamedDirectoryGuard implements DirectoryGuard {
 
 interface Place {
   readonly path: string;
-  /** Where others can write as well. */
+  /** True for a directory under the shared temporary directory, whose ownership must be checked. */
   readonly isShort: boolean;
 }
 
-/** Beside the data, and short directories that are the same for all processes of a user. */
+/**
+ * Lists where a guard may be: the data directory, and temporary directories whose names are the
+ * same for all processes of a user.
+ */
 function placesOf(directoryIdentity: string, directory: string | undefined): readonly Place[] {
   const hash = createHash('sha256').update(directoryIdentity).digest('hex').slice(0, 16);
   const name = `omnikv-guard-${process.getuid?.() ?? 0}-${hash}`;
@@ -118,7 +124,7 @@ interface ShownGuard extends HeldGuard {
   readonly name: string;
 }
 
-/** In the first place that takes it. */
+/** Creates this process's guard socket in the first location that supports it. */
 async function show(places: readonly Place[], triesLeft = 3): Promise<ShownGuard> {
   let failure: unknown;
   for (const { path, isShort } of places) {
@@ -132,7 +138,7 @@ async function show(places: readonly Place[], triesLeft = 3): Promise<ShownGuard
       };
       return { name: socket.name, release };
     } catch (error) {
-      // A holder has tidied it away while it was being made.
+      // The current holder removed the socket as a leftover while it was being created.
       const isLost = (error as NodeJS.ErrnoException).code === 'ENOENT' && existsSync(path);
       if (isLost && triesLeft > 0) return await show(places, triesLeft - 1);
       failure ??= error;
@@ -142,8 +148,8 @@ async function show(places: readonly Place[], triesLeft = 3): Promise<ShownGuard
 }
 
 /**
- * Left by processes that were killed while making it. If one is still being made, its owner makes
- * another.
+ * Removes the unfinished sockets of processes that were killed while creating a guard. If such a
+ * process is in fact still running, it creates another socket.
  */
 async function removeUnfinished(places: readonly Place[]): Promise<void> {
   for (const file of places.flatMap(filesIn)) {
@@ -151,7 +157,9 @@ async function removeUnfinished(places: readonly Place[]): Promise<void> {
   }
 }
 
-/** What others have put into a place of theirs says nothing about us (N1). */
+/**
+ * Lists the guard files, and ignores a temporary directory that is not private to this user (N1).
+ */
 function filesIn({ path, isShort }: Place): readonly GuardFile[] {
   return isShort && refusalOf(path) !== undefined ? [] : listGuardFiles(path);
 }
@@ -160,6 +168,6 @@ function removeIfEmpty(path: string): void {
   try {
     rmdirSync(path);
   } catch {
-    // Another guard is in it.
+    // The directory still contains another guard.
   }
 }

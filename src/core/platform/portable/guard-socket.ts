@@ -1,8 +1,9 @@
 /**
- * The sockets of the guard that has a name in the file system (D36), one by one.
+ * Creates, lists and probes the sockets of the file-based directory guard (D36).
  *
- * One is made as `t-…`, and named `g-…` when it listens: a guard that can be seen can be asked. The
- * name tells who made it (process, start time) and the inode, which a copy does not share.
+ * A socket is created as `t-…` and renamed to `g-…` once it listens, so every visible guard can be
+ * probed. The final name holds the pid and start time of its process, and the socket's inode, which
+ * distinguishes the original from a copy.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -28,7 +29,7 @@ import { ownStartTime } from './own-start-time.js';
 export interface GuardFile {
   readonly directory: string;
   readonly name: string;
-  /** Undefined while it is being made. */
+  /** The process that created the guard, or undefined while the socket has its temporary name. */
   readonly maker: GuardMaker | undefined;
 }
 
@@ -41,24 +42,27 @@ export interface GuardMaker {
 export interface GuardSocket {
   readonly name: string;
   /**
-   * The name goes first, because a guard that does not answer is taken for that of a dead process.
+   * Unlinks the file before closing the socket, because a guard that refuses connections is assumed
+   * to belong to a dead process.
    */
   close(): Promise<void>;
 }
 
 const RADIX = 36;
-/** Pid, start time, inode. */
+/** The longest possible name, made of the pid, start time, inode and a random suffix. */
 const LONGEST_NAME = 'g-zzzzz-zzzzzzz-zzzzzzzzzzz-ffffffff';
 
-/** Rejects with the errno if the directory takes no sockets. */
+/**
+ * Creates a listening guard socket. Rejects with the system error if the directory cannot hold one.
+ */
 export async function openGuardSocket(directory: string): Promise<GuardSocket> {
   const random = randomBytes(4).toString('hex');
   const path = join(directory, `t-${random}`);
-  // Nothing is said over this socket, so connections are closed at once.
+  // The socket carries no data, so connections are closed immediately.
   const server = createServer((socket) => socket.destroy());
   try {
     await throughShortPath(directory, (way) => listen(server, join(way, `t-${random}`)));
-    // Before the rename: nobody else may ever connect to it (N1).
+    // Restrict the mode before the rename, so that no other user can connect to the guard (N1).
     chmodSync(path, 0o600);
     const { ino } = lstatSync(path);
     const parts = [process.pid, ownStartTime(), ino].map((part) => part.toString(RADIX));
@@ -86,7 +90,7 @@ function closable(server: Server, directory: string, name: string): GuardSocket 
   };
 }
 
-/** All files with the name of a guard; none if there is no such directory. */
+/** Lists the files that are named like guards. Returns none if the directory does not exist. */
 export function listGuardFiles(directory: string): readonly GuardFile[] {
   return namesIn(directory)
     .filter((name) => GUARD_FILE.test(name))
@@ -103,8 +107,9 @@ function makerOf(name: string): GuardMaker | undefined {
 }
 
 /**
- * Any answer but a refusal comes from a living process, even that too many are asking (EAGAIN).
- * Rejects if the socket could not be asked.
+ * Probes a guard. Any result other than a refusal or a missing file means that its process is
+ * alive, even a full backlog (EAGAIN). Rejects if this process has no file descriptor for the
+ * probe.
  */
 export async function askGuard({ directory, name }: GuardFile): Promise<'lives' | 'refuses'> {
   return await throughShortPath(
@@ -126,12 +131,12 @@ export async function askGuard({ directory, name }: GuardFile): Promise<'lives' 
   );
 }
 
-/** A copy of the file has another inode than its name says. */
+/** Whether the file has the inode in its name. A copy of a guard file does not. */
 export function isOriginal({ directory, name, maker }: GuardFile): boolean {
   return lstatSync(join(directory, name), { throwIfNoEntry: false })?.ino === maker?.inode;
 }
 
-/** Leaves a file of somebody else that happens to have such a name. */
+/** Removes a dead guard's socket. A file with such a name that is not a socket is left alone. */
 export function removeDeadGuard({ directory, name }: GuardFile): void {
   const path = join(directory, name);
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === true) {
@@ -139,7 +144,7 @@ export function removeDeadGuard({ directory, name }: GuardFile): void {
   }
 }
 
-/** Places for directories with short paths. Not all systems have the first. */
+/** The parent directories to try for short paths. Not every system has /tmp. */
 export function shortBases(): readonly string[] {
   return [...new Set(['/tmp', tmpdir()])];
 }
@@ -154,7 +159,10 @@ function listen(server: Server, path: string): Promise<void> {
   });
 }
 
-/** A socket is reached through a link as well, and the kernel counts the bytes that it is given. */
+/**
+ * Calls `use` with a path to `directory` that is short enough for a socket. A long path is replaced
+ * by a temporary symlink, which works because the limit applies before links are resolved.
+ */
 async function throughShortPath<Result>(
   directory: string,
   use: (way: string) => Promise<Result>,

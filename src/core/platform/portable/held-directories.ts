@@ -1,6 +1,4 @@
-/**
- * Who holds the data directories that lie in one place, by the names of their guards (D36).
- */
+/** Finds the processes that hold the data directories in `parent`, from their guard files (D36). */
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +30,7 @@ export async function readNamedGuards(
   };
 }
 
-/** None if the place is gone, or if we may not look into it. */
+/** Returns an empty list if `parent` is missing or unreadable. */
 function directoriesIn(parent: string): readonly string[] {
   try {
     return readdirSync(parent).map((name) => join(parent, name));

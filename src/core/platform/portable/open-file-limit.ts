@@ -1,5 +1,6 @@
 /**
- * How many files this process may have open at once, as Node reports it. Takes some milliseconds.
+ * The limit on open files, from Node's diagnostic report. It is cached, as a report takes
+ * milliseconds.
  */
 
 let known: number | undefined;

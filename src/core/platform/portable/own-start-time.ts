@@ -1,7 +1,6 @@
 /**
- * When this process began, in seconds since 1970, rounded down as `ps` does it.
- *
- * Asked once: the clock may be set while the process runs.
+ * The start time of this process in Unix seconds, rounded down as `ps` does. It is computed once,
+ * because the system clock may be changed later.
  */
 
 import { epochMs } from '../node/real-time.js';

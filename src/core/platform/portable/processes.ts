@@ -1,9 +1,9 @@
 /**
- * Processes as `ps` shows them, on every Unix.
+ * The process table on any Unix, read with `ps`.
  *
- * A look takes some milliseconds, so all that is asked in one turn of the event loop is one call. Start
- * times are seconds since 1970: `ps` computes them, and they may wander by one; two within two
- * seconds are the same. They tell boots apart as well.
+ * Running `ps` takes several milliseconds, so all queries of one event loop turn share one call.
+ * Start times are Unix seconds, and therefore also distinguish boots. The values that `ps` computes
+ * can drift by a second, so two start times within two seconds are considered equal.
  */
 
 import { execFile } from 'node:child_process';
@@ -18,11 +18,11 @@ import type {
 } from '../ports/processes.js';
 import { ownStartTime } from './own-start-time.js';
 
-/** Instead of a boot id: who wrote the start time. */
+/** Stored in place of a boot id, to mark a start time as coming from this adapter. */
 const BOOT_ID = 'ps';
 const MAX_WANDER_SECONDS = 2;
 const COLUMNS = 'pid=,pgid=,stat=,lstart=,args=';
-/** A month by its name, whatever the language of the user; times of day without a zone. */
+/** Makes `ps` print English month names and UTC times, whatever the user's locale. */
 const ENVIRONMENT = { LC_ALL: 'C', TZ: 'UTC0' };
 const MAX_OUTPUT_BYTES = 64 * 1_048_576;
 
@@ -31,7 +31,7 @@ const ROW = /^ *(\d+) +(\d+) +(\S+) +\w{3} +(\w{3} +\d+ +\d+:\d+:\d+ +\d{4})(?: 
 export interface ProcessRow {
   readonly osPid: number;
   readonly group: number;
-  /** The first letter: R, S, T, Z … */
+  /** The first letter of the process state, such as R, S, T or Z. */
   readonly state: string;
   readonly startTime: number;
   readonly command: string;
@@ -50,7 +50,9 @@ export class PortableProcesses implements ProcessTable {
     return { osPid, startTime: Math.floor(epochMs() / 1_000), bootId: BOOT_ID };
   }
 
-  /** Whose start time was written in our unit, by whatever adapter. */
+  /**
+   * Builds an identity from a pid and a start time in Unix seconds, as stored in a guard's name.
+   */
   named(process: Pick<ProcessIdentity, 'osPid' | 'startTime'>): ProcessIdentity {
     return { osPid: process.osPid, startTime: process.startTime, bootId: BOOT_ID };
   }
@@ -77,7 +79,7 @@ export class PortableProcesses implements ProcessTable {
   }
 
   async #rowOf(osPid: number): Promise<ProcessRow | undefined> {
-    // Mostly it is gone, and the kernel says so at once.
+    // Usually the process has exited, which the kernel can confirm without running `ps`.
     if (!isTaken(osPid)) return undefined;
     this.#wanted.add(osPid);
     this.#next ??= endOfTurn().then(async () => {
@@ -112,7 +114,7 @@ async function readRows(selection: readonly string[]): Promise<readonly ProcessR
       ['-ww', '-o', COLUMNS, ...selection],
       { env: { PATH, ...ENVIRONMENT }, maxBuffer: MAX_OUTPUT_BYTES },
       (error, output, complaint) => {
-        // Its status is 1 if none of the processes exists, which is not an error.
+        // `ps` exits with status 1 if none of the processes exists, which is not an error.
         if (error === null || (error.code === 1 && complaint === '')) resolve(output);
         else reject(systemError(error, 'ps does not show the processes'));
       },
@@ -137,8 +139,9 @@ export function parseRows(text: string): readonly ProcessRow[] {
 }
 
 /**
- * `ps` shows words with nothing but spaces between them, and letters beyond ASCII in its own way. So
- * a node says by `--place` where it was started, and its `--dir` is needed only without it.
+ * Recognises a node by its command line. `ps` joins arguments with spaces and mangles non-ASCII
+ * characters, so paths are unreliable. A node therefore identifies its working directory with
+ * `--place`, and `--dir` is only a fallback.
  */
 function nodeIn({ osPid, startTime, state, command }: ProcessRow): NodeCommand | undefined {
   const pid = / --node (\d+)(?= |$)/.exec(command)?.[1];

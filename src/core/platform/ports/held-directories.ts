@@ -1,13 +1,13 @@
 /**
- * The port to the guards of data directories: which process holds which directory (D29, D36). The
- * answer is right even if the files are gone by which a node is usually found.
+ * Tells which processes hold which data directories, based on their guards (D29, D36). The answer
+ * is correct even if the files that normally identify a node's process are gone.
  */
 
 export interface HeldDirectories {
-  /** Nobody holds any. */
+  /** True if no process holds any directory. */
   readonly isEmpty: boolean;
-  /** `dev:inode` of those that the process holds; none if it is gone or we cannot know. */
+  /** Returns the `dev:inode` of each directory that the process holds; none if that is unknown. */
   heldBy(osPid: number): readonly string[];
-  /** By any process, even in another container. */
+  /** Whether any process holds the directory, even one in another container. */
   isHeld(directoryIdentity: string): boolean;
 }

@@ -1,24 +1,25 @@
 /**
- * The ports: everything that the other rooms need from the machine, as interfaces.
+ * The ports: the interfaces through which other modules use the operating system.
  *
- * The real adapters stand beside this file; the simulator and the tests bring others. Nothing on
- * the hot path returns a promise: completion is an event, so that its order can be controlled.
+ * The platform module has the real adapters, and the simulator and tests supply their own. Calls on
+ * the hot path take callbacks instead of returning promises, so that a simulator can control the
+ * order in which they complete.
  */
 
-/** No bytes with an error. */
+/** The callback of a read. `bytes` is empty if there is an error. */
 export type ReadDone = (error: Error | undefined, bytes: Uint8Array) => void;
 
-/** An open file. Offsets are absolute. One write at a time per file (D14). */
+/** An open file. Offsets are absolute. Only one write per file may be in progress (D14). */
 export interface FileHandle {
   /** Reads up to `length` bytes at `position`; shorter only at the end of the file. */
   read(position: number, length: number): Uint8Array;
-  /** The same without waiting (R8). `done` is never called inline. */
+  /** Like `read`, but asynchronous (R8). `done` is never called synchronously. */
   startRead(position: number, length: number, done: ReadDone): void;
-  /** Synchronous and complete, or throws. For start-up and recovery. */
+  /** Writes all bytes synchronously, or throws. Intended for startup and recovery. */
   writeSync(bytes: Uint8Array, position: number): void;
-  /** Complete (short writes are continued inside), or an error. `done` is never called inline. */
+  /** Writes all bytes or reports an error. `done` is never called synchronously. */
   write(bytes: Uint8Array, position: number, done: (error: Error | undefined) => void): void;
-  /** fdatasync. `done` is never called inline. */
+  /** Runs fdatasync. `done` is never called synchronously. */
   sync(done: (error: Error | undefined) => void): void;
   syncNow(): void;
   size(): number;
@@ -26,70 +27,72 @@ export interface FileHandle {
 }
 
 /**
- * A segment of the log while it is written (D15): from the front to the back, each write beginning
- * where the last one ended, with zeros behind it. One call at a time (D14).
+ * A log segment that is open for writing (D15). Each write starts where the previous one ended, and
+ * the file holds only zeros after that. Only one call may be in progress (D14).
  */
 export interface LogFile {
   /**
-   * When `done` is called, everything is written, and on the disk if the log is synced. Never calls
-   * it inline.
+   * Writes all bytes, and makes them durable if the log is configured to sync. `done` is never
+   * called synchronously.
    */
   write(bytes: Uint8Array, position: number, done: (error: Error | undefined) => void): void;
-  /** The same, but blocks until it is done. Throws on failure. */
+  /** Like `write`, but blocks until it is done. Throws on failure. */
   writeNow(bytes: Uint8Array, position: number): void;
-  /** Writes zeros in the same way, anywhere after what was written; at most FILL_BYTES. */
+  /** Writes at most FILL_BYTES zeros, anywhere after the written data. Otherwise like `write`. */
   fill(position: number, length: number, done: (error: Error | undefined) => void): void;
   /**
-   * Brings everything to the disk, even if the log is not synced. Calls `done` at once if it is
-   * there already.
+   * Makes all writes durable, even if the log is configured not to sync. Calls `done` synchronously
+   * if they already are.
    */
   sync(done: (error: Error | undefined) => void): void;
-  /** Only when nothing is under way. */
+  /** Must not be called while another call is in progress. */
   close(): void;
 }
 
-/** Log files that are written past the page cache, each write on the disk when it ends (D32). */
+/** Log files that bypass the page cache. Each write is durable when it completes (D32). */
 export interface DirectFiles {
   /**
-   * An existing file that is written up to `end`; undefined if the file system or the machine
-   * refuses direct writes.
+   * Opens an existing file whose data ends at `end`. Returns undefined if the file system or the
+   * machine does not support direct writes.
    */
   open(path: string, end: number): LogFile | undefined;
-  /** A new file next to one that was opened. EEXIST if the name is taken. */
+  /** Creates a file next to one that `open` succeeded for. Throws EEXIST if the name is taken. */
   create(path: string): LogFile;
 }
 
 /**
- * A large file beside the log: written once, from the front to the back, and read in pieces. One
- * call at a time; none calls `done` inline or holds the calling thread for long (R8).
+ * A large file, such as a snapshot, that is written once sequentially and read in pieces. Only one
+ * call may be in progress. No method calls `done` synchronously or blocks for long (R8).
  */
 export interface LargeFile {
-  /** Adds to what this handle has written. On the disk at the latest when a `sync` has ended. */
+  /**
+   * Appends to what this handle has written. The bytes are durable once a later `sync` completes.
+   */
   append(bytes: Uint8Array, done: (error: Error | undefined) => void): void;
   sync(done: (error: Error | undefined) => void): void;
-  /** Into `memory`; gives less than all of it only at the end of the file. */
+  /** Reads into `memory`, and fills it completely unless the file ends first. */
   read(position: number, memory: Uint8Array, done: ReadDone): void;
-  /** Only when nothing is under way. */
+  /** Must not be called while another call is in progress. */
   close(): void;
 }
 
-/** Large files past the page cache, which would take memory and processor time from the log. */
+/** Large files that bypass the page cache, so that they take less memory and CPU from the log. */
 export interface LargeFiles {
-  /** An existing file; undefined if the file system or the machine refuses direct access. */
+  /** Opens an existing file. Returns undefined if direct I/O is not supported. */
   open(path: string): LargeFile | undefined;
 }
 
-/** Whether the next sync of a few KiB may block the calling thread (R8). One sync at a time. */
+/** Decides whether the next small sync may block the event loop (R8). Tracks one sync at a time. */
 export interface SyncPace {
   readonly isQuick: boolean;
   syncBegan(): void;
-  /** It succeeded, wherever it ran. */
+  /** Reports that the sync succeeded, on either the event loop or a thread. */
   syncEnded(): void;
 }
 
-/** What every call of a file or file system throws, or hands to `done`. */
+/** The error that file and file system methods throw, or pass to `done`. */
 export interface FileSystemError extends Error {
-  /** A Node errno: ENOENT, EIO, ENOSPC … */
+  /** A Node error code, such as ENOENT, EIO or ENOSPC. */
   readonly code: string;
 }
 
@@ -98,9 +101,9 @@ export interface FileStatus {
   readonly sizeBytes: number;
   /** Permission bits, as in 0o700. */
   readonly mode: number;
-  /** `dev:inode`: two names of one directory have the same. */
+  /** The file's `dev:inode`, which is the same for all paths that lead to it. */
   readonly identity: string;
-  /** Another one after each change of content, name or permissions; undefined if that is not known. */
+  /** An opaque value that changes with the content, name or permissions. Undefined if unknown. */
   readonly changedAt?: string;
 }
 
@@ -110,39 +113,47 @@ export interface FileStatus {
  */
 export interface FileSystem {
   status(path: string): FileStatus | undefined;
-  /** Whether permissions can be changed there. If not, they mean nothing. Default: yes. */
+  /**
+   * Whether `chmod` works in the directory. If not, its modes are meaningless. Defaults to true.
+   */
   keepsPermissions?(directory: string): boolean;
   list(directory: string): readonly string[];
   makeDirectory(path: string): void;
-  /** `create` is exclusive: EEXIST if the name is taken. It opens for reading and writing. */
+  /** Opens a file. `create` opens a new one for reading and writing, or throws EEXIST. */
   open(path: string, mode: 'read' | 'readWrite' | 'create'): FileHandle;
   readFile(path: string): Uint8Array;
   rename(from: string, to: string): void;
-  /** A file, or an empty directory. */
+  /** Removes a file or an empty directory. */
   remove(path: string): void;
-  /** A file, without waiting: a large one takes long (R8). `done` is never called inline. */
+  /**
+   * Removes a file asynchronously, as a large one is slow (R8). Never calls `done` synchronously.
+   */
   startRemove(path: string, done: (error: Error | undefined) => void): void;
   /** Makes creations, renames and removals in this directory durable. */
   syncDirectory(path: string): void;
-  /** The same without waiting (R8). `done` is never called inline. */
+  /** Like `syncDirectory`, but asynchronous (R8). `done` is never called synchronously. */
   startDirectorySync(path: string, done: (error: Error | undefined) => void): void;
   freeBytes(path: string): number;
 }
 
-/** What the transport needs of the file system around a Unix socket (N1, N3). */
+/** The file operations that the transport needs for a Unix socket (N1, N3). */
 export interface SocketFiles {
-  /** What is at `path`, without following links; undefined if there is nothing. */
+  /**
+   * Returns the kind of file at `path`, or undefined if there is none. Does not follow symlinks.
+   */
   kindOf(path: string): 'socket' | 'other' | undefined;
-  /** `dev:inode` of what is at `path`, without following links; undefined if there is nothing. */
+  /** Returns the `dev:inode` at `path`, or undefined if there is none. Does not follow symlinks. */
   identityOf(path: string): string | undefined;
   remove(path: string): void;
-  /** Permission bits of the directory that holds `path`; 0700 if the file system keeps none. */
+  /**
+   * Returns the mode of the directory that holds `path`, or 0700 if the file system ignores modes.
+   */
   directoryMode(path: string): number;
   /** Runs `action` with umask 0o177, so that what it creates is 0600, then restores the umask. */
   privately<T>(action: () => T): T;
 }
 
-/** Monotonic; its zero means nothing. Never the wall clock (P12). */
+/** A monotonic clock with an arbitrary origin. It never follows the wall clock (P12). */
 export interface Clock {
   nowMs(): number;
 }
@@ -152,27 +163,27 @@ export interface Timer {
 }
 
 export interface Scheduler {
-  /** Runs once after the events that are already here. */
+  /** Runs `task` once, after the events that are already pending. */
   defer(task: () => void): void;
   after(delayMs: number, task: () => void): Timer;
 }
 
 export interface Random {
   bytes(count: number): Uint8Array;
-  /** Uniform in [0, 1). For jitter, never for secrets. */
+  /** Returns a uniform number in [0, 1). Use it for jitter, never for secrets. */
   fraction(): number;
 }
 
-/** Exclusive use of a data directory, freed by the kernel when the process dies (D29, D36). */
+/** An exclusive lock on a data directory, which is released when the process dies (D29, D36). */
 export interface DirectoryGuard {
   /**
-   * Rejects with `OMNIKV_DATA_IN_USE` if another process holds it. `directory` is the one that the
-   * identity belongs to, if there is one.
+   * Rejects with `OMNIKV_DATA_IN_USE` if the guard is already held. `directoryIdentity` is the
+   * `dev:inode` of the directory, and `directory` is its path, if it has one.
    */
   acquire(directoryIdentity: string, directory?: string): Promise<HeldGuard>;
 }
 
-/** The names of a guard's sockets in the directory (D36): no data, and not to be copied. */
+/** Matches the names of guard sockets (D36). They hold no data and must not be copied. */
 export const GUARD_FILE = /^(?:t|g-[0-9a-z]+-[0-9a-z]+-[0-9a-z]+)-[0-9a-f]{8}$/;
 
 export interface HeldGuard {

@@ -1,45 +1,48 @@
 /**
- * The port to the machine's processes.
+ * The port for inspecting the machine's processes.
  *
- * A pid alone names nobody: the kernel gives it to somebody else later. A process is named by pid,
- * start time and boot id together (S5). A zombie has a pid too, and counts as dead (D30).
+ * The kernel reuses pids, so a process is identified by its pid, start time and boot id together
+ * (S5). A zombie still has its pid, but counts as dead (D30).
  */
 
 export interface ProcessIdentity {
   readonly osPid: number;
-  /** In the unit of the adapter that wrote it, which the boot id tells apart. */
+  /** The unit depends on the adapter that recorded it, which `bootId` identifies. */
   readonly startTime: number;
   readonly bootId: string;
 }
 
 export interface LivingProcess {
-  /** By SIGSTOP, or by a debugger. */
+  /** True if the process is suspended by SIGSTOP or by a debugger. */
   readonly isStopped: boolean;
-  /** Of processes; undefined if the system does not tell. */
+  /** The process group id, or undefined if the system does not report it. */
   readonly group: number | undefined;
-  /** The node that it was started as, by its command line; undefined: none. */
+  /** The node id on the process's command line, or undefined if there is none. */
   readonly nodePid: number | undefined;
 }
 
-/** A process that was started as a node, as its command line says. */
+/** A process whose command line shows that it was started as a node. */
 export interface NodeCommand {
   readonly identity: ProcessIdentity;
   readonly pid: number;
-  /** What `--dir` names, as a path that leads there; undefined if none is known. */
+  /** A usable path to the process's `--dir`, or undefined if none is known. */
   readonly directory: string | undefined;
-  /** Where it works: `dev:inode`, and whether a cluster lies there. It stays true after a move. */
+  /**
+   * The `dev:inode` of the process's working directory, and whether that directory holds a cluster.
+   * Unlike a path, this stays valid if the directory is moved.
+   */
   readonly place: { readonly identity: string | undefined; readonly isCluster: boolean };
 }
 
 export interface ProcessTable {
-  /** The process that asks. */
+  /** Returns the identity of the calling process. */
   current(): ProcessIdentity;
-  /** A child that was started a moment ago. */
+  /** Returns the identity of a child process that was just started. */
   spawned(osPid: number): ProcessIdentity;
-  /** Undefined once this very process is gone, even if another one has its pid now. */
+  /** Returns the process's state, or undefined if it has exited, even if its pid was reused. */
   look(identity: ProcessIdentity): Promise<LivingProcess | undefined>;
-  /** Undefined if the process is gone, or is not a node. */
+  /** Returns undefined if the process has exited or is not a node. */
   nodeOf(osPid: number): Promise<NodeCommand | undefined>;
-  /** All nodes of all clusters that we may see. */
+  /** Lists the nodes of all clusters that are visible to this user. */
   nodes(): Promise<readonly NodeCommand[]>;
 }
