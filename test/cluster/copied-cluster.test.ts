@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { findMisfit } from '../../src/core/cluster/processes/copied-cluster.js';
+import { findInconsistency } from '../../src/core/cluster/processes/copied-cluster.js';
 
 const ballot = (n: number, pid: number) => ({ configurationId: 1, n, priority: 0, pid });
 
@@ -28,28 +28,28 @@ describe('copies of three nodes', () => {
     ['a new leader has brought all to one follower', states([4, 9, 9], [5, 9, 9], [5, 9, 9])],
     ['never started', states([0, 0, 0], [0, 0, 0], [0, 0, 0])],
   ])('fit: %s', (_what, copies) => {
-    expect(findMisfit(copies, 2)).toBeUndefined();
+    expect(findInconsistency(copies, 2)).toBeUndefined();
   });
 
   it('do not fit where two of them would decide anew what the third knows as decided', () => {
     const copies = states([4, 7, 7], [4, 9, 9], [4, 8, 7]);
-    expect(findMisfit(copies, 2)).toBe('node 3 could lead with 8 of 9 decided entries');
+    expect(findInconsistency(copies, 2)).toBe('node 3 could lead with 8 of 9 decided entries');
     // With all three to elect, the longest log always wins.
-    expect(findMisfit(copies, 3)).toBeUndefined();
+    expect(findInconsistency(copies, 3)).toBeUndefined();
   });
 
   it('do not fit where a node would lead again in a ballot that others have seen', () => {
     const copies = states([5, 9, 9], [5, 9, 9], [4, 9, 9]);
-    expect(findMisfit(copies, 2)).toBe('node 3 has forgotten a ballot in which it led');
+    expect(findInconsistency(copies, 2)).toBe('node 3 has forgotten a ballot in which it led');
   });
 
   it('fit where a leader has forgotten the first ballot after a change of members (M13)', () => {
     const copies = states([4, 9, 9], [4, 9, 9], [4, 9, 9]);
     const first = { ...ballot(1, 3), configurationId: 2 };
     copies.set(1, { ...copies.get(1)!, promise: first, acceptedRound: first });
-    expect(findMisfit(copies, 2)).toBeUndefined();
+    expect(findInconsistency(copies, 2)).toBeUndefined();
     const later = { ...first, n: 2 };
     copies.set(1, { ...copies.get(1)!, promise: later, acceptedRound: later });
-    expect(findMisfit(copies, 2)).toContain('has forgotten a ballot');
+    expect(findInconsistency(copies, 2)).toContain('has forgotten a ballot');
   });
 });

@@ -6,7 +6,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { findCluster, validateCluster } from '../../src/core/cluster/index.js';
-import { joiningPids, makeNode, retireNode } from '../../src/core/cluster/local-members.js';
+import { joiningPids, createNode, retireNode } from '../../src/core/cluster/local-members.js';
 import { loadNodeConfig } from '../../src/core/config/node-config.js';
 import type { Configuration } from '../../src/core/membership.js';
 import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
@@ -36,7 +36,7 @@ async function problems(): Promise<readonly (string | undefined)[]> {
 describe('a node that is made for a running cluster', () => {
   it('says from its first moment that it joins, and has an identity of its own (M7)', async () => {
     const { cluster, layout } = await create();
-    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const path = layout.nodeDataDirectory(4);
     expect(readMembershipFile(fileSystem, path)).toMatchObject({ pid: 4, isJoining: true });
     expect(readIdentity({ fileSystem, path })).toMatchObject({
@@ -56,7 +56,7 @@ describe('a node that is made for a running cluster', () => {
         .replace('# sync = "always"', 'sync = "never"');
       writeFileSync(file, text);
     }
-    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const made = loadNodeConfig({ fileSystem, layout, pid: 4 });
     expect(made).toMatchObject({ tickMs: 20, sync: 'never' });
     expect(made.omniPaxos.peers).toEqual([1, 2, 3]);
@@ -64,12 +64,12 @@ describe('a node that is made for a running cluster', () => {
 
   it('is finished by the next command where one died in the middle', async () => {
     const { cluster, layout } = await create();
-    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const { dirId } = readIdentity({ fileSystem, path: layout.nodeDataDirectory(4) });
     rmSync(layout.nodeConfigFile(4));
     expect(joiningPids(cluster, IN_FORCE)).toEqual([4]);
     // Node 3 has left meanwhile.
-    makeNode(cluster, { pid: 4, members: [1, 2] });
+    createNode(cluster, { pid: 4, members: [1, 2] });
     expect(readIdentity({ fileSystem, path: layout.nodeDataDirectory(4) }).dirId).toBe(dirId);
     expect(cluster.pids).toEqual([1, 2, 3, 4]);
     expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
@@ -79,7 +79,7 @@ describe('a node that is made for a running cluster', () => {
 describe('a node that was removed', () => {
   it('has its files moved aside, those of the others stay, and all of them fit together', async () => {
     const { cluster, layout } = await create();
-    makeNode(cluster, { pid: 4, members: [1, 2, 3] });
+    createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const movedTo = retireNode(cluster, 2);
     expect(existsSync(join(movedTo, 'node2', 'IDENTITY'))).toBe(true);
     expect(existsSync(join(movedTo, 'config', 'node2.toml'))).toBe(true);

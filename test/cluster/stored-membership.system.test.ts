@@ -1,7 +1,7 @@
 /** Who takes part: what the nodes say, and what the files say where none answers. */
 
 import { afterEach, expect, it } from 'vitest';
-import { makeNode, retireNode } from '../../src/core/cluster/local-members.js';
+import { createNode, retireNode } from '../../src/core/cluster/local-members.js';
 import type { Configuration } from '../../src/core/membership.js';
 import type { NodeStatus } from '../../src/core/wire/node-status.js';
 import { FakeCluster } from '../support/fake-cluster.js';
@@ -37,7 +37,7 @@ it('counts the files where no node answers, and never more than are there (M12)'
   fake = await FakeCluster.create({ nodeCount: 1 });
   const { cluster } = fake;
   expect(await membersByFiles(cluster)).toMatchObject({ members: [1], writeQuorumSize: 1 });
-  for (const pid of [2, 3]) makeNode(cluster, { pid, members: [1] });
+  for (const pid of [2, 3]) createNode(cluster, { pid, members: [1] });
   expect(await membersByFiles(cluster)).toMatchObject({ members: [1, 2, 3], writeQuorumSize: 2 });
   retireNode(cluster, 1);
   expect(await membersByFiles(cluster)).toMatchObject({ members: [2, 3], writeQuorumSize: 2 });

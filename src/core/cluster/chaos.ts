@@ -79,7 +79,7 @@ export async function runChaos(cluster: LocalCluster, options: ChaosOptions): Pr
   const chaos = new Chaos(cluster, options);
   const lanes = Array.from({ length: laneCount }, (_, lane) => chaos.runLane(lane));
   const ends = await Promise.allSettled(lanes);
-  const report = await chaos.putRight();
+  const report = await chaos.restore();
   const failed = ends.find((end) => end.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
   return report;
@@ -112,7 +112,7 @@ class Chaos {
     const random = this.#options.randomOf(lane);
     for (;;) {
       const fault = drawFault(random, this.#options.mix);
-      await this.#rest(fault.waitMs);
+      await this.#sleep(fault.waitMs);
       if (this.#isOver) return;
       const leader = await this.#leader();
       const free = this.#cluster.pids.filter((pid) => !this.#taken.has(pid));
@@ -120,24 +120,24 @@ class Chaos {
       if (pid === undefined) continue;
       // A node that does not come back stays in the set, so it still counts towards the limit.
       this.#taken.add(pid);
-      if (!(await this.#breakAndMend(fault, pid, pid === leader))) return;
+      if (!(await this.#injectAndUndo(fault, pid, pid === leader))) return;
       this.#taken.delete(pid);
     }
   }
 
   /** Resumes and recovers all nodes as far as possible, and returns the report. */
-  async putRight(): Promise<ChaosReport> {
+  async restore(): Promise<ChaosReport> {
     const { pids } = this.#cluster;
     let leader: number | undefined;
     let runningCount = 0;
     try {
-      await this.#noticeEnded();
+      await this.#reportUnexpectedExits();
       await resumeNodes(this.#cluster, { pids });
-      ({ leader, runningCount } = await this.#patiently(async () => {
+      ({ leader, runningCount } = await this.#retryWhileBusy(async () => {
         return await recoverNodes(this.#cluster, { pids });
       }));
     } catch (error) {
-      this.#tellProblem(pids[0] ?? 0, error);
+      this.#reportProblem(pids[0] ?? 0, error);
       const nodes = await inspectNodes(this.#cluster);
       runningCount = nodes.filter(({ process }) => process.kind === 'running').length;
     }
@@ -154,23 +154,23 @@ class Chaos {
   }
 
   /** Reports nodes that are down although no lane crashed them. */
-  async #noticeEnded(): Promise<void> {
+  async #reportUnexpectedExits(): Promise<void> {
     for (const { pid, process } of await inspectNodes(this.#cluster)) {
       if (this.#taken.has(pid) || process.kind !== 'down') continue;
-      this.#tellProblem(pid, await this.#died(pid, 'while nobody touched it'));
+      this.#reportProblem(pid, await this.#died(pid, 'while nobody touched it'));
     }
   }
 
   /** Injects one fault and undoes it. Returns false if either step failed. */
-  async #breakAndMend(fault: PlannedFault, pid: number, isLeader: boolean): Promise<boolean> {
+  async #injectAndUndo(fault: PlannedFault, pid: number, isLeader: boolean): Promise<boolean> {
     const { kind, holdMs } = fault;
     const pids = [pid];
     try {
-      await this.#patiently(async () => await this.#break(kind, pid));
+      await this.#retryWhileBusy(async () => await this.#break(kind, pid));
       this.#counts[kind] += 1;
       if (isLeader) this.#counts.leader += 1;
       this.#options.onAction({ atMs: this.#elapsedMs, pid, kind, isLeader, holdMs });
-      await this.#rest(holdMs);
+      await this.#sleep(holdMs);
       if (kind === 'crash') await this.#recover(pid);
       else {
         const { nodes } = await resumeNodes(this.#cluster, { pids });
@@ -179,7 +179,7 @@ class Chaos {
       }
       return true;
     } catch (error) {
-      this.#tellProblem(pid, error);
+      this.#reportProblem(pid, error);
       return false;
     }
   }
@@ -194,7 +194,7 @@ class Chaos {
 
   async #recover(pid: number): Promise<void> {
     const startedMs = nowMs();
-    const { nodes } = await this.#patiently(async () => {
+    const { nodes } = await this.#retryWhileBusy(async () => {
       return await recoverNodes(this.#cluster, { pids: [pid] });
     });
     const { fromIdx = 0, toIdx = 0 } = nodes[0] ?? {};
@@ -205,7 +205,7 @@ class Chaos {
   /**
    * Retries while another command or lane holds the cluster's lock, which is not a node failure.
    */
-  async #patiently<Result>(work: () => Promise<Result>): Promise<Result> {
+  async #retryWhileBusy<Result>(work: () => Promise<Result>): Promise<Result> {
     const deadlineMs = nowMs() + DEFAULT_START_TIMEOUT_MS;
     for (;;) {
       try {
@@ -227,11 +227,11 @@ class Chaos {
     return signal.aborted || this.#problem !== undefined || this.#elapsedMs >= durationMs;
   }
 
-  async #rest(durationMs: number): Promise<void> {
+  async #sleep(durationMs: number): Promise<void> {
     const { signal } = this.#options;
     const leftMs = this.#options.durationMs - this.#elapsedMs;
-    const restMs = Math.max(Math.min(durationMs, leftMs), 0);
-    await sleep(restMs, signal).catch(() => undefined);
+    const sleepMs = Math.max(Math.min(durationMs, leftMs), 0);
+    await sleep(sleepMs, signal).catch(() => undefined);
   }
 
   async #leader(): Promise<number | undefined> {
@@ -246,7 +246,7 @@ class Chaos {
     });
   }
 
-  #tellProblem(pid: number, error: unknown): void {
+  #reportProblem(pid: number, error: unknown): void {
     if (!(error instanceof OmnikvError)) throw error;
     this.#problem ??= error;
     this.#options.onAction({ atMs: this.#elapsedMs, pid, kind: 'problem', message: error.message });

@@ -39,7 +39,7 @@ export async function destroyCluster(
   const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     // A concurrent destroy has already removed the cluster.
     if (cluster.fileSystem.status(layout.clusterFile) === undefined) return [];
-    await refuseStarted(cluster);
+    await requireStillStopped(cluster);
     // Plan again, because nodes create and remove files while they stop.
     const plan = await planRemoval(cluster);
     checkRemoval(plan);
@@ -74,7 +74,7 @@ export async function finishDestroy(directory: string): Promise<DestroyReport | 
  * The lock was not held while the nodes stopped, so another command may have started nodes or
  * created a new cluster here.
  */
-async function refuseStarted(cluster: Cluster): Promise<void> {
+async function requireStillStopped(cluster: Cluster): Promise<void> {
   const { clusterId } = findCluster({ directory: cluster.layout.directory });
   const live = (await inspectNodes(cluster)).filter(({ process }) => isLive(process));
   if (live.length === 0 && clusterId === cluster.clusterId) return;

@@ -24,7 +24,7 @@ import {
   ensureDirectory,
   listIfThere,
   reading,
-  refuseLostLink,
+  requireLinkTarget,
   removeIfThere,
   writeFileAtomically,
   writing,
@@ -82,9 +82,9 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
   const pids = Array.from({ length: nodeCount }, (_, index) => index + 1);
   const cluster: Cluster = { layout, clusterId, pids, environment, fileSystem };
   // Check before the lock creates `run/`, so that a rejected init leaves no files.
-  if (options.mode === 'new') refuseExisting(cluster, typed);
+  if (options.mode === 'new') requireNoCluster(cluster, typed);
   return await withCliLock(cluster, { anyUser: options.mode === 'new' }, async () => {
-    if (options.mode === 'new') refuseExisting(cluster, typed);
+    if (options.mode === 'new') requireNoCluster(cluster, typed);
     const movedTo = options.mode === 'replace' ? await replaceExisting(cluster) : undefined;
     await build(cluster, options).catch((error: unknown) => {
       throw movedTo === undefined ? error : withOldData(error, movedTo);
@@ -104,7 +104,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
   const fileSystem = nodeFileSystem;
   const names = listIfThere(fileSystem, directory);
   if (names.some((name) => !name.startsWith('.'))) {
-    refuseExisting(
+    requireNoCluster(
       { layout: new ClusterLayout({ directory, fileSystem }), fileSystem },
       'omnikv init',
     );
@@ -155,7 +155,7 @@ function withOldData(error: unknown, movedTo: string): unknown {
   return new OmnikvError(code, `${message}; the old data is in ${movedTo}`, { suggestions, cause });
 }
 
-function refuseExisting(
+function requireNoCluster(
   { layout, fileSystem }: Pick<Cluster, 'layout' | 'fileSystem'>,
   typed: string,
 ): void {
@@ -199,15 +199,15 @@ function isConfigName(name: string): boolean {
 
 async function replaceExisting(cluster: Cluster): Promise<string | undefined> {
   const { layout, fileSystem } = cluster;
-  refuseLostLink(layout.dataDirectory);
-  await refuseRunning(cluster);
+  requireLinkTarget(layout.dataDirectory);
+  await requireNoneRunning(cluster);
   if (findRemains(layout, fileSystem).length === 0) return undefined;
   const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
   return moveAside(cluster, names);
 }
 
 /** Checks every node that has a file in `data/`, `config/` or `run/`, since any may be missing. */
-async function refuseRunning(cluster: Cluster): Promise<void> {
+async function requireNoneRunning(cluster: Cluster): Promise<void> {
   const { dataDirectory, configDirectory, runDirectory } = cluster.layout;
   const names = [dataDirectory, configDirectory, runDirectory].flatMap((directory) => {
     return listIfThere(cluster.fileSystem, directory);

@@ -30,7 +30,7 @@ export function localProvisioner(cluster: Cluster, onStep?: OnStep): NodeProvisi
     joiningPids: (inForce) => joiningPids(cluster, inForce),
     create: (pids, members) =>
       withCliLock(cluster, { onStep, needsSpace: true }, () => {
-        for (const pid of pids) makeNode(cluster, { pid, members });
+        for (const pid of pids) createNode(cluster, { pid, members });
       }),
     async start(pids) {
       const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'none', onStep });
@@ -66,7 +66,7 @@ export interface NewNode {
 }
 
 /** Creates whatever the node still lacks, because an earlier command may have died halfway. */
-export function makeNode(cluster: Cluster, { pid, members }: NewNode): void {
+export function createNode(cluster: Cluster, { pid, members }: NewNode): void {
   const { fileSystem, layout, clusterId } = cluster;
   const path = layout.nodeDataDirectory(pid);
   writing(path, () => {

@@ -96,17 +96,17 @@ export function optionOf(key: string): string {
   return key.replaceAll(/_(.)/g, (_match, letter: string) => letter.toUpperCase());
 }
 
-export function homesOf(field: ConfigField, layout: Layout): readonly string[] {
+export function tablesOfField(field: ConfigField, layout: Layout): readonly string[] {
   return layout === 'flat' ? field.flat : field.nested;
 }
 
 /** Returns the keys that are allowed in a table of this layout. */
 export function fieldsIn(table: string, layout: Layout): readonly ConfigField[] {
-  return CONFIG_FIELDS.filter((field) => homesOf(field, layout).includes(table));
+  return CONFIG_FIELDS.filter((field) => tablesOfField(field, layout).includes(table));
 }
 
 export function tablesOf(layout: Layout): readonly string[] {
-  const tables = CONFIG_FIELDS.flatMap((field) => homesOf(field, layout));
+  const tables = CONFIG_FIELDS.flatMap((field) => tablesOfField(field, layout));
   return [...new Set(tables)].filter((table) => table !== '');
 }
 

@@ -12,7 +12,7 @@ import {
   CONFIG_FIELDS,
   fieldOfOption,
   fieldsIn,
-  homesOf,
+  tablesOfField,
   NESTED_TABLES,
   optionOf,
   QUORUM_KEYS,
@@ -75,7 +75,7 @@ class ConfigFileReader {
       (SERVER_OPTIONS.has(option) ? server : protocol)[option] = value;
     }
     const found = [...checkProtocolOptions(protocol), ...checkServerOptions(server)];
-    for (const problem of found) this.#problems.push(this.#word(problem));
+    for (const problem of found) this.#problems.push(this.#describeProblem(problem));
     this.#throwProblems();
     return {
       options: protocol as unknown as OmniPaxosConfigOptions,
@@ -91,20 +91,20 @@ class ConfigFileReader {
       const field = fieldsIn(table, this.#layout).find((candidate) => candidate.key === key);
       if (field !== undefined) this.#take(field, path, value);
       else if (table === '' && tablesOf(this.#layout).includes(key)) this.#enter(key, value);
-      else this.#refuse(path, this.#whyUnknown(table, key));
+      else this.#reject(path, this.#whyUnknown(table, key));
     }
   }
 
   #enter(table: string, value: unknown): void {
     if (value instanceof Map) this.#readTable(table, value as TomlTable);
-    else this.#refuse([table], `${table} must be a table: [${table}], with its keys below`);
+    else this.#reject([table], `${table} must be a table: [${table}], with its keys below`);
   }
 
   #take(field: ConfigField, path: readonly string[], value: unknown): void {
     const earlier = this.#places.get(field.option);
     if (earlier !== undefined) {
       const place = this.#document.placeOf(earlier);
-      this.#refuse(
+      this.#reject(
         path,
         `${path.join('.')} is given twice; ${earlier.join('.')} stands in ${place}`,
       );
@@ -119,7 +119,7 @@ class ConfigFileReader {
     const quorum: Record<string, unknown> = {};
     for (const [key, value] of table) {
       if (QUORUM_KEYS.includes(key)) quorum[optionOf(key)] = value;
-      else this.#refuse([...path, key], unknownKey(key, QUORUM_KEYS));
+      else this.#reject([...path, key], unknownKey(key, QUORUM_KEYS));
     }
     return quorum;
   }
@@ -132,13 +132,13 @@ class ConfigFileReader {
     const path = this.#places.get('nodes') ?? [];
     this.#values.delete('nodes');
     if (nodes === undefined) {
-      this.#refuse(['cluster_config'], missing('nodes', 'cluster_config'));
+      this.#reject(['cluster_config'], missing('nodes', 'cluster_config'));
     } else if (!Array.isArray(nodes)) {
-      this.#refuse(path, this.#illegal('nodes', path));
+      this.#reject(path, this.#illegal('nodes', path));
     } else if (typeof pid === 'number' && !nodes.includes(pid)) {
-      this.#refuse(path, `nodes does not hold pid ${pid}; allowed: ${allowedOf('nodes')}`);
+      this.#reject(path, `nodes does not hold pid ${pid}; allowed: ${allowedOf('nodes')}`);
     } else if (nodes.indexOf(pid) !== nodes.lastIndexOf(pid)) {
-      this.#refuse(path, `nodes names node ${String(pid)} twice; allowed: ${allowedOf('nodes')}`);
+      this.#reject(path, `nodes names node ${String(pid)} twice; allowed: ${allowedOf('nodes')}`);
     } else {
       // The schema knows only `peers`, so its errors must point to the line of `nodes`.
       this.#values.set(
@@ -157,11 +157,11 @@ class ConfigFileReader {
     const isOfOther =
       field === undefined
         ? table === '' && tablesOf(other).includes(key)
-        : homesOf(field, other).includes(table);
+        : tablesOfField(field, other).includes(table);
     if (layout === 'nested' && isOfOther) {
       return `${name} belongs to the flat layout, but the file has [cluster_config] or [server_config]: the two do not mix in one file`;
     }
-    const homes = field === undefined ? [] : homesOf(field, layout);
+    const homes = field === undefined ? [] : tablesOfField(field, layout);
     if (field !== undefined && homes.length > 0) {
       return `${key} does not belong ${where(table)}; it stands ${homes.map(where).join(' or ')}`;
     }
@@ -173,12 +173,13 @@ class ConfigFileReader {
     return unknownKey(name, [...here, ...tables], key);
   }
 
-  #word(problem: OptionProblem): ConfigProblem {
+  #describeProblem(problem: OptionProblem): ConfigProblem {
     const [option = '', ...rest] = problem.path.map(String);
     const key = fieldOfOption(option)?.key ?? option;
     const home = this.#places.get(option);
     if (home === undefined) {
-      const table = homesOf(fieldOfOption(option) ?? CONFIG_FIELDS[0]!, this.#layout)[0] ?? '';
+      const table =
+        tablesOfField(fieldOfOption(option) ?? CONFIG_FIELDS[0]!, this.#layout)[0] ?? '';
       const message = missing(key, table);
       return { place: this.#document.placeOf(table === '' ? [] : [table]), message };
     }
@@ -203,7 +204,7 @@ class ConfigFileReader {
     return `${key} ${isItem ? value.replace('is ', 'holds ') : value}; allowed: ${allowedOf(key)}`;
   }
 
-  #refuse(path: readonly string[], message: string): void {
+  #reject(path: readonly string[], message: string): void {
     this.#problems.push({ place: this.#document.placeOf(path), message });
   }
 

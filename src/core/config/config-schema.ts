@@ -66,12 +66,12 @@ function checkTogether(
   options: z.infer<typeof protocolFields>,
   context: z.core.$RefinementCtx,
 ): void {
-  const refuse = (path: (string | number)[], message: string) =>
+  const reject = (path: (string | number)[], message: string) =>
     context.addIssue({ code: 'custom', path, message });
   for (const [index, peer] of options.peers.entries()) {
-    if (peer === options.pid) refuse(['peers', index], `names node ${peer}, which is pid itself`);
+    if (peer === options.pid) reject(['peers', index], `names node ${peer}, which is pid itself`);
     else if (options.peers.indexOf(peer) < index) {
-      refuse(['peers', index], `names node ${peer} twice`);
+      reject(['peers', index], `names node ${peer} twice`);
     }
   }
   const quorum = options.flexibleQuorum;
@@ -79,10 +79,10 @@ function checkTogether(
   if (quorum === undefined) return;
   const { readQuorumSize: read, writeQuorumSize: write } = quorum;
   if (read > nodeCount || write > nodeCount) {
-    refuse(['flexibleQuorum'], `asks for more servers than there are (${nodeCount})`);
+    reject(['flexibleQuorum'], `asks for more servers than there are (${nodeCount})`);
   } else if (read + write <= nodeCount) {
     // Such quorums need not overlap, so a new leader could miss decided entries.
-    refuse(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
+    reject(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
   }
 }
 

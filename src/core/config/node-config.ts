@@ -47,7 +47,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const path = layout.nodeConfigFile(pid);
   const file = readConfigFile({ fileSystem, path, name, ifMissing });
   const omniPaxos = new OmniPaxosConfig(file.options);
-  if (omniPaxos.pid !== pid) refuseOtherPid(file.document, pid, omniPaxos.pid);
+  if (omniPaxos.pid !== pid) throwPidMismatch(file.document, pid, omniPaxos.pid);
   const settings = {
     tickMs: file.server.tickMs ?? TICK_MS,
     segmentBytes: file.server.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
@@ -77,7 +77,7 @@ function findLoggerFile(
 }
 
 /** Commands find a node by the name of its file, so the `pid` in the file must match the name. */
-function refuseOtherPid(document: TomlDocument, pid: number, written: number): never {
+function throwPidMismatch(document: TomlDocument, pid: number, written: number): never {
   const path = document.root.has('pid') ? ['pid'] : ['server_config', 'pid'];
   const message = `pid is ${written}, but this file is that of node ${pid}; allowed: ${pid}`;
   const place = document.placeOf(path);

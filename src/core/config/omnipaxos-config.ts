@@ -23,7 +23,7 @@ import { readConfigFile } from './config-file.js';
 import type { OmniPaxosConfigOptions } from './config-options.js';
 import { configError, shown } from './config-problem.js';
 import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.js';
-import { nearestKey } from './nearest-key.js';
+import { nearest } from '../text.js';
 
 /** Additional options for `OmniPaxosConfig.build`. */
 export interface BuildOptions<T> {
@@ -63,7 +63,7 @@ export class OmniPaxosConfig {
 
   /** Throws `OMNIKV_INVALID_CONFIG`, naming every problem. */
   constructor(options: OmniPaxosConfigOptions) {
-    refuseIllegal(options);
+    requireValidOptions(options);
     this.configurationId = options.configurationId;
     this.pid = options.pid;
     this.peers = Object.freeze([...options.peers]);
@@ -106,7 +106,7 @@ export class OmniPaxosConfig {
   }
 }
 
-function refuseIllegal(options: OmniPaxosConfigOptions): void {
+function requireValidOptions(options: OmniPaxosConfigOptions): void {
   // A JavaScript caller may omit the options altogether.
   if (typeof (options as unknown) !== 'object') {
     const message = 'it needs options: configurationId, pid, peers';
@@ -133,9 +133,9 @@ function describe(problem: OptionProblem, name: string, options: unknown): strin
 }
 
 function unknownOption(name: string): string {
-  const nearest = nearestKey(
+  const meant = nearest(
     name,
     CONFIG_FIELDS.map((field) => field.option),
   );
-  return `unknown option ${name}${nearest === undefined ? '' : `; did you mean ${nearest}?`}`;
+  return `unknown option ${name}${meant === undefined ? '' : `; did you mean ${meant}?`}`;
 }

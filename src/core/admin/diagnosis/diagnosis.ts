@@ -130,7 +130,9 @@ function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
   }
   const cutOff = answering.filter((node) => node.isCutOff && !node.isLeader);
   if (cutOff.length > 0) remarks.push({ kind: 'cutOff', pids: pidsOf(cutOff) });
-  const deaf = answering.filter((node) => !node.isLeader && !node.isCutOff && isDeaf(node, leader));
+  const deaf = answering.filter(
+    (node) => !node.isLeader && !node.isCutOff && lacksLeaderContact(node, leader),
+  );
   for (const { pid, relaysThrough } of deaf) {
     if (relaysThrough !== undefined) remarks.push({ kind: 'relayed', pid, through: relaysThrough });
   }
@@ -161,7 +163,7 @@ function diskRemarks(overview: ClusterOverview, leader: NodeOverview): Remark[] 
  * Whether a follower has no direct contact with the leader. A node that follows a different leader
  * does not count as hearing this one.
  */
-function isDeaf(node: NodeOverview, leader: NodeOverview): boolean {
+function lacksLeaderContact(node: NodeOverview, leader: NodeOverview): boolean {
   if (node.relaysThrough !== undefined) return true;
   if (!leader.reaches.includes(node.pid) && !node.reaches.includes(leader.pid)) {
     return !(node.follows === leader.pid && node.hearsLeader);

@@ -34,12 +34,12 @@ export async function collectOverview(
 
 function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
   const answering = status.nodes.filter((node) => node.status !== undefined);
-  const isYoung = answering.some((node) => (node.status?.uptimeMs ?? NEW_FOR_MS) < NEW_FOR_MS);
+  const hasNewNode = answering.some((node) => (node.status?.uptimeMs ?? NEW_FOR_MS) < NEW_FOR_MS);
   const pids = answering.map(({ pid }) => pid);
   const isUnknown = overview.links.some(({ from, to, state }) => {
     return state === 'unknown' && pids.includes(from) && pids.includes(to);
   });
-  return isYoung && isUnknown;
+  return hasNewNode && isUnknown;
 }
 
 /** Why the leader leads and whether the cluster makes progress. Both come from the same poll. */

@@ -56,7 +56,7 @@ export async function waitFor(cluster: ManagedCluster, options: WaitForOptions):
   await askUntil(cluster, timeoutMs, async (answers, isOver) => {
     const membership = await membersInForce(cluster, answers);
     const found = whatIsMissing(condition, answers, membership);
-    const missing = found ?? (await whoLostQuorum(cluster, condition, answers));
+    const missing = found ?? (await describeLostQuorum(cluster, condition, answers));
     if (missing === undefined) return true;
     if (!isOver && signal?.aborted !== true) return undefined;
     const waitedMs = Math.min(Math.round(nowMs() - startedMs), timeoutMs);
@@ -68,7 +68,7 @@ export async function waitFor(cluster: ManagedCluster, options: WaitForOptions):
  * Reports a leader that has lost its quorum. The leader itself notices only at the end of a
  * heartbeat round, but the diagnosis sees the cut link or stopped node immediately.
  */
-async function whoLostQuorum(
+async function describeLostQuorum(
   cluster: ManagedCluster,
   { kind }: WaitCondition,
   answers: readonly NodeAnswer[],
@@ -96,7 +96,7 @@ function whatIsMissing(
     case 'quorum':
       return answering.length >= quorumSize ? undefined : `${count}, a quorum is ${quorumSize}`;
     case 'synced':
-      return leader === undefined ? `no node leads; ${count}` : whoLags(answers, leader);
+      return leader === undefined ? `no node leads; ${count}` : describeLag(answers, leader);
     case 'decided': {
       const decidedIdx = Math.max(0, ...answering.map((answer) => answer.status?.decidedIdx ?? 0));
       return decidedIdx >= condition.idx ? undefined : `only ${decidedIdx} entries are decided`;
@@ -110,7 +110,7 @@ function whatIsMissing(
   }
 }
 
-function whoLags(answers: readonly NodeAnswer[], leader: NodeAnswer): string | undefined {
+function describeLag(answers: readonly NodeAnswer[], leader: NodeAnswer): string | undefined {
   const targetIdx = leader.status?.decidedIdx ?? 0;
   const lagging = answers.find((answer) => (answer.status?.decidedIdx ?? -1) < targetIdx);
   if (lagging === undefined) return undefined;

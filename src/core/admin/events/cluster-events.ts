@@ -122,10 +122,10 @@ function linkEvents(before: ClusterOverview, after: ClusterOverview): ClusterEve
   add('linksCut', ({ old, link }) => !isCut(old) && isCut(link));
   add('linksHealed', ({ old, link }) => isCut(old) && !isCut(link));
   events.push(...faultEvents(pairs.filter(({ link }) => !isCut(link))));
-  const lively = ({ old, link }: { readonly old: LinkOverview; readonly link: LinkOverview }) =>
+  const stayedUp = ({ old, link }: { readonly old: LinkOverview; readonly link: LinkOverview }) =>
     old.areEndsUp && link.areEndsUp;
-  add('linksLost', (pair) => lively(pair) && !isLost(pair.old) && isLost(pair.link));
-  add('linksBack', (pair) => lively(pair) && isLost(pair.old) && pair.link.state === 'works');
+  add('linksLost', (pair) => stayedUp(pair) && !isLost(pair.old) && isLost(pair.link));
+  add('linksBack', (pair) => stayedUp(pair) && isLost(pair.old) && pair.link.state === 'works');
   return events;
 }
 

@@ -155,7 +155,7 @@ async function queryMembers(
     const inForce = newestConfiguration(answers);
     if (leader !== undefined && inForce !== undefined) return { inForce, leader, answers };
     if (!isOver) return undefined;
-    if (leader !== undefined) throw ofEarlierVersion();
+    if (leader !== undefined) throw olderVersionError();
     const running = answers.filter(({ process }) => process.kind === 'running').length;
     const message = `no node leads, and only a leader changes the members: ${running} of ${answers.length} nodes running`;
     throw new OmnikvError('OMNIKV_NO_QUORUM', message, {
@@ -167,7 +167,7 @@ async function queryMembers(
   });
 }
 
-function ofEarlierVersion(): OmnikvError {
+function olderVersionError(): OmnikvError {
   const message = 'the nodes run an earlier version, which knows no change of members';
   return new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message, {
     suggestions: ['omnikv restart --rolling'],

@@ -93,6 +93,7 @@ export interface ClusterOverview {
   readonly decidedIdx: number;
   /** The members only. Joining and removed nodes do not affect the diagnosis. */
   readonly nodes: readonly NodeOverview[];
+  /** The joining and removed nodes. */
   readonly outsiders: readonly NonMemberOverview[];
   readonly snapshotSteps: readonly SnapshotStep[];
   readonly difference: Difference | undefined;
@@ -106,7 +107,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
   const facts = { views, quorum, links, decidedIdx };
   const nodes = views.map((view) => nodeOf(view, facts));
-  const outsiders = status.nodes.flatMap((view) => outsiderOf(view, decidedIdx));
+  const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, decidedIdx));
   const configurationId = status.configuration?.configurationId;
   const states = {
     difference,
@@ -123,7 +124,7 @@ export function snapshotStepOf(status: NodeStatus | undefined): SnapshotStep | u
   return isLoading === true ? { kind: 'loads', pid } : undefined;
 }
 
-function outsiderOf(view: NodeView, highestIdx: number): readonly NonMemberOverview[] {
+function nonMemberOf(view: NodeView, highestIdx: number): readonly NonMemberOverview[] {
   const { pid, state, standing, status } = view;
   if (standing === 'member') return [];
   const decidedIdx = status?.decidedIdx;

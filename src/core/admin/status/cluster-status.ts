@@ -90,7 +90,7 @@ export async function describeAnswers(
   const memberAnswers = answers.filter(({ pid }) => members.some((member) => member.pid === pid));
   const leader = hasEnoughNodes ? servingLeader(answers)?.pid : undefined;
   const { differing } = new DigestBook().note(memberAnswers.flatMap(({ status }) => status ?? []));
-  const isWell = isWhole(memberAnswers) && differing === undefined;
+  const isWell = areAllHealthy(memberAnswers) && differing === undefined;
   return {
     clusterId: cluster.clusterId,
     health: leader === undefined ? 'noQuorum' : isWell ? 'healthy' : 'degraded',
@@ -118,7 +118,7 @@ export function lacksRoom(status: NodeStatus | undefined): boolean {
   return status?.isDiskFull === true || status?.noRoomForBytes !== undefined;
 }
 
-function isWhole(answers: readonly NodeAnswer[]): boolean {
+function areAllHealthy(answers: readonly NodeAnswer[]): boolean {
   return answers.every(({ pid, status }) => {
     if (status === undefined || lacksRoom(status)) return false;
     const others = answers.filter((other) => other.pid !== pid);

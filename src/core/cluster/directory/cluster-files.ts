@@ -45,19 +45,19 @@ export function ensureDirectory(fileSystem: FileSystem, path: string): void {
     } catch (error) {
       if (!hasCode(error, 'EEXIST')) throw error;
       // The name exists: either another command has just created it, or it is a dangling link.
-      if (fileSystem.status(path) === undefined) throw lostLink(path);
+      if (fileSystem.status(path) === undefined) throw danglingLinkError(path);
     }
     syncNames(fileSystem, dirname(path));
   });
 }
 
 /** Throws for a dangling link, so that data on an unmounted disk is not mistaken for no data. */
-export function refuseLostLink(path: string): void {
+export function requireLinkTarget(path: string): void {
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  if (isLink && !existsSync(path)) throw lostLink(path);
+  if (isLink && !existsSync(path)) throw danglingLinkError(path);
 }
 
-function lostLink(path: string): OmnikvError {
+function danglingLinkError(path: string): OmnikvError {
   return new OmnikvError('OMNIKV_IO', `${path} is a link to a place that is not there`, {
     suggestions: ['Mount the disk that holds it, or remove the link; then try again.'],
   });

@@ -9,12 +9,12 @@
 import type { NodeConfig } from '../../config/node-config.js';
 import type { Cluster } from './find-cluster.js';
 
-interface Kept {
+interface CacheEntry {
   readonly stamp: string;
   readonly content: unknown;
 }
 
-const keptOf = new WeakMap<Cluster, Map<string, Kept>>();
+const caches = new WeakMap<Cluster, Map<string, CacheEntry>>();
 
 /**
  * Returns the cached result of `make`. `make` must read only `path`, and all callers must parse a
@@ -28,8 +28,8 @@ export function untilChanged<Content>(
   const status = cluster.fileSystem.status(path);
   if (status?.changedAt === undefined) return make();
   const stamp = `${status.identity} ${status.sizeBytes} ${status.changedAt}`;
-  const files = keptOf.get(cluster) ?? new Map<string, Kept>();
-  keptOf.set(cluster, files);
+  const files = caches.get(cluster) ?? new Map<string, CacheEntry>();
+  caches.set(cluster, files);
   const kept = files.get(path);
   if (kept?.stamp === stamp) return kept.content as Content;
   const content = make();

@@ -64,11 +64,11 @@ export function findCluster(options: FindClusterOptions): Cluster {
       suggestions: ['Put the files back, or: omnikv init --nodes 3 --force'],
     });
   }
-  return withNodesOfNow({ layout, clusterId, pids, environment, fileSystem });
+  return withCurrentPids({ layout, clusterId, pids, environment, fileSystem });
 }
 
 /** Makes `pids` read the directory on each access, because nodes can be added or removed. */
-function withNodesOfNow(cluster: Cluster): Cluster {
+function withCurrentPids(cluster: Cluster): Cluster {
   let { pids } = cluster;
   return {
     ...cluster,

@@ -14,7 +14,7 @@ import {
   hasCode,
   listIfThere,
   reading,
-  refuseLostLink,
+  requireLinkTarget,
   removeIfEmpty,
   removeIfThere,
   writing,
@@ -61,7 +61,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
 
 /** Throws `OMNIKV_IO`, naming the path, if part of the plan would fail. */
 export function checkRemoval(plan: RemovalPlan): void {
-  for (const directory of plan.directories) refuseLostLink(directory);
+  for (const directory of plan.directories) requireLinkTarget(directory);
   const isMounted = machine.newMountCheck();
   for (const path of plan.files) {
     const problem = reading(path, () => isMounted(realPathOf(path)))

@@ -63,7 +63,7 @@ export function removeSocketDirectory({
 /** Returns why `run/` cannot hold the sockets, or undefined if it can. */
 async function problemOfRunDirectory({ layout }: PlacedCluster): Promise<string | undefined> {
   const { runDirectory } = layout;
-  if (!takesSockets(runDirectory)) {
+  if (!isShortEnough(runDirectory)) {
     const { maxSocketPathBytes } = machine;
     return `sockets in ${runDirectory} would have names of more than ${maxSocketPathBytes} bytes`;
   }
@@ -99,11 +99,11 @@ function candidatesOf({ environment, layout }: PlacedCluster): readonly string[]
   const paths = bases
     .filter((base): base is string => base?.startsWith('/') === true)
     .map((base) => join(base, `omnikv-${hash}`))
-    .filter(takesSockets);
+    .filter(isShortEnough);
   return [...new Set(paths)];
 }
 
 /** Whether a socket path in this directory is short enough for any pid. */
-function takesSockets(directory: string): boolean {
+function isShortEnough(directory: string): boolean {
   return Buffer.byteLength(join(directory, socketName(MAX_PID))) <= machine.maxSocketPathBytes;
 }

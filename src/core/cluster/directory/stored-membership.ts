@@ -35,8 +35,8 @@ export async function membersByFiles(cluster: Cluster): Promise<Membership> {
       const found = await attempt();
       if (found === undefined) continue;
       const { readQuorumSize, writeQuorumSize, nodeCount } = found;
-      const isOfToday = nodeCount === pids.length;
-      return isOfToday ? { ...byDefault, readQuorumSize, writeQuorumSize } : byDefault;
+      const isCurrent = nodeCount === pids.length;
+      return isCurrent ? { ...byDefault, readQuorumSize, writeQuorumSize } : byDefault;
     } catch {
       continue;
     }

@@ -29,7 +29,9 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
     return stored.result?.pid === pid ? stored : { error: stored.error };
   });
   const isJoined = (at: number): boolean => written[at]?.result?.isJoining === true;
-  const ofFounder = written.find(({ result }, at) => result !== undefined && !isJoined(at))?.result;
+  const founderMembership = written.find(
+    ({ result }, at) => result !== undefined && !isJoined(at),
+  )?.result;
   // Only the founding nodes' files must agree. A node that joined later learns the members from the
   // log, and its file lists only the nodes that it contacts first (M12).
   const founders = attempts.flatMap(({ result }, at) =>
@@ -40,14 +42,14 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
     const path = layout.nodeConfigFile(pid);
     const { result: config, error } = attempts[at] ?? {};
     if (config === undefined) return { pid, path, error };
-    const other = usual(founders) ?? config;
+    const other = mostCommon(founders) ?? config;
     // After the first start, the log defines the members, and files may be added or removed.
-    const stray = ofFounder === undefined ? strayFile(foundingPids, config) : undefined;
-    const misfit = isJoined(at) ? undefined : (stray ?? disagreement(config, other));
-    const problem = misfit ?? tickDifference(config, other);
+    const stray = founderMembership === undefined ? strayFile(foundingPids, config) : undefined;
+    const mismatch = isJoined(at) ? undefined : (stray ?? disagreement(config, other));
+    const problem = mismatch ?? tickDifference(config, other);
     if (problem !== undefined) return { pid, path, error: refusal(pid, problem) };
     // A node that has not stored a membership yet must still match the other nodes' data (M12).
-    const stored = written[at]?.result ?? ofFounder;
+    const stored = written[at]?.result ?? founderMembership;
     const { membership } = config.omniPaxos;
     const holder = stored && { pid: stored.pid, membership, isJoining: true };
     return {
@@ -85,7 +87,7 @@ function attempt<Result>(action: () => Result): Attempt<Result> {
 }
 
 /** Returns the configuration that most files share, so that errors blame the odd one out. */
-function usual(configs: readonly NodeConfig[]): NodeConfig | undefined {
+function mostCommon(configs: readonly NodeConfig[]): NodeConfig | undefined {
   const texts = configs.map((config) =>
     JSON.stringify([config.omniPaxos.membership, config.tickMs]),
   );

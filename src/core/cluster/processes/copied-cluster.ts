@@ -35,7 +35,7 @@ export async function checkCopy(cluster: Cluster): Promise<void> {
     if (verdict === 'corrupt') throw inconsistent(cluster, problems[0]?.what ?? 'a log is damaged');
     states.set(pid, state);
   }
-  const problem = findMisfit(membersOnly(states), await readQuorumSizeOf(cluster, states));
+  const problem = findInconsistency(membersOnly(states), await readQuorumSizeOf(cluster, states));
   if (problem !== undefined) throw inconsistent(cluster, problem);
   for (const pid of copied) forgetRunFile(cluster, pid);
 }
@@ -59,7 +59,7 @@ async function readQuorumSizeOf(cluster: Cluster, states: States): Promise<numbe
 }
 
 /** Returns why these states cannot safely form one cluster, or undefined if they can. */
-export function findMisfit(
+export function findInconsistency(
   states: ReadonlyMap<number, StoredState>,
   readQuorumSize: number,
 ): string | undefined {

@@ -53,10 +53,10 @@ export function exitCauseOf(traces: ExitTraces): NodeFailure | undefined {
   }
   // Warnings are printed, too, so only a known exit status makes an arbitrary last line the cause.
   const hasExitStatus = how?.startsWith('exit status') === true;
-  const lastWords = find(ERROR_LINE) ?? (hasExitStatus ? printed.at(-1) : undefined);
-  if (lastWords === undefined && !hasExitStatus) return silentDeath(traces);
+  const lastError = find(ERROR_LINE) ?? (hasExitStatus ? printed.at(-1) : undefined);
+  if (lastError === undefined && !hasExitStatus) return silentDeath(traces);
   const crashed = how === undefined ? 'it crashed' : `it crashed (${how})`;
-  return exited(lastWords === undefined ? crashed : `${crashed}: ${quote(lastWords)}`, [
+  return exited(lastError === undefined ? crashed : `${crashed}: ${quote(lastError)}`, [
     `omnikv logs ${pid}`,
   ]);
 }

@@ -13,7 +13,7 @@ import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness } from './readiness.js';
 import {
-  refuseRunning,
+  requireNoneRunning,
   reportReadiness,
   type StartOptions,
   type StartReport,
@@ -37,7 +37,7 @@ export async function runInForeground(cluster: Cluster, options: ForegroundOptio
   const launched = await launchNodes(cluster, { ...options, purpose: 'start', channel: 'ipc' });
   const spawned = launched.filter((node) => node.kind === 'spawned').map((node) => node.pid);
   try {
-    refuseRunning(launched);
+    requireNoneRunning(launched);
     const ended = allEnded(cluster, launched, options);
     const isOver = await Promise.race([
       awaitUp(cluster, launched, options).then(() => signal.aborted),

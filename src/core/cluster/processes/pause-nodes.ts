@@ -18,7 +18,7 @@ import {
   waitUntilStopped,
   type LiveProcess,
 } from './node-process.js';
-import { refuseStale } from './stop-nodes.js';
+import { staleSignalError } from './stop-nodes.js';
 
 export interface PauseOptions {
   /** Node ids. The caller has already resolved selectors such as `leader`. */
@@ -37,7 +37,7 @@ export interface PauseReport {
 }
 
 /** SIGSTOP takes effect only once no thread of the process is inside a disk operation. */
-const STOP_PATIENCE_MS = 5_000;
+const STOP_TIMEOUT_MS = 5_000;
 
 /** Resolves when the processes are suspended. Throws `OMNIKV_NODE_DOWN`. */
 export async function pauseNodes(cluster: Cluster, options: PauseOptions): Promise<PauseReport> {
@@ -68,13 +68,13 @@ export async function pauseNodes(cluster: Cluster, options: PauseOptions): Promi
 async function findLive(cluster: Cluster, pid: number): Promise<LiveProcess> {
   const process = await inspectNode(cluster, pid);
   if (isLive(process)) return process;
-  if (process.kind === 'stale') throw refuseStale(pid, process.problem);
+  if (process.kind === 'stale') throw staleSignalError(pid, process.problem);
   throw isDown(pid, 'it does not run');
 }
 
 async function stop(pid: number, { identity, osPid }: LiveProcess): Promise<void> {
   await signalProcess(identity, 'SIGSTOP');
-  if (await waitUntilStopped(identity, STOP_PATIENCE_MS)) return;
+  if (await waitUntilStopped(identity, STOP_TIMEOUT_MS)) return;
   if (await waitUntilGone(identity, 0)) throw isDown(pid, 'it has just ended');
   throw new OmnikvError(
     'OMNIKV_IO',

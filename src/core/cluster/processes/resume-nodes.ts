@@ -9,7 +9,7 @@ import type { Cluster } from '../directory/find-cluster.js';
 import { tellNodes } from '../../admin/faults/link-faults.js';
 import { inspectNode, signalProcess, waitUntilContinued } from './node-process.js';
 import type { PauseOptions } from './pause-nodes.js';
-import { refuseStale } from './stop-nodes.js';
+import { staleSignalError } from './stop-nodes.js';
 import { manage } from './local-cluster.js';
 
 export interface ResumedNode {
@@ -21,28 +21,28 @@ export interface ResumeReport {
   readonly nodes: readonly ResumedNode[];
 }
 
-const CONTINUE_PATIENCE_MS = 1_000;
+const CONTINUE_TIMEOUT_MS = 1_000;
 
 export async function resumeNodes(cluster: Cluster, options: PauseOptions): Promise<ResumeReport> {
   const nodes: ResumedNode[] = [];
   for (const pid of options.pids) {
     const process = await inspectNode(cluster, pid);
-    if (process.kind === 'stale') throw refuseStale(pid, process.problem);
+    if (process.kind === 'stale') throw staleSignalError(pid, process.problem);
     if (process.kind !== 'paused') {
       nodes.push({ pid, outcome: process.kind === 'down' ? 'down' : 'notPaused' });
       continue;
     }
     await signalProcess(process.identity, 'SIGCONT');
-    await waitUntilContinued(process.identity, CONTINUE_PATIENCE_MS);
+    await waitUntilContinued(process.identity, CONTINUE_TIMEOUT_MS);
     options.onStep?.(`node ${pid} runs again (process ${process.osPid})`);
     nodes.push({ pid, outcome: 'resumed' });
   }
-  await tellOfLinks(cluster, nodes);
+  await reloadLinkFaults(cluster, nodes);
   return { nodes };
 }
 
 /** Makes the nodes reload the link faults, which may have changed while they were paused. */
-async function tellOfLinks(cluster: Cluster, nodes: readonly ResumedNode[]): Promise<void> {
+async function reloadLinkFaults(cluster: Cluster, nodes: readonly ResumedNode[]): Promise<void> {
   const { fileSystem, layout } = cluster;
   if (fileSystem.status(layout.linksFile) === undefined) return;
   const resumed = nodes.filter(({ outcome }) => outcome === 'resumed').map(({ pid }) => pid);

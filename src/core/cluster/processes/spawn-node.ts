@@ -47,7 +47,13 @@ const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
  * (eatmydata).
  */
 const INHERITED = new Set([
-  ...['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR', 'XDG_RUNTIME_DIR', 'LD_LIBRARY_PATH'],
+  'PATH',
+  'HOME',
+  'LANG',
+  'TZ',
+  'TMPDIR',
+  'XDG_RUNTIME_DIR',
+  'LD_LIBRARY_PATH',
 ]);
 
 export interface SpawnNodeOptions {

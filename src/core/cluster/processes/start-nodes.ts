@@ -86,7 +86,7 @@ function startedNodes(
 }
 
 /** Throws if a node was already running. A foreground run must spawn all of its nodes itself. */
-export function refuseRunning(launched: readonly LaunchedNode[]): void {
+export function requireNoneRunning(launched: readonly LaunchedNode[]): void {
   const running = launched.filter(
     (node) => node.kind === 'alreadyRunning' || node.kind === 'paused',
   );

@@ -53,7 +53,7 @@ interface Target {
 /** Extra time, so that a node that exits at the very end of its grace period is not killed. */
 const EXIT_MARGIN_MS = 250;
 /** How long to wait after SIGKILL. Only a hung disk keeps a process alive that long. */
-const KILL_PATIENCE_MS = 5_000;
+const KILL_TIMEOUT_MS = 5_000;
 
 /** Sends SIGTERM, and SIGKILL if a node is still alive after the grace period (S1). */
 export async function stopNodes(cluster: Cluster, options: StopOptions): Promise<StopReport> {
@@ -111,7 +111,7 @@ async function findTargets(cluster: Cluster, options: StopOptions): Promise<read
   for (const pid of options.pids) {
     const process = await inspectNode(cluster, pid);
     if (isLive(process)) targets.push({ pid, process });
-    else if (process.kind === 'stale') throw refuseStale(pid, process.problem);
+    else if (process.kind === 'stale') throw staleSignalError(pid, process.problem);
     else options.onStep?.(`node ${pid} was down already`);
   }
   return targets;
@@ -121,13 +121,13 @@ async function findTargets(cluster: Cluster, options: StopOptions): Promise<read
 export async function killProcesses(identities: readonly ProcessIdentity[]): Promise<void> {
   await Promise.all(identities.map((identity) => signalProcess(identity, 'SIGKILL')));
   for (const identity of identities) {
-    if (await waitUntilGone(identity, KILL_PATIENCE_MS)) continue;
+    if (await waitUntilGone(identity, KILL_TIMEOUT_MS)) continue;
     const message = `process ${identity.osPid} was killed and has not ended: it waits for a disk`;
     throw new OmnikvError('OMNIKV_IO', message, { suggestions: [HUNG_DISK_ADVICE] });
   }
 }
 
-export function refuseStale(pid: number, problem: string): OmnikvError {
+export function staleSignalError(pid: number, problem: string): OmnikvError {
   return new OmnikvError('OMNIKV_IDENTITY_MISMATCH', `node ${pid} is not signalled: ${problem}`, {
     suggestions: STALE_ADVICE,
   });

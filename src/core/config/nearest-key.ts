@@ -1,1 +1,0 @@
-export { nearest as nearestKey } from '../text.js';
