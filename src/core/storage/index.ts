@@ -1,6 +1,4 @@
-/**
- * The door of the storage room: logs in memory and on disk behind one contract.
- */
+/** The entry point of the storage module: an in-memory and an on-disk log with one interface. */
 
 export { MemoryStorage, type MemoryStorageOptions } from './memory-storage.js';
 export { PersistentStorage, type OpenedStorage } from './persistent-storage.js';

@@ -1,8 +1,9 @@
 /**
- * Reads a log without taking the guard, for `omnikv entries` and `omnikv verify --files`.
+ * Reads a log without taking the directory lock, for `omnikv entries` and `omnikv verify --files`.
  *
- * Read-only: it never repairs, removes or creates anything (D31), and judges by the same scan,
- * table and replay as recovery. While a node writes, the end of the log may look torn.
+ * Inspection never repairs, removes or creates anything (D31). It shares its scan, decision table
+ * and replay with recovery, so both reach the same result. While a node is writing, the end of the
+ * log may look torn.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -25,7 +26,7 @@ import type { SegmentName } from './format/segment-header.js';
 import { EMPTY_STATE } from './format/stored-state.js';
 import { missingSnapshot, withIo } from './format/storage-errors.js';
 
-/** Entries are encoded. */
+/** A storage operation whose entries are still encoded. */
 export type InspectedOperation = StorageOperation<Uint8Array>;
 
 export interface LogProblem {
@@ -60,15 +61,15 @@ export type InspectedItem =
       readonly state: StoredState;
     }
   | {
-      /** After the records of a segment: how it ends. */
+      /** Follows the records of a segment, and says how the segment ends. */
       readonly kind: 'end';
       readonly file: string;
       readonly offset: number;
       readonly verdict: 'clean' | 'tornTail';
-      /** Bytes of the torn tail. */
+      /** The size of the torn tail. */
       readonly tornBytes: number;
     }
-  /** Corrupt data: the last item. */
+  /** Reports corrupt data. No item follows it. */
   | ({ readonly kind: 'problem' } & LogProblem);
 
 export interface InspectionOptions {
@@ -78,8 +79,9 @@ export interface InspectionOptions {
 }
 
 /**
- * Item by item, one segment in memory. If a running node removes the segment that is next, it goes
- * on with the oldest one that is left. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT.
+ * Yields the contents of the log, holding one segment in memory at a time. If a running node trims
+ * the next segment, this continues with the oldest remaining one. Throws OMNIKV_DATA_MISSING or
+ * OMNIKV_UNSUPPORTED_FORMAT.
  */
 export function* inspectLog(options: InspectionOptions): Generator<InspectedItem, void> {
   const { fileSystem } = options;
@@ -116,7 +118,7 @@ export function* inspectLog(options: InspectionOptions): Generator<InspectedItem
   }
 }
 
-/** A running node may have named a later one meanwhile, and removed this one. */
+/** Accepts a newer snapshot too, because a running node may have replaced this one meanwhile. */
 function hasSnapshotFrom(fileSystem: FileSystem, path: string, snapshotIdx: number): boolean {
   if (snapshotIdx === 0) return true;
   const directory = snapshotPathOf(path);
@@ -124,7 +126,7 @@ function hasSnapshotFrom(fileSystem: FileSystem, path: string, snapshotIdx: numb
   return names.some((name) => (snapshotIdxOf(name) ?? 0) >= snapshotIdx);
 }
 
-/** `isTrimmed` says whether the log begins behind the file by now. */
+/** Returns undefined if the file is missing and `isTrimmed` confirms that the log was trimmed. */
 function readUnlessGone(
   fileSystem: FileSystem,
   file: string,
@@ -140,7 +142,7 @@ function readUnlessGone(
   });
 }
 
-/** Damage is a result of the inspection. Anything else is an error. */
+/** Converts an error about damaged data to a finding. Returns undefined for any other error. */
 export function problemOf(error: unknown, file: string): LogProblem | undefined {
   const codes: readonly string[] = ['OMNIKV_CORRUPT_DATA', 'OMNIKV_IDENTITY_MISMATCH'];
   if (!(error instanceof OmnikvError) || !codes.includes(error.code)) return undefined;
@@ -148,7 +150,7 @@ export function problemOf(error: unknown, file: string): LogProblem | undefined 
   return { file, offset: Number(offset ?? 0), what: error.message };
 }
 
-/** Its records, and how it ends. */
+/** Yields the segment, its records and its end, and returns that last item. */
 function* inspectSegment(
   walk: LogWalk,
   segment: SegmentBytes,
@@ -168,7 +170,7 @@ function* inspectSegment(
   } catch (error) {
     failure = error;
   }
-  // What was read before the damage is shown before it.
+  // Report the intact records before reporting the damage.
   yield* items;
   if (end === undefined || failure !== undefined) throw failure;
   const last = endItem(end, segment);
@@ -239,7 +241,7 @@ export interface LogVerification {
   readonly problems: readonly LogProblem[];
   readonly segmentCount: number;
   readonly recordCount: number;
-  /** Entries in the log, up to the first problem. */
+  /** The number of entries in the log, up to the first problem. */
   readonly entryCount: number;
   readonly lastLsn: number;
   /** Whether the last record is the Mark of a clean shutdown. */
@@ -247,7 +249,7 @@ export interface LogVerification {
   readonly state: StoredState;
 }
 
-/** The whole log in one verdict. A torn tail is what a crash leaves: recovery cuts it. */
+/** Verifies the whole log. A torn tail is normal after a crash, and recovery truncates it. */
 export function verifyLog(options: InspectionOptions): LogVerification {
   let verdict: LogVerification['verdict'] = 'clean';
   let segmentCount = 0;

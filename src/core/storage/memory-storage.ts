@@ -1,9 +1,5 @@
 /**
- * A storage that forgets everything with the process. Durable at submit.
- *
- * For tests, for the tutorial, and for programs that can lose their state. It must never be used
- * to bring a server back under its old pid after a crash: the server would forget what it promised
- * (P10). For that there is PersistentStorage.
+ * A storage that keeps everything in memory, and reports a batch as durable when it is submitted.
  */
 
 import type {
@@ -19,7 +15,7 @@ import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
 /** How entries are measured and copied. */
 export interface MemoryStorageOptions<T> {
-  /** The bytes of an entry, as your codec writes it. Without it they are estimated. */
+  /** Returns the encoded size of an entry in bytes. By default the size is estimated. */
   readonly sizeOf?: (entry: T) => number;
   /**
    * Returns a deep copy of an entry. The default copies plain objects, arrays, bytes, dates, maps, sets and instances
@@ -28,13 +24,13 @@ export interface MemoryStorageOptions<T> {
   readonly copyEntry?: (entry: T) => T;
 }
 
-/** What an entry counts in addition to its texts and bytes. */
+/** The estimated size of an entry in addition to its strings and bytes. */
 const ENTRY_OVERHEAD_BYTES = 64;
 const FIELD_OVERHEAD_BYTES = 8;
 
 /**
- * Roughly the encoded size of an entry, so that the limits of the log and of messages hold here too
- * (R2).
+ * Estimates the encoded size of an entry, so that the size limits of the log and of messages also
+ * apply to this storage (R2).
  */
 function defaultSizeOf(entry: unknown): number {
   if (entry instanceof Uint8Array) return entry.byteLength;
@@ -62,20 +58,22 @@ function contentBytes(value: unknown, outer?: Set<unknown>): number {
 }
 
 /**
- * A log in memory, for tests and for programs that can lose it. A server that was restarted on an empty one
- * must not come back under its pid: it has forgotten what it promised.
+ * A log in memory, for tests and for programs that can afford to lose it.
+ *
+ * A server that crashed must not rejoin under its old pid with an empty storage, because it has
+ * forgotten its promises (P10). Use `PersistentStorage` for servers that restart.
  */
 export class MemoryStorage<T> implements Storage<T> {
-  /** There is no disk that could fail. */
+  /** Always undefined, because there is no disk that could fail. */
   readonly failure: Error | undefined = undefined;
   readonly #sizeOf: (entry: T) => number;
   readonly #copyEntry: (entry: T) => T;
-  /** From `compactedIdx` on. */
+  /** The entries from `compactedIdx` on. */
   #entries: T[] = [];
   #state: StoredState = EMPTY_STATE;
   #position = 0;
 
-  /** Empty. */
+  /** Creates an empty log. */
   constructor(options: MemoryStorageOptions<T> = {}) {
     this.#sizeOf = options.sizeOf ?? defaultSizeOf;
     this.#copyEntry = options.copyEntry ?? copyValue;
@@ -138,7 +136,7 @@ export class MemoryStorage<T> implements Storage<T> {
 
   startFlush(done: (outcome: FlushOutcome) => void): void {
     const position = this.#position;
-    // Calls back later and in order, as the contract says.
+    // The Storage interface requires callbacks to be asynchronous and in order.
     void Promise.resolve().then(() => {
       done({ kind: 'durable', position });
     });
@@ -160,7 +158,7 @@ interface EntryRange {
   readonly acceptedIdx: number;
 }
 
-/** Throws a RangeError outside [compactedIdx, acceptedIdx]. */
+/** Throws a RangeError unless the range is within [compactedIdx, acceptedIdx]. */
 export function checkRange({ fromIdx, toIdx, compactedIdx, acceptedIdx }: EntryRange): void {
   const isInside = fromIdx >= compactedIdx && fromIdx <= toIdx && toIdx <= acceptedIdx;
   if (isInside && Number.isInteger(fromIdx) && Number.isInteger(toIdx)) return;

@@ -1,8 +1,9 @@
 /**
- * From a path to a log that may be written: guard, identity, recovery, in that order (D31).
+ * Opens a data directory for writing: takes its lock (the guard), checks its identity, and recovers
+ * the log. The lock comes first, so that a running node's files are never touched (D31).
  *
- * If anything fails, the guard is released, and nothing else has changed. A directory is never made
- * here unless the caller asked for a new one.
+ * If a step fails, the lock is released, and data that was rejected stays unchanged. Only
+ * `createData` creates a directory.
  */
 
 import type { StoredState } from '../omnipaxos/model/storage-port.js';
@@ -34,7 +35,7 @@ import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.js
 export interface OpenedData {
   readonly path: string;
   readonly identity: DirectoryIdentity;
-  /** IDENTITY says so already: writes need not wait for that later. */
+  /** Whether IDENTITY already has the snapshot flag, so that no later write must wait to set it. */
   readonly areSnapshotsRequired: boolean;
   readonly logOptions: LogOptions;
   readonly logFiles: LogFiles;
@@ -57,11 +58,11 @@ export async function openData<T>(options: PersistentStorageOptions<T>): Promise
 
 export interface HeldDirectory {
   readonly guard: HeldGuard;
-  /** What the guard was taken for. */
+  /** The file-system identity of the directory when it was locked. */
   readonly directoryIdentity: string;
 }
 
-/** The same for a directory whose guard is already held. The holder releases it. */
+/** Like `openData`, for a directory that the caller has locked. The caller releases the lock. */
 export function openHeldData<T>(
   options: PersistentStorageOptions<T>,
   { guard, directoryIdentity }: HeldDirectory,
@@ -69,7 +70,7 @@ export function openHeldData<T>(
   const { fileSystem, scheduler, logger, directFiles } = options.ports;
   const path = pathOf(options);
   const logOptions = resolveLogOptions(options.logOptions);
-  // The directory may have been replaced while the guard was being taken.
+  // The directory may have been replaced while the lock was being acquired.
   if (checkDirectory(fileSystem, path).identity !== directoryIdentity) {
     throw dataMissing(path, 'the directory was replaced while it was being opened');
   }
@@ -82,7 +83,7 @@ export function openHeldData<T>(
     const named = fileOf(state);
     const find = (): unknown => withIo(named, 'looking at', () => fileSystem.status(named));
     if (state.snapshotIdx > 0 && find() === undefined) throw missingSnapshot(named);
-    // The process that made the directory may have died before its name was durable (D3).
+    // The process that created the directory may have crashed before its name was durable (D3).
     withIo(path, 'syncing the name of', () => syncNameOf(fileSystem, path));
     areSnapshotsRequired = doesRequireSnapshots(fileSystem, path, identity);
     const found = withIo(path, 'cleaning', () => cleanDirectory(fileSystem, path));
@@ -90,7 +91,9 @@ export function openHeldData<T>(
     ({ snapshots } = found);
     writeLockText(fileSystem, path, options.lockText ?? 'in use\n');
   };
-  // Not before: after a kill only the page cache may name this one, and the disk the one before (D34).
+  // Remove other snapshots only once the recovered log is durable. After a kill, the record that
+  // refers to the newest snapshot may be only in the page cache, while the log on disk still needs
+  // the previous snapshot (D34).
   const secured = (state: StoredState): void => {
     for (const file of snapshots) {
       if (file !== fileOf(state)) withIo(file, 'removing', () => fileSystem.remove(file));
@@ -111,7 +114,7 @@ export function openHeldData<T>(
   return { path, identity, areSnapshotsRequired, logOptions, logFiles, log, guard };
 }
 
-/** Creates the directory and opens it. Only one process can create a path. */
+/** Creates the directory and opens it. A lock keeps two processes from creating the same path. */
 export async function createData<T>(options: PersistentStorageOptions<T>): Promise<OpenedData> {
   const { fileSystem, guard: guards, random } = options.ports;
   const path = pathOf(options);

@@ -1,9 +1,9 @@
 /**
- * Snapshots of owners who keep their state as one piece of bytes: a file is these bytes, and a trailer.
+ * Snapshots that a library user saves as one byte array. The file is that array and a trailer:
  *
- *     bytes | `OMNIKVOS` | version u32 | checksum of all before u32
+ *     bytes | `OMNIKVOS` | version u32 | CRC-32 of all preceding bytes u32
  *
- * The server's own come in chunks, while it serves (wire/snapshot-codec.ts).
+ * The server uses a chunked format instead, so that it can keep serving (wire/snapshot-codec.ts).
  */
 
 import { OmnikvError } from '../errors.js';
@@ -17,10 +17,10 @@ import { corruptData, unsupportedFormat } from './format/storage-errors.js';
 const MAGIC = Uint8Array.from('OMNIKVOS', (letter) => letter.charCodeAt(0));
 const VERSION = 1;
 const TRAILER_BYTES = 16;
-/** What is written at a time, and read back in memory of its own. */
+/** The size of one write, which also bounds the buffer for reading the file back. */
 const PART_BYTES = 1024 * 1024;
 
-/** What `saveSnapshot` was given, and what it said of it. */
+/** The bytes that were passed to `saveSnapshot`, and the description that it returned. */
 export interface SavedSnapshot {
   readonly info: SnapshotInfo;
   readonly bytes: Uint8Array;

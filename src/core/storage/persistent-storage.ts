@@ -1,9 +1,9 @@
 /**
- * The log on disk: append-only segments under a data path that one process holds.
+ * The on-disk log: append-only segments in a data directory that one process has locked.
  *
- * `submit` changes what reads see, and never waits. A flush writes everything submitted so far as
- * one contiguous write that ends on the disk (group commit). The first error of the disk ends the
- * instance: after `#fail` nothing is ever written again (D17).
+ * `submit` makes a batch visible to reads without waiting for a flush. A flush writes everything
+ * submitted so far as one contiguous, durable write (group commit). The first disk error is final:
+ * after `#fail` nothing is written again, because the state of the file is then unknown (D17).
  */
 
 import { assert } from '../assert.js';
@@ -55,7 +55,7 @@ import type { SnapshotStore } from './snapshot/snapshot-store.js';
 import { ioError } from './format/storage-errors.js';
 import { applyBatch, isUsedState } from './format/stored-state.js';
 
-/** A log, and whether there was one before. */
+/** A storage, and whether it was newly created or already existed. */
 export interface OpenedStorage<T> {
   readonly storage: PersistentStorage<T>;
   readonly origin: 'created' | 'opened';
@@ -75,7 +75,10 @@ export class PersistentStorage<T> implements Storage<T> {
   readonly #membership: MembershipFile;
   readonly #snapshots: SnapshotKeeper;
   readonly #ownSnapshots: OwnSnapshots;
-  /** Its owner saves snapshots here, and reads them whole: what one covers may go as soon as the log names it. */
+  /**
+   * True once the user has called `saveSnapshot`. Such snapshots are read in one piece, so older
+   * files can be removed as soon as the log refers to a new snapshot.
+   */
   #isTrimmedAtOnce = false;
   readonly #logger: PersistentStorageOptions<T>['ports']['logger'];
   #state: StoredState;
@@ -93,7 +96,7 @@ export class PersistentStorage<T> implements Storage<T> {
     return new PersistentStorage(options, await openData(options));
   }
 
-  /** The same without waiting, for an owner that holds the guard of the directory already. */
+  /** Like `open`, but synchronous, for a caller that already holds the directory lock. */
   static openHeld<T>(
     options: PersistentStorageOptions<T>,
     held: HeldDirectory,
@@ -101,7 +104,7 @@ export class PersistentStorage<T> implements Storage<T> {
     return new PersistentStorage(options, openHeldData(options, held));
   }
 
-  /** Creates a log only if there is nothing at the path, and says which it did. */
+  /** Opens the log, or creates one if the path is missing or an empty directory. */
   static async openOrCreate<T>(options: PersistentStorageOptions<T>): Promise<OpenedStorage<T>> {
     const path = withoutTrailingSlash(options.path);
     if (isDataAbsent(options.ports.fileSystem, path)) {
@@ -162,7 +165,8 @@ export class PersistentStorage<T> implements Storage<T> {
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
-      // Sealed segments are synced in any case (D16). By a handle of its own: this one may be sealed meanwhile.
+      // Only the current segment needs this, as sealed ones are always synced (D16). The sync uses
+      // its own handle, because the writer may seal and close the segment meanwhile.
       syncLog: sync === 'never' ? syncing(fileSystem, () => this.#writer.path) : undefined,
       covered: () => this.#covered(),
     });
@@ -170,13 +174,13 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#preparer.start();
   }
 
-  /** Bytes of a torn write that opening cut off and kept as a `.torn` copy. */
+  /** The number of bytes of a torn write that recovery truncated and saved in a `.torn` file. */
   get tornBytes(): number {
     return this.#data.log.tornBytes;
   }
 
   /**
-   * Makes and reads snapshots, and removes what they cover.
+   * Writes and reads snapshots, and removes the files that they replace.
    *
    * @internal
    */
@@ -185,12 +189,13 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   /**
-   * Keeps your snapshot of all entries below `snapshotIdx` beside the log, and reads it back. Give `OmniPaxos.compact`
-   * what it resolves to: then the entries go that it stands for, and their space on the disk. The bytes are copied
-   * during the call.
+   * Saves your snapshot of all entries below `snapshotIdx` next to the log, and verifies it by
+   * reading it back. Pass the result to `OmniPaxos.compact` to remove those entries and free their
+   * disk space. The bytes are copied during the call.
    *
-   * Rejects with OMNIKV_INVALID_INPUT while another one is saved, or if the log names one of as many entries; with
-   * OMNIKV_DISK_FULL, and then the log goes on without it.
+   * Rejects with OMNIKV_INVALID_INPUT if another save is in progress, or if `snapshotIdx` is not
+   * above that of the current snapshot. Rejects with OMNIKV_DISK_FULL if the snapshot does not fit;
+   * the log then remains usable.
    */
   async saveSnapshot(snapshotIdx: LogIndex, bytes: Uint8Array): Promise<SnapshotInfo> {
     this.#refuseWhenClosed();
@@ -204,8 +209,9 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   /**
-   * The snapshot that the log names, after a start or for another server; undefined: it names none. Rejects with
-   * OMNIKV_CORRUPT_DATA if the disk does not give it back.
+   * Reads the snapshot that the log refers to, to restore your state after a restart or to send it
+   * to another server. Resolves to undefined if there is none. Rejects with OMNIKV_CORRUPT_DATA if
+   * the file is missing or damaged.
    */
   async loadSnapshot(): Promise<SavedSnapshot | undefined> {
     this.#refuseWhenClosed();
@@ -238,7 +244,7 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   holdToMembership(pid: number, membership: Membership, isJoining = false): void {
-    // Once it has met a stop sign, the log says what the server is.
+    // After a stop sign the log defines the membership, so `isJoining` no longer has to match.
     const hasJoined = this.#state.configuration !== undefined;
     const holder = { pid, membership: copyValue(membership), isJoining: isJoining || hasJoined };
     this.#membership.hold(holder, { isUsed: this.isUsed });
@@ -254,7 +260,7 @@ export class PersistentStorage<T> implements Storage<T> {
     try {
       return this.#log.read(fromIdx, toIdx, maxBytes);
     } catch (error) {
-      // Damaged data, or a disk that cannot be read: the node must not go on with either.
+      // The data is damaged or the disk is unreadable. In both cases the node must stop.
       this.#fail(error);
       throw error;
     }
@@ -315,13 +321,13 @@ export class PersistentStorage<T> implements Storage<T> {
     return this.#reserve.space;
   }
 
-  /** False if the disk is nearly full. Asks the disk now and then. */
+  /** False if the disk is nearly full. The free space is cached for up to a second. */
   hasDiskReserve(): boolean {
     return this.diskRoom() === 'enough';
   }
 
   /**
-   * For what the disk has room.
+   * Returns which writes the free disk space allows: all, only deletes, or none.
    *
    * @internal
    */
@@ -331,7 +337,7 @@ export class PersistentStorage<T> implements Storage<T> {
     });
   }
 
-  /** Makes everything durable and gives the directory back. Rejects if the disk has failed. */
+  /** Makes everything durable and releases the directory lock. Rejects if the disk has failed. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -370,7 +376,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#snapshots.proven(this.#queue.provenPosition);
   }
 
-  /** Every error of the disk comes here, and no caller may go on after it (D17). */
+  /** Handles every disk error: stops all writes for good, and fails all waiting flushes (D17). */
   #fail(cause: unknown): void {
     if (this.#failure !== undefined) return;
     const error = ioError(this.#data.path, 'writing', cause);
@@ -382,7 +388,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#queue.fail(error);
   }
 
-  /** Membership must be on the disk before the first promise (M12). */
+  /** The membership must be durable before the first promise, which relies on its quorums (M12). */
   #writeMembership(): void {
     try {
       this.#membership.write();
@@ -400,11 +406,14 @@ export class PersistentStorage<T> implements Storage<T> {
     return new OmnikvError('OMNIKV_SHUTTING_DOWN', `${this.#data.path} is closed`);
   }
 
-  /** What is visible now decides; all of it must be durable, and proven, before anything goes. */
+  /**
+   * Returns what the current state allows to be removed. That state may not be durable yet, so the
+   * trimmer first waits until a later record confirms that `position` was synced (D33).
+   */
   #covered(): Trim {
     const { snapshotIdx, compactedIdx, acceptedIdx } = this.#state;
     const seq = compactedIdx < acceptedIdx ? this.#log.segmentOf(compactedIdx) : undefined;
-    // The current segment begins with the whole state (D7), so it stays even if it has no entry.
+    // Keep the current segment even if it has no entries: its State record is still needed (D7).
     const firstSeq = Math.min(seq ?? Infinity, this.#writer.seq);
     return { position: this.#position, firstSeq, snapshotIdx };
   }
@@ -425,7 +434,8 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   /**
-   * Makes the entries visible to reads. Each append is told its place when its record is written.
+   * Makes the entries visible to reads. Returns a callback for each append, which records its
+   * location when it is written.
    */
   #appendAll(operations: readonly EncodedOperation[]): (Placed | undefined)[] {
     const placed: (Placed | undefined)[] = [];
@@ -469,7 +479,7 @@ function syncing(fileSystem: FileSystem, path: () => string): DiskCall {
   };
 }
 
-/** For the record's header: the lowest index that the batch touches. */
+/** Returns the lowest index that the batch touches, for the record's header. */
 function lowestIndex(operations: readonly EncodedOperation[], acceptedIdx: number): number {
   let lowest = acceptedIdx;
   for (const operation of operations) {

@@ -1,9 +1,9 @@
 /**
  * Creates a data directory, and checks that an existing one may be used.
  *
- * A directory is made whole or not at all (D3): built as `<path>.tmp`, synced, renamed. One that
- * lacks its identity or its log is refused, never initialised: a server that forgot what it
- * promised is worse than one that is down (P10).
+ * Creation is atomic: the directory is built as `<path>.tmp`, synced and renamed (D3). A directory
+ * without its identity or its log is rejected and never initialised again, because a server that
+ * has forgotten its promises can lose acknowledged writes, while one that is down cannot (P10).
  */
 
 import { hexOf } from '../../bytes.js';
@@ -57,17 +57,17 @@ export function snapshotPathOf(path: string): string {
   return `${path}/${SNAPSHOT_DIRECTORY}`;
 }
 
-/** Where the snapshot of all entries below `snapshotIdx` lies, in the data directory `path`. */
+/** The path of the snapshot of all entries below `snapshotIdx`, in the data directory `path`. */
 export function snapshotFile(path: string, snapshotIdx: number): string {
   return `${snapshotPathOf(path)}/${snapshotFileName(snapshotIdx)}`;
 }
 
-/** The snapshot of all entries below `snapshotIdx`. */
+/** The file name of the snapshot of all entries below `snapshotIdx`. */
 export function snapshotFileName(snapshotIdx: number): string {
   return `${hex16(snapshotIdx)}.snap`;
 }
 
-/** Undefined if it is no snapshot, or not a whole one. */
+/** The index in a snapshot's file name. Undefined for other files and unfinished snapshots. */
 export function snapshotIdxOf(name: string): number | undefined {
   const digits = /^([0-9a-f]{16})\.snap$/.exec(name)?.[1];
   return digits === undefined ? undefined : Number.parseInt(digits, 16);
@@ -77,15 +77,15 @@ export interface CreateDataDirectoryOptions {
   readonly fileSystem: FileSystem;
   readonly random: Random;
   readonly path: string;
-  /** Without one, the cluster id is random and the pid is 0, which no server has. */
+  /** By default the cluster id is random and the pid is 0, which no server uses. */
   readonly identity?: StorageIdentity | undefined;
-  /** The content of `members.json`, where a server does not write it at its first start. */
+  /** The content of `members.json`. By default the server writes that file at its first start. */
   readonly membership?: Uint8Array;
 }
 
 /**
- * Builds it as `<path>.tmp`, then renames it (D3). Does not open it. Throws OMNIKV_STORAGE_EXISTS
- * if anything but an empty directory is at the path.
+ * Builds the directory as `<path>.tmp` and renames it, so that a crash leaves no partial one (D3).
+ * Does not open it. Throws OMNIKV_STORAGE_EXISTS if anything but an empty directory is at the path.
  */
 export function createDataDirectory(options: CreateDataDirectoryOptions): DirectoryIdentity {
   const { fileSystem, random } = options;
@@ -125,7 +125,10 @@ function drawIdentity(given: StorageIdentity | undefined, random: Random): Direc
   return { clusterId: normalizeClusterId(given.clusterId), pid: given.pid, dirId };
 }
 
-/** Without any segment a log counts as lost, so a new one gets its first: header and State (D7). */
+/**
+ * Encodes a segment header and an empty State record (D7). A new log needs this first segment,
+ * because a log without segments is treated as lost.
+ */
 function encodeFirstSegment(identity: DirectoryIdentity): Uint8Array {
   const draft = stateDraft(EMPTY_STATE);
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES + recordBytes(draft));
@@ -159,7 +162,10 @@ function namesIn(fileSystem: FileSystem, path: string): readonly string[] {
   return withIo(path, 'listing', () => fileSystem.list(path));
 }
 
-/** The directory at `path`. Throws OMNIKV_DATA_MISSING or OMNIKV_INSECURE_PERMISSIONS. */
+/**
+ * Checks that `path` is a directory that only its owner can write, and returns its status. Throws
+ * OMNIKV_DATA_MISSING or OMNIKV_INSECURE_PERMISSIONS.
+ */
 export function checkDirectory(fileSystem: FileSystem, path: string): FileStatus {
   const status = withIo(path, 'looking at', () => fileSystem.status(path));
   if (status?.kind !== 'directory') throw dataMissing(path, 'there is no data directory');
@@ -176,11 +182,11 @@ export function checkDirectory(fileSystem: FileSystem, path: string): FileStatus
 export interface ReadIdentityOptions {
   readonly fileSystem: FileSystem;
   readonly path: string;
-  /** Whose data it must be (D2). */
+  /** The cluster and node that the data must belong to (D2). */
   readonly expected?: StorageIdentity | undefined;
 }
 
-/** Reads and checks IDENTITY, nothing else. Never repairs. */
+/** Reads and validates the IDENTITY file. Changes nothing. */
 export function readIdentity({
   fileSystem,
   path,
@@ -191,7 +197,7 @@ export function readIdentity({
   if (status === undefined) {
     const parent = withIo(path, 'looking at', () => fileSystem.status(path));
     const names = parent?.kind === 'directory' ? namesIn(fileSystem, path) : [];
-    // The guard of this process may be there already.
+    // The directory may already contain the socket file of this process's directory lock.
     const isEmpty = names.every((name) => GUARD_FILE.test(name));
     const found = isEmpty ? 'is empty or gone' : 'has no IDENTITY file';
     throw dataMissing(path, `the data directory ${found}`);
@@ -205,8 +211,9 @@ export function readIdentity({
 }
 
 /**
- * Whether IDENTITY says that a program must know snapshots (D4). If it does, this makes sure that the disk has it: the
- * process that wrote it may have died too soon.
+ * Whether IDENTITY has the flag that makes versions without snapshot support reject the data (D4).
+ * If so, this also syncs the directory, because the process that set the flag may have crashed
+ * before its rename was durable.
  */
 export function doesRequireSnapshots(
   fileSystem: FileSystem,
@@ -220,7 +227,7 @@ export function doesRequireSnapshots(
   return true;
 }
 
-/** Says so in a directory that an earlier program made. Durable when it returns. */
+/** Durably sets the snapshot flag in an IDENTITY file that an older version wrote. */
 export function requireSnapshots(
   fileSystem: FileSystem,
   path: string,
@@ -230,13 +237,16 @@ export function requireSnapshots(
 }
 
 export interface FoundFiles {
-  /** Whole snapshots, whether the log names them or not. */
+  /** The paths of all finished snapshots, whether or not the log refers to them. */
   readonly snapshots: readonly string[];
-  /** Not ours. */
+  /** The paths of files that omnikv did not create. */
   readonly unknown: readonly string[];
 }
 
-/** Removes leftovers, and leaves unknown files alone (D5). Only under the guard (D31). */
+/**
+ * Removes leftover `.tmp` files and leaves unknown files alone (D5). The caller must hold the
+ * directory lock, or the files could belong to a running node (D31).
+ */
 export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles {
   const snapshots: string[] = [];
   const unknown: string[] = [];
@@ -256,13 +266,13 @@ export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles
 }
 
 export interface DataContents {
-  /** Only what nodes write, and nothing that somebody else has put there. */
+  /** The files that omnikv wrote. Files that a user added are not listed. */
   readonly files: readonly string[];
-  /** Directories, each after its contents. */
+  /** The directories, children before their parent. */
   readonly directories: readonly string[];
 }
 
-/** What to remove when a data directory is removed on purpose. */
+/** Lists what to remove in order to delete a data directory. */
 export function listDataDirectory(fileSystem: FileSystem, path: string): DataContents {
   const directories = directoriesIn(fileSystem, path);
   const files = directories.flatMap((directory) => {
@@ -288,7 +298,7 @@ function isKnownName(name: string, isInRoot: boolean): boolean {
   return KNOWN_NAMES.has(name) || GUARD_FILE.test(name);
 }
 
-/** Only people read it, so it need not survive a crash (D30). */
+/** Writes the LOCK file. Only people read it, so it is not synced (D30). */
 export function writeLockText(fileSystem: FileSystem, path: string, text: string): void {
   const file = `${path}/${LOCK_FILE}`;
   withIo(file, 'writing', () => {
@@ -309,7 +319,10 @@ export function writeNewFile(fileSystem: FileSystem, path: string, bytes: Uint8A
   }
 }
 
-/** After a crash the file holds the old bytes or the new ones. The new ones when this returns. */
+/**
+ * Replaces a file atomically: after a crash it holds either the old bytes or the new ones. The new
+ * bytes are durable when this function returns.
+ */
 export function replaceFile(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
   const temporary = `${path}.tmp`;
   withIo(path, 'writing', () => {
@@ -335,7 +348,7 @@ export function parentOf(path: string): string {
 function makeMissingDirectories(fileSystem: FileSystem, path: string): void {
   const parent = parentOf(path);
   if (fileSystem.status(path) !== undefined) {
-    // An earlier creation may have died before it synced this one.
+    // An earlier attempt may have created this directory and crashed before syncing its parent.
     syncNameOf(fileSystem, path);
     return;
   }
@@ -345,8 +358,8 @@ function makeMissingDirectories(fileSystem: FileSystem, path: string): void {
 }
 
 /**
- * Makes the name of an existing directory durable. If this process may not list the parent, it
- * cannot have made anything there, so there is nothing to sync.
+ * Makes the name of an existing directory durable by syncing its parent. EACCES is ignored: a
+ * process that may not read the parent did not create the directory, so it has nothing to sync.
  */
 export function syncNameOf(fileSystem: FileSystem, path: string): void {
   try {
@@ -356,7 +369,7 @@ export function syncNameOf(fileSystem: FileSystem, path: string): void {
   }
 }
 
-/** Removes what a crash during creation left behind. Anything else under that name is not ours. */
+/** Removes what a crash during creation left behind. Throws if it finds any other file there. */
 function removeUnfinished(fileSystem: FileSystem, temporary: string): void {
   if (fileSystem.status(temporary) === undefined) return;
   const expected: readonly [directory: string, names: RegExp][] = [
@@ -375,7 +388,7 @@ function removeUnfinished(fileSystem: FileSystem, temporary: string): void {
       `${directory}/${foreign} is in the way: no storage was being made there`,
     );
   }
-  // The directories within the last one are gone when its turn comes.
+  // The subdirectories come first, so they are gone when their parent is listed.
   for (const { directory } of contents) {
     for (const name of fileSystem.list(directory)) fileSystem.remove(`${directory}/${name}`);
     fileSystem.remove(directory);

@@ -1,16 +1,19 @@
 /**
- * Whether the disk still has its reserve of free space (D19). Asks the disk now and then.
+ * Tracks whether the disk still has its reserve of free space, by querying it periodically (D19).
  *
- * The server rejects new writes below the reserve and keeps serving reads. Deletes may use nearly all
- * of the reserve, because they can free space. If the query fails, the last result stays in force: the
- * failure says nothing about free space, and a broken disk is reported by the next write.
+ * Below the reserve the server rejects new writes and keeps serving reads. Deletes may use nearly
+ * all of the reserve, because they can free space. If the query fails, the last result stays in
+ * force: the failure says nothing about free space, and the next write reports a broken disk.
  */
 
 import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../limits.js';
 import type { FileSystem, Logger, Scheduler, Timer } from '../../platform/ports/index.js';
 
 const REFRESH_MS = 1_000;
-/** While less than this is free above the reserve: a second of writes could pass over the part for deletes. */
+/**
+ * Within this distance of the reserve, the disk is queried more often. Otherwise one second of
+ * writes could also use up the space that is kept for deletes.
+ */
 const NEAR_BYTES = 128 * 1024 * 1024;
 const NEAR_REFRESH_MS = 100;
 
@@ -21,7 +24,7 @@ export interface DiskReserveOptions {
   readonly scheduler: Scheduler;
   readonly logger: Logger | undefined;
   readonly path: string;
-  /** Of the log. */
+  /** The size of a log segment. */
   readonly segmentBytes: number;
 }
 
@@ -37,12 +40,18 @@ export class DiskReserve {
     this.#options = options;
   }
 
-  /** The next snapshot must find room, as only a snapshot frees log (D35). */
+  /**
+   * Adds the size of the next snapshot to the reserve. That snapshot must always fit, because the
+   * log cannot be trimmed without it (D35).
+   */
   makeRoomForSnapshot(sizeBytes: number): void {
     this.#snapshotBytes = sizeBytes;
   }
 
-  /** Calls `refreshed` if the disk was asked again and has room. */
+  /**
+   * Returns which writes the free space allows. Calls `refreshed` if this call queried the disk and
+   * found space for at least deletes.
+   */
   room(refreshed: () => void): DiskRoom {
     if (this.#timer !== undefined || this.#isClosed) return this.#room;
     this.#room = this.#ask();
@@ -54,15 +63,15 @@ export class DiskReserve {
     return this.#room;
   }
 
-  /** As last seen; undefined if the disk has not answered. */
+  /** The result of the last successful query, or undefined if there was none. */
   get space(): { readonly freeBytes: number; readonly reserveBytes: number } | undefined {
     const freeBytes = this.#freeBytes;
     return freeBytes === undefined ? undefined : { freeBytes, reserveBytes: this.#reserveBytes };
   }
 
-  /** And for the log beside it, as last seen. */
+  /** Whether `sizeBytes` plus the space kept for the log were free at the last query. */
   hasRoomFor(sizeBytes: number): boolean {
-    // Nobody has looked yet.
+    // No query has succeeded yet.
     if (this.#freeBytes === undefined) this.room(() => undefined);
     const logBytes = LOG_RESERVE_SEGMENTS * this.#options.segmentBytes;
     return (this.#freeBytes ?? Infinity) >= sizeBytes + logBytes;

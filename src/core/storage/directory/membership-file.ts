@@ -1,10 +1,10 @@
 /**
- * `members.json` in the data directory: which server wrote the data, and under which membership (M12).
+ * `members.json` records which server wrote the data, and under which membership (M12).
  *
- * Membership is never changed by editing a configuration: two servers with two ideas of it could form
- * two quorums that do not meet. The file is on the disk before the first promise, so a directory
- * without one holds nothing, or data of a version that did not write it here. It says what a server
- * began with, and is never changed: the log tells what has become of that.
+ * Editing a configuration must never change the membership: servers that disagree about it could
+ * form two disjoint quorums. The file is durable before the first promise, so a directory without
+ * it is either unused or comes from an older version. The file holds the initial membership only;
+ * later changes are recorded in the log.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -28,10 +28,13 @@ export interface StoredMembership {
   readonly pid: number;
   readonly configurationId: number;
   readonly peers: readonly number[];
-  /** Absent in files of versions that did not remember them. */
+  /** The quorum sizes are absent in files that older versions wrote. */
   readonly readQuorumSize?: number;
   readonly writeQuorumSize?: number;
-  /** The server joined a running cluster: `peers` are those whom it asks first, and it began as no member (M7). */
+  /**
+   * True if the server joined a running cluster. It then began as a learner, and `peers` are the
+   * servers that it contacts first (M7).
+   */
   readonly isJoining?: boolean;
 }
 
@@ -42,7 +45,7 @@ export interface Holder {
   readonly isJoining: boolean;
 }
 
-/** Holds one data directory to its first membership. */
+/** Checks that a data directory is always used with its initial membership. */
 export class MembershipFile {
   readonly #fileSystem: FileSystem;
   readonly #dataPath: string;
@@ -54,8 +57,9 @@ export class MembershipFile {
   }
 
   /**
-   * Throws `OMNIKV_CONFIG_CHANGED` if used data was written by another server or under another
-   * membership. Data in which nothing is promised yet binds nobody: a first mistake can be corrected.
+   * Throws `OMNIKV_CONFIG_CHANGED` if the data was written by another server or under another
+   * membership. Unused data, which holds no promise yet, accepts any membership unless it belongs
+   * to a joining server, so that a mistake in the first configuration can be corrected.
    */
   hold(holder: Holder, { isUsed }: { readonly isUsed: boolean }): void {
     const stored = readMembershipFile(this.#fileSystem, this.#dataPath);
@@ -67,7 +71,7 @@ export class MembershipFile {
     else this.#unwritten = undefined;
   }
 
-  /** Call this before anything is written to the log. Mostly there is nothing to do. */
+  /** Writes the file if `hold` left that to do. Call this before every write to the log. */
   write(): void {
     const holder = this.#unwritten;
     if (holder === undefined) return;
@@ -76,7 +80,7 @@ export class MembershipFile {
   }
 }
 
-/** Undefined if there is none. Throws `OMNIKV_CORRUPT_DATA`. */
+/** Returns undefined if the file does not exist. Throws `OMNIKV_CORRUPT_DATA` if it is invalid. */
 export function readMembershipFile(
   fileSystem: FileSystem,
   dataPath: string,
@@ -88,7 +92,10 @@ export function readMembershipFile(
   return stored;
 }
 
-/** Makes the data directory of a server that joins a running cluster: from its first moment it says so. */
+/**
+ * Creates the data directory of a server that joins a running cluster. `members.json` is part of
+ * the atomic creation, so the directory can never be mistaken for that of an initial member.
+ */
 export function createJoiningDirectory(
   options: CreateDataDirectoryOptions & { readonly identity: StorageIdentity },
   membership: Membership,
@@ -108,7 +115,8 @@ function encode({ pid, membership, isJoining }: Holder): Uint8Array {
 }
 
 /**
- * Copies the file that earlier versions kept beside the directory, and leaves it there for them.
+ * Copies the membership file that older versions kept next to the data directory. The original
+ * stays, so that a downgrade still finds it.
  */
 export function adoptMembershipFile(
   fileSystem: FileSystem,
@@ -121,7 +129,7 @@ export function adoptMembershipFile(
   });
 }
 
-/** Why this holder must not use the data; undefined if it may. */
+/** Returns the error that says why this server must not use the data, or undefined if it may. */
 export function membershipRefusal(
   stored: StoredMembership,
   { pid, membership, isJoining }: Holder,
@@ -138,7 +146,7 @@ export function membershipRefusal(
       suggestions: ['Build it with isJoining: true, as at the first time.'],
     });
   }
-  // Sizes that an earlier version did not remember are taken to be those of today.
+  // If an older version did not store the quorum sizes, assume the configured ones.
   const {
     readQuorumSize = membership.readQuorumSize,
     writeQuorumSize = membership.writeQuorumSize,

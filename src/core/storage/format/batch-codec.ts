@@ -1,9 +1,10 @@
 /**
- * The bodies of State and Batch records: the small state whole, or a list of operations.
+ * Encodes and decodes the bodies of State records (the protocol state without the entries) and of
+ * Batch records (a list of operations).
  *
- * One batch is one body and so one atomic unit (D12). The checksum only proves that the bytes are
- * undamaged. What does not parse is a typed failure, and what a later version may have added is
- * told apart from what is broken (D4).
+ * One batch is one record, which makes it atomic (D12). A checksum proves only that the bytes are
+ * undamaged, so the decoders validate them too. They distinguish a malformed body from one that a
+ * newer version may have written (D4).
  */
 
 import type { Ballot } from '../../omnipaxos/model/ballot.js';
@@ -18,7 +19,7 @@ import { readU32, readU64, writeU32, writeU64 } from './little-endian.js';
 import { RECORD_HEADER_BYTES, type RecordDraft } from './record.js';
 import type { StateOperation } from './stored-state.js';
 
-/** Entries already encoded; the bytes are the caller's and are copied once, into the segment. */
+/** An append of encoded entries. The caller owns the bytes, which are copied once, on flush. */
 export interface EncodedAppend {
   readonly kind: 'appendOnPrefix';
   readonly fromIdx: number;
@@ -27,7 +28,7 @@ export interface EncodedAppend {
 type SmallOperation = Exclude<StorageOperation<never>, { kind: 'appendOnPrefix' }>;
 export type EncodedOperation = EncodedAppend | SmallOperation;
 
-/** An operation read back. `entriesOffset` counts from the start of the record. */
+/** A decoded operation. `entriesOffset` is relative to the start of the record. */
 export type StoredOperation =
   | SmallOperation
   | (Extract<StateOperation, { kind: 'appendOnPrefix' }> & { readonly entriesOffset: number });
@@ -46,11 +47,11 @@ const BALLOT_BYTES = 32;
 const COUNT_BYTES = 4;
 const KIND_BYTES = 4;
 const APPEND_BYTES = KIND_BYTES + 12;
-/** Before each entry: its length. */
+/** The size of the length prefix of each entry. */
 export const ENTRY_PREFIX_BYTES = 4;
 const SNAPSHOT_BYTES = 16;
 const STATE_BYTES = 3 * BALLOT_BYTES + 3 * 8 + 8;
-/** What follows in the state of a log that names a snapshot. */
+/** The size of the `snapshotIdx` field, which begins the optional part of a State body. */
 const STATE_SNAPSHOT_BYTES = 8;
 
 /* ballot: 0 configurationId u64 | 8 n u64 | 16 priority u64 | 24 pid u32 | 28 zero u32 */
@@ -78,7 +79,7 @@ function isBallotWritable({ configurationId, n, priority, pid }: Ballot): boolea
   return isUint(configurationId) && isUint(n) && isUint(priority) && isUint(pid) && pid <= MAX_PID;
 }
 
-/** Whether the disk can hold the operation exactly: nothing is ever truncated (R5). */
+/** Whether the operation's numbers fit their fields on disk. Nothing is ever truncated (R5). */
 export function isOperationWritable(operation: SmallOperation): boolean {
   switch (operation.kind) {
     case 'setDecidedIdx':
@@ -116,13 +117,15 @@ function operationBytes(operation: EncodedOperation): number {
  *                            | ballots: ballot 32
  *                            | decided: idx u64
  *                            | snapshot: snapshotIdx u64, compactedIdx u64
- *                            | configuration: as configuration-codec.ts draws it
+ *                            | configuration: see configuration-codec.ts
  */
 export function batchBodyBytes(operations: readonly EncodedOperation[]): number {
   return operations.reduce((bytes, operation) => bytes + operationBytes(operation), COUNT_BYTES);
 }
 
-/** Writes the body into zeroed bytes; `appended` hears where each append's entries begin. */
+/**
+ * Writes the body into zeroed `bytes`. Calls `appended` with the offset of each append's entries.
+ */
 export function writeBatchBody(
   bytes: Uint8Array,
   offset: number,
@@ -168,7 +171,7 @@ export interface BodyFailure {
 
 const MALFORMED: BodyFailure = { kind: 'malformed', what: 'the body does not parse' };
 
-/** The operations of the batch record at `record[0..]`, whose checksums were verified. */
+/** Decodes the Batch record at `recordOffset`. The caller has verified its checksums. */
 export function readBatchBody(
   bytes: Uint8Array,
   recordOffset: number,
@@ -273,7 +276,7 @@ export function skipEntries(bytes: Uint8Array, offset: number, count: number): n
   return at;
 }
 
-/** Bytes of the encoded entry at `offset`. */
+/** The size in bytes of the encoded entry at `offset`. */
 export function entrySize(bytes: Uint8Array, offset: number): number {
   return readU32(bytes, offset);
 }
@@ -281,7 +284,7 @@ export function entrySize(bytes: Uint8Array, offset: number): number {
 /** A view of the encoded entry at `offset`. */
 export function entryAt(bytes: Uint8Array, offset: number, buffer = bytes.buffer): Uint8Array {
   const from = bytes.byteOffset + offset + ENTRY_PREFIX_BYTES;
-  // Takes half as long as `subarray`.
+  // The constructor takes half as long as `subarray`.
   return new Uint8Array(buffer, from, readU32(bytes, offset));
 }
 
@@ -291,7 +294,8 @@ export function entryAt(bytes: Uint8Array, offset: number, buffer = bytes.buffer
  *           128 snapshotIdx u64 | 136 the configuration, if there is one
  */
 export function stateDraft(state: StoredState): RecordDraft {
-  // A log without a snapshot, and whose members never changed, stays readable for programs that know of none.
+  // Omit the optional part if there is no snapshot and the members never changed, so that older
+  // versions can still read the log.
   const { configuration } = state;
   const hasMore = state.snapshotIdx > 0 || configuration !== undefined;
   const ofConfiguration = configuration === undefined ? 0 : configurationBytes(configuration);

@@ -27,7 +27,7 @@ export function writeConfiguration(bytes: Uint8Array, at: number, value: Configu
   });
 }
 
-/** Undefined if it does not end at or before `end`, or is none. */
+/** Returns undefined if the configuration is invalid or extends past `end`. */
 export function readConfiguration(
   bytes: Uint8Array,
   at: number,

@@ -5,7 +5,7 @@
  * the whole pool behind a small Buffer.
  */
 
-/** Each object that has been copied, so that shared and circular references keep their shape. */
+/** Maps each object to its copy, so that shared and circular references are preserved. */
 type Copies = Map<object, unknown>;
 
 /**

@@ -1,23 +1,23 @@
 /**
- * Entries ↔ bytes: what an owner of a persistent log says about its entry type.
+ * Codecs that convert the entries of a persistent log to bytes and back.
  *
- * `encode` throws OMNIKV_INVALID_ENTRY rather than change or shorten an entry (R5); `decode` gives
- * back an equal one. Encoded bytes and decoded entries are shared with caches: never change them.
+ * `encode` throws OMNIKV_INVALID_ENTRY rather than change or truncate an entry (R5), and `decode`
+ * returns an equal entry. Caches share the encoded bytes and decoded entries, so never modify them.
  */
 
 import { OmnikvError } from '../../errors.js';
 import { MAX_DECODE_DEPTH } from '../../limits.js';
 import { copyBytes } from './copy-value.js';
 
-/** How the entries of a log become bytes and come back, equal. */
+/** Converts the entries of a log to bytes and back without loss. */
 export interface EntryCodec<T> {
-  /** Throws `OMNIKV_INVALID_ENTRY` rather than change or shorten an entry. */
+  /** Throws `OMNIKV_INVALID_ENTRY` if the entry cannot be encoded without loss. */
   encode(entry: T): Uint8Array;
-  /** The entry that `encode` was given. `bytes` must not be changed. */
+  /** Returns an entry equal to the one that was encoded. Must not modify `bytes`. */
   decode(bytes: Uint8Array): T;
 }
 
-/** Entries that are bytes already: no copy in either direction. */
+/** The codec for entries that are already bytes. Makes no copy in either direction. */
 export const bytesCodec: EntryCodec<Uint8Array> = {
   encode(entry) {
     if (entry instanceof Uint8Array) return entry;
@@ -26,7 +26,10 @@ export const bytesCodec: EntryCodec<Uint8Array> = {
   decode: (bytes) => bytes,
 };
 
-/** Shares no bytes with `codec`, which may reuse its output buffer, or return entries that are views of its input. */
+/**
+ * Wraps `codec` so that it shares no bytes with the log. A user's codec may reuse its output
+ * buffer, or return entries that are views of its input.
+ */
 export function copyingCodec<T>(codec: EntryCodec<T>): EntryCodec<T> {
   return {
     encode: (entry) => copyBytes(codec.encode(entry)),
@@ -47,11 +50,10 @@ function describe(value: unknown): string {
 }
 
 /*
- * JSON, with what JSON lacks written as an object of one key that begins with one dollar sign:
+ * Values that JSON cannot represent become an object with one key that begins with a dollar sign:
  *   5n         {"$bigint":"5"}        NaN, -0, Infinity   {"$number":"NaN"}
  *   undefined  {"$undefined":""}
- * If a user's key begins with a dollar sign, it gets one more, so that no user's object looks like
- * a tag.
+ * A user's key that begins with a dollar sign gets a second one, so it never looks like a tag.
  */
 
 type Tagged = null | boolean | number | string | Tagged[] | { [key: string]: Tagged };
@@ -118,7 +120,10 @@ function fromTagged(value: Tagged): unknown {
   );
 }
 
-/** Plain values with bigint, exact: a value that JSON would change is tagged or refused. */
+/**
+ * A lossless JSON codec for plain values, including bigint, NaN and undefined. Rejects values that
+ * it cannot restore exactly, such as class instances.
+ */
 export function jsonCodec<T>(): EntryCodec<T> {
   const encoder = new TextEncoder();
   const decoder = new TextDecoder('utf-8', { fatal: true });

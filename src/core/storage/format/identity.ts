@@ -1,9 +1,9 @@
 /**
- * The IDENTITY file: whose data this directory holds, which never changes, and what a program must
- * know to read it.
+ * The IDENTITY file records the cluster and node that own the directory, which never change, and
+ * the format that a program must support to read it.
  *
- * Every segment repeats it (D2), so that a swapped or mixed directory is refused. It must never be
- * guessed: a directory without one is not opened (D3).
+ * Every segment header repeats the identity, so that swapped or mixed files are rejected (D2). The
+ * identity is never guessed: a directory without this file is not opened (D3).
  */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
@@ -15,17 +15,22 @@ import type { StorageIdentity } from './persistent-storage-config.js';
 import { corruptData, identityMismatch, unsupportedFormat } from './storage-errors.js';
 
 export interface DirectoryIdentity extends StorageIdentity {
-  /** Drawn when the directory was made: 32 hexadecimal digits. */
+  /** A random id of 32 hexadecimal digits, chosen when the directory was created. */
   readonly dirId: string;
 }
 
 export const IDENTITY_BYTES = 128;
 export const FORMAT_VERSION = 1;
-/** The log may name a snapshot and begin behind it: a program that knows of none must refuse it. Absent in older data. */
+/**
+ * Says that the log may refer to a snapshot and lack the entries before it. Versions without
+ * snapshot support reject this flag. Data that they wrote does not have it.
+ */
 const SNAPSHOT_FLAG = 1;
 const MAGIC = Uint8Array.from('OMNIKVID', (letter) => letter.charCodeAt(0));
 
-/** 32 lowercase hexadecimal digits; a UUID's dashes are dropped. Throws OMNIKV_INVALID_CONFIG. */
+/**
+ * Returns 32 lowercase hexadecimal digits, without a UUID's dashes. Throws OMNIKV_INVALID_CONFIG.
+ */
 export function normalizeClusterId(text: string): string {
   const digits = text.replaceAll('-', '').toLowerCase();
   if (/^[0-9a-f]{32}$/.test(digits)) return digits;
@@ -43,7 +48,7 @@ export function checkPid(pid: number): void {
   });
 }
 
-/** 64 bits of the dirId, which is random already: one half XOR the other. */
+/** Folds the dirId to 64 bits. The id is random, so XOR of its halves is enough. */
 export function dirIdHash(identity: DirectoryIdentity): Uint8Array {
   const dirId = bytesOfHex(identity.dirId);
   return dirId.slice(0, 8).map((byte, i) => byte ^ dirId[8 + i]!);
@@ -96,7 +101,7 @@ export function decodeIdentity(bytes: Uint8Array, file: string): DirectoryIdenti
   };
 }
 
-/** Checks whose data it is (D2). Throws OMNIKV_IDENTITY_MISMATCH. */
+/** Throws OMNIKV_IDENTITY_MISMATCH if the data belongs to another cluster or node (D2). */
 export function checkIdentity(
   found: DirectoryIdentity,
   expected: StorageIdentity,

@@ -1,8 +1,9 @@
 /**
- * Numbers ↔ bytes for everything on the disk: little-endian, 64 bits as two halves.
+ * Reads and writes the little-endian integers of all on-disk formats.
  *
- * A u64 is a Number here. `readU64` may return one above 2^53 - 1, which the decoder must refuse
- * with `Number.isSafeInteger` (N10). Offsets are trusted: callers check lengths first.
+ * A u64 is a Number here, handled as two 32-bit halves. `readU64` may return a value above 2^53 -
+ * 1, which the decoder must reject with `Number.isSafeInteger` (N10). Offsets are not checked:
+ * callers check lengths first.
  */
 
 export function writeU16(bytes: Uint8Array, offset: number, value: number): void {

@@ -1,7 +1,7 @@
 /**
- * The settings of a persistent log, as a plain object or step by step as in the tutorial.
+ * The settings of a persistent log, as a plain object or as a builder.
  *
- * It must never touch a disk: everything is checked when the storage is created or opened.
+ * Nothing here accesses the disk. The settings are validated when the storage is created or opened.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -18,9 +18,9 @@ import type {
 } from '../../platform/ports/index.js';
 import type { EntryCodec } from './entry-codec.js';
 
-/** How the log lies on the disk. */
+/** How the log is written to disk. */
 export interface LogOptionFields {
-  /** The bytes of one segment file, filled with zeros ahead of use. Default 8 MiB, at least 4 KiB. */
+  /** The size of a segment file, which is zero-filled before use. Default 8 MiB, at least 4 KiB. */
   readonly segmentBytes?: number;
   /** `never` skips the fdatasync of each flush: a power cut then loses acknowledged entries. */
   readonly sync?: 'always' | 'never';
@@ -31,63 +31,69 @@ export class LogOptions implements LogOptionFields {
   readonly segmentBytes: number;
   readonly sync: 'always' | 'never';
 
-  /** What is left out gets its default. */
+  /** Omitted fields get their defaults. */
   constructor(fields: LogOptionFields = {}) {
     this.segmentBytes = fields.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
     this.sync = fields.sync ?? 'always';
   }
 }
 
-/** Whose data it is. Random if not given to `create`; checked by `open` if given. */
+/**
+ * The owner of the data. `create` stores it (by default a random cluster id), and `open` checks it
+ * if it is given.
+ */
 export interface StorageIdentity {
   /** 128 bits as 32 hexadecimal digits; dashes as in a UUID are ignored. */
   readonly clusterId: string;
   readonly pid: number;
 }
 
-/** What the storage needs of the machine. */
+/** The system services that the storage uses. */
 export interface StoragePorts {
   readonly fileSystem: FileSystem;
   readonly guard: DirectoryGuard;
   readonly random: Random;
   readonly scheduler: Scheduler;
   readonly logger?: Logger | undefined;
-  /** Default: no flush holds the calling thread. */
+  /** Decides when a flush may block the calling thread. By default no flush does. */
   readonly syncPace?: SyncPace | undefined;
-  /** For one log. Default: the segments are written through the page cache. */
+  /** Direct I/O for the segments of one log. By default they go through the page cache. */
   readonly directFiles?: DirectFiles | undefined;
-  /** For snapshots. Default: they are written through the page cache. */
+  /** Direct I/O for snapshots. By default they go through the page cache. */
   readonly largeFiles?: LargeFiles | undefined;
 }
 
-/** Where and how a log is kept. */
+/** Where and how a log is stored. */
 export interface PersistentStorageSettings<T> {
-  /** A directory for this log alone; `create` makes it. */
+  /** A directory that only this log uses. `create` creates it. */
   readonly path: string;
   readonly logOptions?: LogOptionFields | undefined;
-  /** How entries become bytes. Default: `jsonCodec()`. */
+  /** Converts entries to bytes and back. Default: `jsonCodec()`. */
   readonly codec?: EntryCodec<T> | undefined;
   readonly identity?: StorageIdentity | undefined;
   /** Bytes of entries kept in memory; older ones are read from the segments. Default 16 MiB. */
   readonly tailCacheBytes?: number | undefined;
-  /** The text of the LOCK file, for people who wonder who holds the directory. */
+  /** The text of the LOCK file, which tells a person which process holds the directory. */
   readonly lockText?: string | undefined;
 }
 
 export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T> {
   readonly ports: StoragePorts;
-  /** Copy arguments and results, because the owner may change them. omnikv's own nodes never do. */
+  /**
+   * Whether to copy arguments and results, for callers that may modify them. omnikv's own nodes
+   * never modify them.
+   */
   readonly isCopying?: boolean | undefined;
 }
 
-/** The settings of a log, step by step. A plain object of the same fields will do as well. */
+/** A builder for the settings of a log. A plain object with the same fields works too. */
 export class PersistentStorageConfig<T> implements PersistentStorageSettings<T> {
   logOptions: LogOptionFields | undefined;
   codec: EntryCodec<T> | undefined;
   identity: StorageIdentity | undefined;
   #path: string | undefined;
 
-  /** The path may come later, by `setPath`. */
+  /** The path may be omitted here and set later with `setPath`. */
   constructor(settings: Partial<PersistentStorageSettings<T>> = {}) {
     this.#path = settings.path;
     this.logOptions = settings.logOptions;
@@ -102,32 +108,32 @@ export class PersistentStorageConfig<T> implements PersistentStorageSettings<T> 
     });
   }
 
-  /** A directory for this log alone. */
+  /** Sets the data directory, which only this log may use. */
   setPath(path: string): this {
     this.#path = path;
     return this;
   }
 
-  /** Segments and syncing. */
+  /** Sets the segment size and whether flushes are synced. */
   setCommitlogOptions(logOptions: LogOptionFields): this {
     this.logOptions = logOptions;
     return this;
   }
 
-  /** How entries become bytes. */
+  /** Sets the codec that converts entries to bytes and back. */
   setCodec(codec: EntryCodec<T>): this {
     this.codec = codec;
     return this;
   }
 
-  /** Whose data it is. */
+  /** Sets the cluster and node that own the data. */
   setIdentity(identity: StorageIdentity): this {
     this.identity = identity;
     return this;
   }
 }
 
-/** Checked options, every default filled in. */
+/** Fills in the defaults and validates the options. Throws OMNIKV_INVALID_CONFIG. */
 export function resolveLogOptions(fields: LogOptionFields | undefined): LogOptions {
   const options = new LogOptions(fields);
   const { segmentBytes } = options;

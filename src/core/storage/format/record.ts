@@ -1,9 +1,13 @@
 /**
- * The 48 bytes before every record of a segment, and the record around its body.
+ * The framing of a log record: a 48-byte header, a body, and zero padding to a multiple of 8.
  *
- * Two checksums (D8): the header's is seeded with the directory and can be verified alone, so a
- * damaged body still says which entries it held. It stores the header CRC of the record before,
- * which chains the log. Zero is never a valid header (D11): zeroed space ends the log.
+ * Header and body have separate checksums, so the header of a damaged body still says which entries
+ * were lost (D8). The header checksum is seeded with the directory id, so that a record from
+ * another directory does not parse. Each header stores the checksum of the previous one, which
+ * chains the records. An all-zero header is never valid, so zeroed space ends the log (D11).
+ *
+ * A State record begins each segment, and a Batch record holds one atomic batch of operations. A
+ * Mark holds no data: its `syncedLsn` proves that earlier records were synced (D10).
  */
 
 import { MAX_RECORD_BYTES } from '../../limits.js';
@@ -15,18 +19,21 @@ export const RECORD_HEADER_BYTES = 48;
 export const RECORD_TYPES = { state: 1, batch: 2, mark: 3 } as const;
 export type RecordType = keyof typeof RECORD_TYPES;
 
-/** A Mark with this flag ended a clean shutdown: nothing was written after it (D20). */
+/** Set on the Mark that a clean shutdown writes last. No write was in flight after it (D20). */
 export const CLEAN_FLAG = 1;
 
 export interface RecordHeader {
-  /** Header and body, without the padding to a multiple of 8. */
+  /** The size of header and body, without the padding to a multiple of 8. */
   readonly sizeBytes: number;
-  /** One of RECORD_TYPES, or a type of a later version. */
+  /** One of RECORD_TYPES, or a type that a newer version wrote. */
   readonly type: number;
   readonly flags: number;
-  /** One more than in the record before (D9). */
+  /** The log sequence number, which is one more than that of the previous record (D9). */
   readonly lsn: number;
-  /** The highest lsn that was known to be synced when this record was built (D10). */
+  /**
+   * The highest lsn that was known to be synced when this record was built. Recovery uses it to
+   * tell damage to synced data from a torn write (D10).
+   */
   readonly syncedLsn: number;
   /** The lowest index the record touches; firstIdx + count is the log's length after it. */
   readonly firstIdx: number;
@@ -63,7 +70,10 @@ export function writeRecordHeader(
   return headerCrc;
 }
 
-/** Undefined if the 48 bytes are not a header of this directory. Never reads beyond `bytes`. */
+/**
+ * Returns undefined if the 48 bytes at `offset` are not a valid header of this directory. Never
+ * reads beyond `bytes`.
+ */
 export function readRecordHeader(
   bytes: Uint8Array,
   offset: number,
@@ -72,7 +82,7 @@ export function readRecordHeader(
   if (offset + RECORD_HEADER_BYTES > bytes.length) return undefined;
   const sizeBytes = readU32(bytes, offset);
   const type = bytes[offset + 4]!;
-  // Cheap tests first: a scan for later records calls this at every eighth byte (D21).
+  // Do the cheap checks first, because recovery calls this at every eighth byte (D21).
   if (sizeBytes < RECORD_HEADER_BYTES || sizeBytes > MAX_RECORD_BYTES || type === 0) {
     return undefined;
   }
@@ -98,7 +108,7 @@ export function readRecordHeader(
   return isSafe ? header : undefined;
 }
 
-/** Whether the body of the record at `offset` is all there, unchanged and zero-padded. */
+/** Whether the body of the record at `offset` is complete, undamaged and zero-padded. */
 export function isBodyIntact(
   bytes: Uint8Array,
   offset: number,
@@ -106,7 +116,7 @@ export function isBodyIntact(
 ): boolean {
   const bodyEnd = offset + header.sizeBytes;
   const recordEnd = offset + align8(header.sizeBytes);
-  // Compared with what is left, before anything is read (D11).
+  // Check the length against the remaining bytes before reading anything (D11).
   if (recordEnd > bytes.length) return false;
   return (
     bodyChecksum(bytes, offset + RECORD_HEADER_BYTES, bodyEnd) === header.bodyCrc &&
@@ -118,7 +128,10 @@ export function bodyChecksum(bytes: Uint8Array, from: number, to: number): numbe
   return to - from < 64 ? crc32OfRange(bytes, from, to) : crc32(bytes.subarray(from, to));
 }
 
-/** Where a record went. `bytes`: header, body and padding; a view of the write. */
+/**
+ * The location of an encoded record. `bytes` is a view of its header, body and padding in the write
+ * buffer.
+ */
 export interface PlacedRecord {
   readonly seq: number;
   readonly offset: number;
@@ -128,9 +141,8 @@ export interface PlacedRecord {
 }
 
 /**
- * A record that has no number and no place yet. Always create one with all properties in this
- * order: then all have one hidden class, and the engine need not recompile the code that writes
- * them.
+ * A record that has no lsn and no location yet. Always create a draft with all properties in this
+ * order: all drafts then share one hidden class, and V8 need not recompile the write path.
  */
 export interface RecordDraft {
   readonly type: RecordType;
@@ -139,7 +151,7 @@ export interface RecordDraft {
   readonly count: number;
   readonly bodyBytes: number;
   readonly writeBody: (bytes: Uint8Array, offset: number) => void;
-  /** Called before anything is written. */
+  /** Called with the record's location, before the write starts. */
   readonly placed: (record: PlacedRecord) => void;
 }
 
@@ -151,7 +163,8 @@ const SECTOR_BYTES = 512;
 const LARGEST_PROOF_BYTES = SECTOR_BYTES + 2 * RECORD_HEADER_BYTES;
 
 /**
- * Kept free at the end of every segment, for the Mark of an idle node and that of a clean shutdown.
+ * The space kept free at the end of every segment, for the Mark that an idle node writes and the
+ * Mark of a clean shutdown.
  */
 export const MARK_RESERVE_BYTES = LARGEST_PROOF_BYTES + RECORD_HEADER_BYTES;
 
@@ -168,9 +181,11 @@ export function markDraft(firstIdx: number, { flags = 0, bodyBytes = 0 } = {}): 
 }
 
 /**
- * The Mark that proves the records before `offset`, in a sector of its own (D10). In a shared
- * sector it could be lost together with them, and the rest would look like a torn end (D24). A Mark
- * with a body of zeros fills the gap.
+ * Returns the Marks that prove that the records before `offset` were synced (D10).
+ *
+ * The proof must start a new sector. If it shared one with those records, a single bad sector could
+ * destroy both, and recovery would cut acknowledged data as a torn tail (D24). A first Mark with a
+ * body of zeros fills the gap to the sector boundary.
  */
 export function proofDrafts(offset: number, mark: RecordDraft): readonly RecordDraft[] {
   let gapBytes = (SECTOR_BYTES - (offset % SECTOR_BYTES)) % SECTOR_BYTES;
@@ -180,19 +195,19 @@ export function proofDrafts(offset: number, mark: RecordDraft): readonly RecordD
   return [markDraft(mark.firstIdx, { flags: mark.flags, bodyBytes }), mark];
 }
 
-/** Bytes that the record takes in a segment. */
+/** The size of the record in a segment, including padding. */
 export function recordBytes(draft: RecordDraft): number {
   return align8(RECORD_HEADER_BYTES + draft.bodyBytes);
 }
 
-/** What the next record must say: its number, and how it is chained to the one before. */
+/** The header fields of the next record that depend on the records before it. */
 export interface LogHead {
   readonly nextLsn: number;
   readonly prevHeaderCrc: number;
   readonly syncedLsn: number;
 }
 
-/** Encodes the draft at `offset` of zeroed `bytes`; gives the head for the record after it. */
+/** Encodes the draft at `offset` of zeroed `bytes`. Returns the head for the next record. */
 export function writeRecord(
   bytes: Uint8Array,
   offset: number,

@@ -1,8 +1,9 @@
 /**
- * The first 80 bytes of a segment file, and its name. Written and synced before the first record.
+ * The name and the 80-byte header of a segment file. The header is synced before the first record
+ * is written.
  *
- * Its checksum is not seeded, so that a segment of another directory is recognised as one (D2)
- * and not taken for damage. Reserved bytes are zero; what is unknown is refused (D4).
+ * Its checksum is not seeded, so that a segment from another directory is reported as such and not
+ * as damage (D2). Reserved bytes are zero, and an unknown version or flag is rejected (D4).
  */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
@@ -23,9 +24,9 @@ export const SEGMENT_HEADER_BYTES = 80;
 const MAGIC = Uint8Array.from('OMNIKVSG', (letter) => letter.charCodeAt(0));
 
 export interface SegmentHeader {
-  /** 1, 2, 3 … without gaps (D6). */
+  /** The segment number. Numbers start at 1 and have no gaps (D6). */
   readonly seq: number;
-  /** Header CRC of the last record of the segment before; 0 in the first (D6). */
+  /** The header CRC of the previous segment's last record, or 0 in the first segment (D6). */
   readonly chain: number;
   readonly firstLsn: number;
   /** The length of the log when the segment was opened. */
@@ -39,7 +40,7 @@ export function segmentFileName(seq: number, firstIdx: number): string {
   return `${hex16(seq)}-${hex16(firstIdx)}.seg`;
 }
 
-/** Numbers in names of files: those of one length sort as numbers do. */
+/** Formats a number for a file name. The fixed width makes names sort in numeric order. */
 export function hex16(value: number): string {
   return value.toString(16).padStart(16, '0');
 }

@@ -1,6 +1,4 @@
-/**
- * The errors of this room, each with file and offset, so that a person can look there.
- */
+/** Constructors for storage errors. Each message names the file, and the offset if there is one. */
 
 import { AssertionError } from '../../assert.js';
 import { OmnikvError } from '../../errors.js';
@@ -10,7 +8,10 @@ export function corruptData(file: string, offset: number, what: string): OmnikvE
   return new OmnikvError('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`);
 }
 
-/** The log begins behind it, so this server has lost data, as with a damaged log. */
+/**
+ * The error for a missing snapshot. The entries that it replaced are gone, so this server has lost
+ * data, just as with a damaged log.
+ */
 export function missingSnapshot(file: string): OmnikvError {
   return new OmnikvError(
     'OMNIKV_CORRUPT_DATA',
@@ -33,13 +34,13 @@ export function dataMissing(path: string, what: string): OmnikvError {
   return new OmnikvError('OMNIKV_DATA_MISSING', `${path}: ${what}`);
 }
 
-/** An error of the file system, with what was being done. One that has an id keeps it. */
+/** Adds the action and path to a file-system error. omnikv's own errors pass unchanged. */
 export function ioError(path: string, action: string, cause: unknown): Error {
   if (cause instanceof OmnikvError || cause instanceof AssertionError) return cause;
   return systemError(cause, `${action} ${path}`);
 }
 
-/** Runs file-system calls; what they throw becomes OMNIKV_IO. */
+/** Runs file-system calls, and converts what they throw with `ioError`. */
 export function withIo<R>(path: string, action: string, run: () => R): R {
   try {
     return run();

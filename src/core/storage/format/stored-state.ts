@@ -1,10 +1,10 @@
 /**
- * The small state beside the entries, and what each operation does to it.
+ * The protocol state that is stored along with the entries, and how each operation changes it.
  *
- * Memory, disk and replay share this one function, so that a log read back always gives the state
- * that stood in memory when it was written. It must never reorder operations.
+ * The memory storage, the disk storage and replay all use these functions, so replaying a log
+ * always yields the state that was in memory when it was written. Operations are never reordered.
  *
- * Invariant after every batch: compactedIdx <= snapshotIdx <= decidedIdx <= acceptedIdx (P6: clamped).
+ * Invariant after every batch: compactedIdx <= snapshotIdx <= decidedIdx <= acceptedIdx (P6).
  */
 
 import { assert } from '../../assert.js';
@@ -25,7 +25,7 @@ export const EMPTY_STATE: StoredState = Object.freeze({
   compactedIdx: 0,
 });
 
-/** What an operation needs to say about its entries for the state to follow. */
+/** A storage operation in which an append has only the number of its entries. */
 export type StateOperation =
   | Exclude<StorageOperation<never>, { kind: 'appendOnPrefix' }>
   | { readonly kind: 'appendOnPrefix'; readonly fromIdx: number; readonly entryCount: number };
@@ -76,7 +76,7 @@ function applyOne(state: MutableState, operation: StateOperation): void {
   }
 }
 
-/** What the snapshot holds is decided, so the log is at least that long. */
+/** A snapshot holds only decided entries, so it raises the decided and accepted indices too. */
 function applySnapshot(
   state: MutableState,
   { snapshotIdx, compactedIdx }: Extract<StateOperation, { kind: 'setSnapshot' }>,
@@ -95,7 +95,7 @@ function applySnapshot(
   state.decidedIdx = Math.max(state.decidedIdx, snapshotIdx);
 }
 
-/** The state after the batch. Throws, and changes nothing, if the batch does not fit. */
+/** Returns the state after the operations, without modifying `state`. Throws if one is invalid. */
 export function applyOperations(
   state: StoredState,
   operations: readonly StateOperation[],
@@ -111,18 +111,16 @@ export function applyOperations(
   };
   if (state.configuration !== undefined) after.configuration = state.configuration;
   for (const operation of operations) applyOne(after, operation);
-  // decidedIdx never runs ahead of the entries (P6).
+  // Clamp decidedIdx, because it must never exceed the length of the log (P6).
   if (after.decidedIdx > after.acceptedIdx) after.decidedIdx = after.acceptedIdx;
   return after;
 }
 
-/**
- * The same for a batch of the running protocol, which must meet more conditions than an old log.
- */
+/** Like `applyOperations`, with stricter checks that apply to new batches but not to replay. */
 export function applyBatch<T>(state: StoredState, batch: StorageBatch<T>): StoredState {
   assert(batch.length > 0, 'a storage batch is never empty');
   for (const operation of batch) {
-    // Decided entries never change: a cut below decidedIdx would lose acknowledged data.
+    // Decided entries never change: truncating below decidedIdx would lose acknowledged data.
     if (operation.kind !== 'appendOnPrefix') continue;
     assert(
       operation.fromIdx >= state.decidedIdx,
@@ -132,7 +130,7 @@ export function applyBatch<T>(state: StoredState, batch: StorageBatch<T>): Store
   return applyOperations(state, batch.map(stateOperation));
 }
 
-/** Whether an earlier process, or an earlier instance on the same storage, took part. */
+/** Whether a server has ever promised or accepted anything with this storage. */
 export function isUsedState(state: StoredState): boolean {
   return state.promise.n > 0 || state.promise.configurationId > 0 || state.acceptedIdx > 0;
 }

@@ -1,7 +1,8 @@
 /**
- * A log file in the page cache: one write, then one fdatasync unless the log is not synced.
+ * A log file that is written through the page cache. Each write is followed by one fdatasync,
+ * unless `sync` is `never`.
  *
- * Invariant: nothing is written during an fdatasync, as it would not be covered by it.
+ * Invariant: nothing is written during an fdatasync, because that sync would not cover the write.
  */
 
 import { FILL_BYTES } from '../../limits.js';
@@ -9,7 +10,7 @@ import type { FileHandle, LogFile, Scheduler } from '../../platform/ports/index.
 
 type Done = (error: Error | undefined) => void;
 
-/** Up to this size, a write into the page cache takes less time than a thread would. */
+/** Up to this size, a blocking write to the page cache is faster than using the thread pool. */
 const INLINE_WRITE_BYTES = 64 * 1024;
 
 const ZEROS = new Uint8Array(FILL_BYTES);
@@ -17,7 +18,7 @@ const ZEROS = new Uint8Array(FILL_BYTES);
 export interface BufferedLogFileOptions {
   readonly scheduler: Scheduler;
   readonly sync: 'always' | 'never';
-  /** The first error. After it, the disk is never used again (D17). */
+  /** Returns the storage's first disk error, after which nothing may be written or synced (D17). */
   readonly failure: () => Error | undefined;
 }
 

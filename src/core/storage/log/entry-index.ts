@@ -1,9 +1,9 @@
 /**
- * Where every entry of the log stands: one extent per append that is still visible, not per entry.
+ * Maps log indices to the records that hold the entries.
  *
- * Extents are sorted and contiguous; extent i ends where i + 1 begins, the last one at the length
- * of the log. 28 bytes each. Their numbers are names, by which others find theirs: when the front of
- * the log goes, the others keep their numbers.
+ * The index has one extent (a run of entries, 28 bytes) for each append that is still visible.
+ * Extents are sorted and contiguous: extent i ends where i + 1 begins, and the last one ends at the
+ * length of the log. Callers refer to extents by number, so compaction never renumbers them.
  */
 
 import { assert } from '../../assert.js';
@@ -17,23 +17,23 @@ export interface RecordPlace {
 }
 
 const FIRST_CAPACITY = 256;
-/** `seq` of an extent that is not in a segment yet. */
+/** The `seq` of an extent that has not been assigned to a segment yet. */
 const UNPLACED = 0;
 
 export class EntryIndex {
   /** The length of the log. */
   #acceptedIdx = 0;
-  /** Extents [#first, #next) are there. */
+  /** The live extents are [#first, #next). */
   #first = 0;
   #next = 0;
-  /** The extent whose fields stand at 0. */
+  /** The number of the extent that is stored at position 0 of the arrays. */
   #base = 0;
   #firstIdx = new Float64Array(FIRST_CAPACITY);
   #seq = new Float64Array(FIRST_CAPACITY);
-  /** Three per extent: offset, sizeBytes, entriesOffset. */
+  /** Three values per extent: offset, sizeBytes and entriesOffset. */
   #places = new Uint32Array(3 * FIRST_CAPACITY);
 
-  /** The oldest extent that is there. */
+  /** The number of the oldest live extent. */
   get firstExtent(): number {
     return this.#first;
   }
@@ -43,7 +43,7 @@ export class EntryIndex {
     return this.#next;
   }
 
-  /** Cuts the log at `fromIdx`. Gives the extent of the entries, if there are any. */
+  /** Truncates the log at `fromIdx` and appends. Returns the new extent, if `entryCount` > 0. */
   append(fromIdx: number, entryCount: number): number | undefined {
     while (this.#next > this.#first && this.firstIdx(this.#next - 1) >= fromIdx) this.#next -= 1;
     this.#acceptedIdx = fromIdx + entryCount;
@@ -56,7 +56,10 @@ export class EntryIndex {
     return extent;
   }
 
-  /** Drops extents that end at or below `compactedIdx`. A shorter log goes on at `snapshotIdx`. */
+  /**
+   * Drops the extents that end at or below `compactedIdx`. If the log is shorter than
+   * `snapshotIdx`, its length becomes `snapshotIdx`.
+   */
   compact(compactedIdx: number, snapshotIdx: number): void {
     while (this.#first < this.#next && this.endIdx(this.#first) <= compactedIdx) this.#first += 1;
     this.#acceptedIdx = Math.max(this.#acceptedIdx, snapshotIdx);
@@ -83,7 +86,7 @@ export class EntryIndex {
     };
   }
 
-  /** The segment that holds the extent; undefined: none yet. */
+  /** The number of the segment that holds the extent, or undefined if it has none yet. */
   seqOf(extent: number): number | undefined {
     const seq = this.#has(extent) ? this.#seq[extent - this.#base] : UNPLACED;
     return seq === UNPLACED ? undefined : seq;
@@ -93,7 +96,7 @@ export class EntryIndex {
     return this.#firstIdx[extent - this.#base]!;
   }
 
-  /** Where the extent ends. */
+  /** The index after the extent's last entry. */
   endIdx(extent: number): number {
     return extent + 1 < this.#next ? this.firstIdx(extent + 1) : this.#acceptedIdx;
   }
@@ -115,7 +118,7 @@ export class EntryIndex {
     return extent >= this.#first && extent < this.#next;
   }
 
-  /** Forgets what stands before the first extent; grows if that is not much. */
+  /** Reclaims the slots of dropped extents, and doubles the arrays unless that frees over half. */
   #makeRoom(): void {
     const from = this.#first - this.#base;
     const capacity = this.#firstIdx.length;

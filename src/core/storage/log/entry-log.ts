@@ -1,8 +1,8 @@
 /**
- * The entries of the log as the protocol sees them: an index, the tail in memory, and the segments.
+ * Reads entries by index, from the tail that is cached in memory or from the segments.
  *
- * Reads see everything that was submitted, durable or not. Records are never changed: a cut only
- * makes entries invisible.
+ * Reads see everything that was submitted, durable or not. Records are never modified: truncation
+ * only removes entries from the index.
  */
 
 import {
@@ -22,11 +22,11 @@ export interface EntryLogOptions<T> {
   readonly codec: EntryCodec<T>;
   readonly reader: SegmentReader;
   readonly tailBudgetBytes: number;
-  /** How far a segment may be read: to its end if it is sealed, else only the durable part. */
+  /** The offset up to which a segment may be read: all of a sealed one, else its durable part. */
   readonly durableEndOf: (seq: number) => number;
 }
 
-/** An append that waits for its place in a segment. */
+/** An append that has not been assigned to a segment yet. */
 export interface PendingAppend {
   readonly extent: number;
   readonly block: PendingBlock;
@@ -38,9 +38,7 @@ export interface PendingAppend {
  */
 interface Cursor {
   readonly bytes: Uint8Array;
-  /**
-   * The length of `bytes`, kept because the engine takes as long to look it up as to create a view.
-   */
+  /** The buffer of `bytes`, cached because V8 takes as long to look it up as to create a view. */
   readonly buffer: ArrayBufferLike;
   readonly entriesOffset: number;
   ordinal: number;
@@ -65,7 +63,7 @@ export class EntryLog<T> {
     this.#tail = new LogTail(options.tailBudgetBytes, options.index.nextExtent);
   }
 
-  /** Cuts at the append's index and adds its entries. Undefined if it has none. */
+  /** Truncates the log at the append's index and adds its entries. Undefined if it has none. */
   append(append: EncodedAppend): PendingAppend | undefined {
     const extent = this.#index.append(append.fromIdx, append.encoded.length);
     this.#tail.cut(extent ?? this.#index.nextExtent);
@@ -76,8 +74,8 @@ export class EntryLog<T> {
   }
 
   /**
-   * Called when the append has its place in a record. A later cut may have removed its entries by
-   * then.
+   * Records where the append is stored. Does nothing if a later operation has already removed its
+   * entries.
    */
   place(
     append: PendingAppend,
@@ -94,13 +92,13 @@ export class EntryLog<T> {
     this.#tail.evict(durableLsn);
   }
 
-  /** Forgets entries below `compactedIdx`. A log that is shorter goes on at `snapshotIdx`. */
+  /** Drops the entries below `compactedIdx`, and extends a shorter log to `snapshotIdx`. */
   compact(compactedIdx: number, snapshotIdx: number): void {
     this.#index.compact(compactedIdx, snapshotIdx);
     this.#tail.dropBefore(this.#index.firstExtent);
   }
 
-  /** The segment that holds entry `idx`; undefined if it is in none yet. */
+  /** The number of the segment that holds entry `idx`, or undefined if it has none yet. */
   segmentOf(idx: number): number | undefined {
     return this.#index.seqOf(this.#index.find(idx));
   }
@@ -121,7 +119,9 @@ export class EntryLog<T> {
     return page.entries;
   }
 
-  /** Adds up to `count` entries to the page, or fewer if it gets full. */
+  /**
+   * Adds up to `count` entries to the page, stopping when it is full. Returns how many it added.
+   */
   #readExtent(extent: number, ordinal: number, count: number, page: Page<T>): number {
     const block = this.#tail.block(extent);
     const { codec } = this.#options;

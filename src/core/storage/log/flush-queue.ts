@@ -1,9 +1,15 @@
 /**
- * Group commit: submitted batches wait here until one write and one fdatasync take them all.
+ * Group commit: submitted batches wait here, and one write and one fdatasync flush them together.
  *
- * Invariants: one flush at a time; a batch counts as durable only when an fdatasync has returned
- * that was called after its last byte was written; after a failure nothing is written, and every
- * waiter is told.
+ * Invariants:
+ * - Only one flush is in flight at a time.
+ * - A batch is durable only when an fdatasync that began after its last byte was written has
+ *   returned.
+ * - After a failure nothing is written, and every waiter gets the error.
+ *
+ * A durable batch becomes "proven" once a later record on disk says that it was synced (D10).
+ * Recovery needs that proof to tell damage from a torn write. Under load the next flush provides
+ * it; an idle log writes a Mark record instead.
  */
 
 import { MARK_DELAY_MS } from '../../limits.js';
@@ -22,7 +28,7 @@ import {
 } from '../format/record.js';
 import type { SegmentWriter } from './segment-writer.js';
 
-/** Told where the entries of an append went, in the order of the batch's appends. */
+/** Receives the location of an append's entries once their record is encoded. */
 export type Placed = (place: RecordPlace, record: PlacedRecord) => void;
 
 export interface QueuedBatch {
@@ -33,7 +39,7 @@ export interface QueuedBatch {
   readonly firstIdx: number;
   /** The state after the batch. */
   readonly state: StoredState;
-  /** One per append of `operations`. */
+  /** One callback for each append in `operations`, in order. Undefined for an empty append. */
   readonly placed: readonly (Placed | undefined)[];
 }
 
@@ -45,11 +51,11 @@ interface Waiter {
 export interface FlushQueueOptions {
   readonly writer: SegmentWriter;
   readonly scheduler: Scheduler;
-  /** The state that the log holds. */
+  /** The state after the last record that is already in the log. */
   readonly state: StoredState;
-  /** The one place that handles a failed disk (D17). It must call `fail`. */
+  /** Handles a disk error for the whole storage, and must call `fail` on this queue (D17). */
   readonly failed: (error: Error) => void;
-  /** Called after every fdatasync, before anybody is told of it. */
+  /** Called after every fdatasync, before the waiters are notified. */
   readonly synced: () => void;
   /** Called after every switch to a new segment. */
   readonly switched: () => void;
@@ -64,12 +70,12 @@ export class FlushQueue {
   #durablePosition = 0;
   #lastPosition = 0;
   #provenPosition = 0;
-  /** What the records that are being written will prove. */
+  /** The value of `provenPosition` once the write in flight is durable. */
   #provingPosition = 0;
   #writtenState: StoredState;
-  /** Whether a Mark, or a later record, proves everything that was synced (D10). */
+  /** Whether a Mark has been issued since the last batch was written (D10). */
   #isProven = true;
-  /** Under load it keeps running, and is not restarted after every flush. */
+  /** Triggers the Mark of an idle log. To save work under load, a flush does not restart it. */
   #markTimer: Timer | undefined;
   #hasFlushedSinceTimer = false;
   #idle: (() => void) | undefined;
@@ -83,7 +89,7 @@ export class FlushQueue {
     return this.#durablePosition;
   }
 
-  /** Records behind it are on the disk, and say that everything up to it was synced (D10). */
+  /** The position of the last batch whose sync is confirmed by a later record on disk (D10). */
   get provenPosition(): number {
     return this.#provenPosition;
   }
@@ -103,7 +109,7 @@ export class FlushQueue {
     this.#run();
   }
 
-  /** From now on nothing is written (D17). */
+  /** Stops all further writes, and fails every waiter (D17). */
   fail(error: Error): void {
     this.#failure ??= error;
     this.#stopMarkTimer();
@@ -115,15 +121,15 @@ export class FlushQueue {
     this.#whenIdle();
   }
 
-  /** Writes the Mark of a clean shutdown, once everything is durable (D20). */
+  /** Writes the Mark of a clean shutdown once the write in flight has finished (D20). */
   sealCleanly(done: () => void): void {
     this.#stopMarkTimer();
-    // The proof comes first, so that everything before the clean Mark is known to be synced.
+    // Write the proof first, so that everything before the clean Mark is known to be synced.
     this.#idle = () => this.#appendProof(() => this.#appendMarks([this.#mark(CLEAN_FLAG)], done));
     if (!this.#isBusy) this.#whenIdle();
   }
 
-  /** Calls back when no write is in flight. */
+  /** Calls `done` when no write is in flight. */
   settle(done: () => void): void {
     this.#stopMarkTimer();
     this.#idle = done;
@@ -151,7 +157,7 @@ export class FlushQueue {
     this.#options.writer.append(drafts, (error) => this.#ended(error, last.position));
   }
 
-  /** As many batches as the segment holds, in order. The others go to the next segment. */
+  /** Dequeues as many batches as fit the current segment, and adds their records to `drafts`. */
   #takeFitting(drafts: RecordDraft[]): readonly QueuedBatch[] {
     const { writer } = this.#options;
     let roomBytes = writer.roomBytes;
@@ -214,7 +220,7 @@ export class FlushQueue {
     this.#hasFlushedSinceTimer = this.#markTimer !== undefined;
     this.#markTimer ??= this.#options.scheduler.after(MARK_DELAY_MS / 2, () => {
       this.#markTimer = undefined;
-      // The second half of the delay begins: the last flush was in the first.
+      // If a flush ended during this half of the delay, the log is not idle yet: wait another half.
       if (this.#hasFlushedSinceTimer) this.#armMark();
       else if (!this.#isProven && !this.#isBusy) this.#appendProof(() => undefined);
     });
@@ -227,7 +233,7 @@ export class FlushQueue {
 
   #appendProof(done: () => void): void {
     const { writer } = this.#options;
-    // The header of the new segment proves the one before it (D6).
+    // A new segment needs no Mark, because its header proves that the previous one was synced (D6).
     if (this.#isProven || writer.isAtStart) done();
     else this.#appendMarks(proofDrafts(writer.offset, this.#mark()), done);
   }

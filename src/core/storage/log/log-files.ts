@@ -1,8 +1,7 @@
 /**
- * Opens the files that the log is written to, for direct writes if that is wanted and possible
- * (D32).
+ * Opens segment files for writing, with direct I/O if it is enabled and supported (D32).
  *
- * The tail is opened first. If it takes direct writes, every segment after it gets them too.
+ * The last segment is opened first. If it supports direct writes, all later segments use them too.
  */
 
 import type {
@@ -30,15 +29,15 @@ export class LogFiles {
     this.#options = options;
   }
 
-  /** Whether writes go past the page cache. */
+  /** Whether writes bypass the page cache. */
   get isDirect(): boolean {
     return this.#direct !== undefined;
   }
 
-  /** The last segment, which is written up to `end`. */
+  /** Opens the last segment, whose records end at offset `end`. */
   openTail(path: string, end: number): LogFile {
     const { directFiles, sync, fileSystem } = this.#options;
-    // A log without syncs is meant to stay in the page cache.
+    // Direct writes always wait for the disk, which would defeat `sync: 'never'`.
     const direct = sync === 'always' ? directFiles : undefined;
     const file = direct?.open(path, end);
     if (file === undefined) return this.#buffered(fileSystem.open(path, 'readWrite'));
@@ -51,7 +50,7 @@ export class LogFiles {
     return this.#buffered(this.#options.fileSystem.open(path, 'create'));
   }
 
-  /** Writes under way end, and nothing follows them (D17). */
+  /** Prevents buffered writes that are in flight from being followed by a sync (D17). */
   halt(failure: Error): void {
     this.#failure = failure;
   }

@@ -1,13 +1,13 @@
 /**
- * The end of the log in memory: entries that are not written yet, and the latest records that are,
- * up to a budget.
+ * Caches the end of the log in memory: all entries that are not written yet, and the most recent
+ * records up to a budget.
  *
- * Blocks stand for the last extents of the index, one each, in the same order. A block that is
- * not durable is never evicted: the segments do not have it yet. A record's block is a view of
- * the buffer that went to the disk, so nothing is copied for it.
+ * There is one block for each of the last extents of the entry index, in the same order. A block
+ * that is not durable is never evicted, because it cannot be read from a segment yet. The block of
+ * a record is a view of the write buffer, so caching it needs no copy.
  */
 
-/** Submitted, not yet laid out in a segment. */
+/** Entries that were submitted but are not yet encoded in a record. */
 export interface PendingBlock {
   readonly kind: 'pending';
   readonly encoded: readonly Uint8Array[];
@@ -23,18 +23,18 @@ export interface RecordBlock {
 
 export type Block = PendingBlock | RecordBlock;
 
-/** What a block costs in addition to its bytes. */
+/** The estimated memory use of a block in addition to its bytes. */
 const BLOCK_OVERHEAD_BYTES = 200;
 
 export class LogTail {
   readonly #budgetBytes: number;
-  /** Blocks [#head, length) are those of extents #firstExtent and following. */
+  /** `#blocks[#head + i]` belongs to extent `#firstExtent + i`. */
   #blocks: (Block | undefined)[] = [];
   #head = 0;
   #firstExtent: number;
   #recordBytes = 0;
 
-  /** `firstExtent`: extents before it are in segments only. */
+  /** Extents before `firstExtent` are not cached. */
   constructor(budgetBytes: number, firstExtent: number) {
     this.#budgetBytes = budgetBytes;
     this.#firstExtent = firstExtent;
@@ -51,7 +51,7 @@ export class LogTail {
     this.#blocks.push(block);
   }
 
-  /** Forgets the blocks that a cut removed: those of extents from `nextExtent` on. */
+  /** Drops the blocks of all extents from `nextExtent` on, after the log was truncated. */
   cut(nextExtent: number): void {
     while (this.#firstExtent + this.#blocks.length - this.#head > nextExtent) {
       if (this.#blocks.length === this.#head) {
@@ -62,13 +62,13 @@ export class LogTail {
     }
   }
 
-  /** The extent's entries were laid out: from now on they are read from the record. */
+  /** Replaces a pending block with the record that now holds its entries. */
   replace(extent: number, block: RecordBlock): void {
     this.#blocks[this.#head + extent - this.#firstExtent] = block;
     this.#recordBytes += block.bytes.length + BLOCK_OVERHEAD_BYTES;
   }
 
-  /** Drops the oldest records above the budget, durable ones only. */
+  /** Drops the oldest durable records until the cache is within its budget. */
   evict(durableLsn: number): void {
     while (this.#recordBytes > this.#budgetBytes && this.#head < this.#blocks.length) {
       const oldest = this.#blocks[this.#head];
@@ -78,7 +78,7 @@ export class LogTail {
     this.#closeUp();
   }
 
-  /** A snapshot has taken the place of the extents before `firstExtent`, durable or not. */
+  /** Drops the blocks before `firstExtent`, durable or not, because a snapshot replaces them. */
   dropBefore(firstExtent: number): void {
     while (this.#firstExtent < firstExtent && this.#head < this.#blocks.length) this.#dropOldest();
     this.#closeUp();

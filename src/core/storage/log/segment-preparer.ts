@@ -1,10 +1,11 @@
 /**
- * Prepares the next segment in advance: `next.tmp`, filled with zeros and synced (D16).
+ * Prepares the next segment in advance as `next.tmp`, filled with zeros and synced (D16).
  *
- * Zero-filled space needs no block allocation when records are written, and cannot hold bytes that
- * parse (D22). One file at a time, one write in flight. A full disk is not a failure here: the
- * spare segment is only a reserve (D19), and is tried again when it is needed. Any other error ends
- * the node (D17).
+ * Zero-filled space needs no block allocation when records are written, and holds no stale bytes
+ * that could parse as a record (D22). There is one spare file, and one write in flight.
+ *
+ * A full disk is not a failure while the log does not need the spare yet: the file is discarded and
+ * prepared again later (D19). Any other error stops the node (D17).
  */
 
 import { FILL_BYTES } from '../../limits.js';
@@ -26,7 +27,7 @@ export interface SegmentPreparerOptions {
   readonly logFiles: LogFiles;
   readonly logPath: string;
   readonly segmentBytes: number;
-  /** Called with an error of the disk that must stop the storage (D17). */
+  /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
 
@@ -51,12 +52,12 @@ export class SegmentPreparer {
     this.#path = `${options.logPath}/${NEXT_SEGMENT_FILE}`;
   }
 
-  /** Whether there was no space for the spare segment. */
+  /** Whether the last attempt to prepare the spare segment ran out of disk space. */
   get isStarved(): boolean {
     return this.#isStarved;
   }
 
-  /** Starts, or tries again, unless the file exists or is being made. */
+  /** Starts preparing the spare segment, unless it is ready or in progress. */
   start(): void {
     if (this.#spare !== undefined || this.#stopped !== undefined || this.#isHalted) return;
     this.#targetBytes = Math.max(this.#options.segmentBytes, this.#waiting?.requiredBytes ?? 0);
@@ -70,7 +71,7 @@ export class SegmentPreparer {
     }
   }
 
-  /** Hands the file over as soon as it is ready. The caller owns it then. */
+  /** Passes the spare to `taken` once it has at least `requiredBytes`. The caller then owns it. */
   take(requiredBytes: number, taken: Taken): void {
     this.#waiting = { taken, requiredBytes };
     if (this.#spare === undefined) {
@@ -81,18 +82,18 @@ export class SegmentPreparer {
     if (!this.#spare.isBusy) this.#fill(this.#spare);
   }
 
-  /** From now on nothing is written (D17). */
+  /** Stops all further writes after a disk failure (D17). */
   halt(): void {
     this.#isHalted = true;
   }
 
-  /** Removes the spare once nothing is in flight; after a halt it is left as it is. */
+  /** Removes the spare once no write is in flight. After `halt`, the file is only closed. */
   stop(done: () => void): void {
     this.#stopped = done;
     if (this.#spare === undefined || !this.#spare.isBusy) this.#finishStop();
   }
 
-  /** Piece by piece, so that the log never waits for all of it. */
+  /** Fills and syncs one piece at a time, so that a log flush never waits for a whole segment. */
   #fill(spare: Filling): void {
     const left = this.#targetBytes - spare.filledBytes;
     if (left <= 0) {
@@ -132,7 +133,7 @@ export class SegmentPreparer {
     const waiting = this.#waiting;
     this.#waiting = undefined;
     if (isOutOfSpace(error) && waiting === undefined) {
-      // Nothing of the log is in this file yet: it is thrown away whole, and never trusted.
+      // The file holds no log data yet, so it is safe to discard it after a failed write.
       this.#isStarved = true;
       try {
         this.#discard();

@@ -1,8 +1,8 @@
 /**
- * Reads records back from segments, through a window, and verifies them again.
+ * Reads records from segment files, with read-ahead.
  *
- * Damaged data must never reach the protocol, so every read checks both checksums and throws
- * OMNIKV_CORRUPT_DATA. It never reads what is not durable yet.
+ * Damaged data must never reach the protocol, so every read verifies both checksums again and
+ * throws OMNIKV_CORRUPT_DATA on a mismatch. Bytes that are not durable yet are never read.
  */
 
 import type { FileHandle, FileSystem } from '../../platform/ports/index.js';
@@ -11,7 +11,7 @@ import { align8 } from '../format/little-endian.js';
 import { isBodyIntact, readRecordHeader } from '../format/record.js';
 import { corruptData, withIo } from '../format/storage-errors.js';
 
-/** Read-ahead: reading a log from the start takes one call for many records. */
+/** The read-ahead size, which lets a sequential read fetch many records in one system call. */
 const WINDOW_BYTES = 256 * 1024;
 
 interface Window {
@@ -39,7 +39,7 @@ export class SegmentReader {
     this.#seed = options.seed;
   }
 
-  /** The bytes of the record, header included. `durableEnd`: what may be read of its segment. */
+  /** Returns the whole record, including its header. Read-ahead stops at offset `durableEnd`. */
   read(place: RecordPlace, durableEnd: number): Uint8Array {
     const last = this.#last;
     if (last?.place.seq === place.seq && last.place.offset === place.offset) return last.bytes;
@@ -61,7 +61,7 @@ export class SegmentReader {
     return bytes;
   }
 
-  /** The segments before `seq` are removed: a file that is still open would keep its space. */
+  /** Closes the open file if it precedes `seq`. A removed file keeps its space while it is open. */
   forgetBefore(seq: number): void {
     if (this.#open !== undefined && this.#open.seq < seq) this.close();
   }

@@ -1,8 +1,10 @@
 /**
- * The one writer of the log (D14): one write that ends on the disk (D15), never two in flight.
+ * The only writer of the log. One write is in flight at a time (D14), and a write completes only
+ * when it is durable (D15).
  *
- * It numbers, chains and places records, and switches to the next segment in the order that D16
- * demands. An error is handed to the caller, who must stop for good (D17); nothing is retried here.
+ * The writer numbers, chains and places records, and switches segments in a crash-safe order (D16).
+ * It never retries, because after a failed fsync the kernel may have dropped the dirty pages, and a
+ * second fsync could report success. The caller must stop for good on any error (D17).
  */
 
 import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.js';
@@ -23,7 +25,7 @@ import {
 } from '../format/segment-header.js';
 import type { PreparedSegment, SegmentPreparer } from './segment-preparer.js';
 
-/** Up to this size, the event loop may wait for a write (R8). */
+/** Up to this size, a write to a fast disk may block the event loop (R8). */
 const QUICK_WRITE_BYTES = 64 * 1024;
 
 export interface OpenSegment {
@@ -37,7 +39,7 @@ export interface SegmentWriterOptions {
   readonly fileSystem: FileSystem;
   readonly logPath: string;
   readonly identity: DirectoryIdentity;
-  /** Undefined: the loop never waits for the disk. */
+  /** Tracks whether the disk is fast. If undefined, a sync never blocks the event loop. */
   readonly syncPace: SyncPace | undefined;
   readonly preparer: SegmentPreparer;
   readonly segment: OpenSegment;
@@ -73,7 +75,7 @@ export class SegmentWriter {
     return this.#segment.path;
   }
 
-  /** Everything of the current segment before it is on the disk. */
+  /** The offset up to which the current segment is durable. */
   get durableEnd(): number {
     return this.#durableEnd;
   }
@@ -82,12 +84,12 @@ export class SegmentWriter {
     return this.#head.syncedLsn;
   }
 
-  /** Whether the next record must be a State (D7). */
+  /** Whether the segment has no record yet, so that the next one must be a State (D7). */
   get isAtStart(): boolean {
     return this.#offset === SEGMENT_HEADER_BYTES;
   }
 
-  /** Room for State and Batch records. */
+  /** The space left for State and Batch records, excluding the reserve for Marks. */
   get roomBytes(): number {
     return this.#segment.sizeBytes - this.#offset - MARK_RESERVE_BYTES;
   }
@@ -97,14 +99,14 @@ export class SegmentWriter {
     return this.#offset;
   }
 
-  /** Whether the drafts fit if no space is kept free for Marks. */
+  /** Whether the drafts fit the segment if they may use the reserve for Marks. */
   hasRoomFor(drafts: readonly RecordDraft[]): boolean {
     return this.#offset + totalBytes(drafts) <= this.#segment.sizeBytes;
   }
 
   /**
-   * One write for all of the drafts, which must fit. If the disk is quick, `done` is called before
-   * this returns (R8).
+   * Writes all drafts in one write. They must fit the segment. On a fast disk the write is
+   * synchronous, and `done` is called before this method returns (R8).
    */
   append(drafts: readonly RecordDraft[], done: Done): void {
     const buffer = new Uint8Array(totalBytes(drafts));
@@ -134,7 +136,7 @@ export class SegmentWriter {
     });
   }
 
-  /** Moves on to a new segment in which `requiredBytes` of records and the Marks fit. */
+  /** Switches to a new segment with space for `requiredBytes` of records plus the Marks. */
   switchSegment(requiredBytes: number, firstIdx: number, done: Done): void {
     const sizeBytes = SEGMENT_HEADER_BYTES + requiredBytes + MARK_RESERVE_BYTES;
     this.#options.preparer.take(sizeBytes, (error, prepared) => {
@@ -142,19 +144,20 @@ export class SegmentWriter {
         done(error ?? new Error('no segment was prepared'));
         return;
       }
-      // A sealed segment is always on the disk, even if flushes are not synced (D16).
+      // Sync even with `sync: 'never'`: recovery accepts a torn tail only in the last segment
+      // (D16).
       this.#segment.file.sync((syncError) =>
         syncError ? done(syncError) : this.#seal(prepared, firstIdx, done),
       );
     });
   }
 
-  /** Only between appends. A log that was never synced is synced now. */
+  /** Closes the file, and syncs it first if flushes were not synced. No append may be in flight. */
   close(done: Done): void {
     this.#segment.file.sync((error) => done(error ?? this.#closeFile()));
   }
 
-  /** After a failure: closes the file and writes nothing. */
+  /** Closes the file after a failure, without writing or syncing. */
   abandon(): Error | undefined {
     return this.#closeFile();
   }
@@ -190,8 +193,11 @@ export class SegmentWriter {
   }
 
   /**
-   * In this order (D16): the last record of the current segment is durable (this is called between
-   * flushes), the header is written and synced, renamed, the directory synced; only then records.
+   * Makes the prepared file the current segment. The order of the steps matters (D16):
+   * 1. The old segment is already durable, so only the last segment can ever be torn.
+   * 2. The header is written and synced before the rename, so a segment never lacks its header.
+   * 3. The directory is synced before the first record, so a crash cannot lose the file's name
+   *    along with acknowledged records.
    */
   #seal(prepared: PreparedSegment, firstIdx: number, done: Done): void {
     const seq = this.#segment.seq + 1;

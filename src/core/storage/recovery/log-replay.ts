@@ -1,9 +1,9 @@
 /**
- * Applies scanned records in physical order (D23) and refuses a log that contradicts itself.
+ * Applies scanned records in physical order, and rejects a log that contradicts itself (D23).
  *
- * Recovery and inspection share it. Checksums only prove that the bytes are ours. Replay proves
- * that they make sense: states agree at every segment, entries are contiguous, decided <= accepted,
- * promise >= accepted round.
+ * Recovery and inspection share this code. Checksums prove only that the bytes are undamaged.
+ * Replay checks that they are consistent: each State record matches the replayed state, entries are
+ * contiguous, decided <= accepted, and promise >= accepted round.
  */
 
 import { reasonOf } from '../../errors.js';
@@ -41,10 +41,10 @@ export function isSameState(a: StoredState, b: StoredState): boolean {
 
 export class LogReplay {
   #state: StoredState;
-  /** Entries from here on are in the records that were read. */
+  /** The lowest index whose entry is in the records replayed so far. */
   #readFromIdx: number;
 
-  /** `state`: what the records before have made. */
+  /** `state` is the state before the first record to replay. */
   constructor(state = EMPTY_STATE) {
     this.#state = state;
     this.#readFromIdx = state.acceptedIdx;
@@ -91,7 +91,7 @@ export class LogReplay {
     }
   }
 
-  /** Checks that the records which were read hold all entries that the log must have (D33). */
+  /** Checks that the replayed records hold every entry that is not compacted (D33). */
   checkEntries(file: string, offset: number): void {
     const { compactedIdx, acceptedIdx } = this.#state;
     const fromIdx = this.#readFromIdx;
@@ -118,7 +118,7 @@ export class LogReplay {
       case RECORD_TYPES.mark:
         return { kind: 'mark', isClean: (header.flags & CLEAN_FLAG) !== 0 };
       default:
-        // A later version wrote it: skipping it could lose what it says (D4).
+        // A newer version wrote this record, and skipping it could lose data (D4).
         throw unsupportedFormat(file, `record ${header.lsn} has unknown type ${header.type}`);
     }
   }
@@ -136,7 +136,7 @@ export class LogReplay {
   }
 }
 
-/** What was read, or the error that it means. */
+/** Returns the decoded body, or throws the error for its decoding failure. */
 export function bodyOf<R>(
   body: R | BodyFailure,
   { offset, header }: ScannedRecord,

@@ -1,8 +1,8 @@
 /**
- * Walks the records of one segment and says where, and how, it ends.
+ * Scans the records of one segment, and reports where and how it ends.
  *
- * It reads bytes and decides by the table (recovery-table.ts); it never repairs, and after the
- * first record that is not in order it trusts nothing but header checksums (D21).
+ * The scan never repairs anything; recovery-table.ts classifies what it finds. After the first
+ * invalid record it trusts only headers with a valid checksum (D21).
  */
 
 import { align8, isZero } from '../format/little-endian.js';
@@ -17,7 +17,7 @@ import {
 import { decide, type RecoveryCase, type RecoveryDecision } from './recovery-table.js';
 import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
 
-/** What the next record must say about the one before it. */
+/** The lsn and chain checksum that the next record must have. */
 export interface ScanPosition {
   readonly nextLsn: number;
   readonly prevHeaderCrc: number;
@@ -37,7 +37,7 @@ export interface SegmentScan {
 
 export interface SegmentEnd {
   readonly decision: Exclude<RecoveryDecision, 'accept'>;
-  /** The end of the last record in order. */
+  /** The offset after the last valid record. */
   readonly offset: number;
   readonly position: ScanPosition;
   /** The header at `offset`, if it is intact. It says which entries are lost. */
@@ -80,7 +80,7 @@ interface Examination {
   readonly isClean: boolean;
 }
 
-/** The row's columns, for the place where the log does not go on. */
+/** Computes the columns of the recovery table for the offset at which the scan stopped. */
 function examine(place: Examination): RecoveryCase {
   const { bytes, offset, header } = place;
   const headerEnd = Math.min(offset + RECORD_HEADER_BYTES, bytes.length);
@@ -92,7 +92,8 @@ function examine(place: Examination): RecoveryCase {
     header: header !== undefined ? 'ok' : isBlank ? 'zero' : 'bad',
     body: header === undefined ? 'none' : isBodyOk ? 'ok' : 'bad',
     order: isBodyOk ? (place.isInOrder ? 'ok' : 'broken') : 'none',
-    // The last segment ends in megabytes of zeroes: a tenth of a start went into looking for headers there.
+    // Skip the search if only zeros follow. The last segment usually ends in megabytes of them, and
+    // searching those would take a tenth of the startup time.
     laterProof: !isRestZero && hasLaterProof(place) ? 'yes' : 'no',
     cleanMark: place.isClean ? 'yes' : 'no',
     rest: isRestZero ? 'zero' : 'nonZero',
@@ -100,8 +101,8 @@ function examine(place: Examination): RecoveryCase {
 }
 
 /**
- * Looks for any valid later header that says that this record had been synced. No length can be
- * trusted here, so every eighth byte is tried (D21).
+ * Whether a later valid header says that this record had been synced. If so, the record is damaged
+ * and not torn. No length can be trusted here, so every eighth byte is tried (D21).
  */
 function hasLaterProof({ bytes, seed, offset, nextLsn }: Examination): boolean {
   for (let at = offset + 8; at + RECORD_HEADER_BYTES <= bytes.length; at += 8) {
@@ -111,7 +112,7 @@ function hasLaterProof({ bytes, seed, offset, nextLsn }: Examination): boolean {
   return false;
 }
 
-/** The last byte that is not zero, plus one: what a torn tail left behind. */
+/** Returns the offset after the last non-zero byte, which is where a torn write ends. */
 export function writtenEnd(bytes: Uint8Array, from: number): number {
   let end = bytes.length;
   while (end > from && bytes[end - 1] === 0) end -= 1;

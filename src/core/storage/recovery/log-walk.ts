@@ -1,8 +1,9 @@
 /**
- * Reads a log segment by segment: each must continue the one before it (D6).
+ * Reads a log segment by segment, and checks that each one continues the previous one (D6).
  *
- * The oldest one says itself where the log begins, as the segments before it may be gone (D7, D33).
- * Recovery and inspection share this, so that both refuse the same.
+ * Earlier segments may have been trimmed, so the State record of the oldest remaining one supplies
+ * the initial state (D7, D33). Recovery and inspection share this code, so they reject the same
+ * logs.
  */
 
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';
@@ -40,7 +41,7 @@ export class LogWalk {
     return this.#replay.state;
   }
 
-  /** The header against the directory, the file's name and the segment before (D2, D6). */
+  /** Checks the header against the identity, the file name and the previous segment (D2, D6). */
   enter({ bytes, file, name }: SegmentBytes): SegmentHeader {
     const header = decodeSegmentHeader(bytes, this.#identity, file);
     if (header.seq !== name.seq || header.firstIdx !== name.firstIdx) {
@@ -59,7 +60,7 @@ export class LogWalk {
     return header;
   }
 
-  /** After `enter`. Calls `accept` for every record in order, and says how the segment ends. */
+  /** Calls `accept` for each valid record, and returns how the segment ends. Call `enter` first. */
   read(
     { bytes, file, segment }: SegmentBytes,
     accept: (record: ScannedRecord, replayed: ReplayedRecord) => void,
@@ -78,12 +79,15 @@ export class LogWalk {
     this.#replay.checkState(file, offset);
   }
 
-  /** Checks, at the end of the log, that no entry went with an older segment (D33). */
+  /** Checks at the end of the log that no needed entry was removed with an older segment (D33). */
   checkLog(file: string, offset: number): void {
     this.#replay.checkEntries(file, offset);
   }
 
-  /** Without its State, what this server has promised is lost, so it is never taken for torn. */
+  /**
+   * Starts the replay at the oldest segment. If earlier ones were trimmed, an invalid State record
+   * is never treated as a torn write, because the server's promise would be lost with it.
+   */
   #begin(bytes: Uint8Array, header: SegmentHeader, file: string): ScanPosition {
     const { seq, firstLsn, chain } = header;
     if (seq === 1) return { nextLsn: 1, prevHeaderCrc: 0 };

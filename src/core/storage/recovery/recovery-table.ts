@@ -1,23 +1,26 @@
 /**
- * What recovery does for every way in which a segment can go on (D21, D24).
+ * The decision table for what recovery may find where it expects the next record (D21, D24).
  *
- * A log that goes on wrongly is torn (a crash during a write nobody was told about) or corrupt
- * (data that was synced has changed). Torn is cut; corrupt is refused, never repaired. When in
- * doubt the answer is corrupt. Exactly one row matches every case: the test enumerates them all.
+ * An invalid record is either torn or corrupt. A torn record comes from a crash during a write that
+ * was never acknowledged, so it is safe to truncate. A corrupt record had been synced and may have
+ * been acknowledged, so the log is rejected and never repaired. When in doubt, the answer is
+ * corrupt. Exactly one row matches each case, which a test checks by enumeration.
  */
 
-/** What stands where the next record should begin. */
+/** What the scan found where the next record should begin. */
 export interface RecoveryCase {
   readonly segment: 'notLast' | 'last';
-  /** `zero`: no header at all, the space was never written. */
+  /** `zero` means that all bytes of the header are zero, as in space that was never written. */
   readonly header: 'ok' | 'bad' | 'zero';
-  /** Of a record with a good header; `none` without one. */
+  /** The state of the body, or `none` if the header is not valid. */
   readonly body: 'ok' | 'bad' | 'none';
-  /** The lsn follows and the chain holds (D6, D9). `none` without a good record. */
+  /**
+   * Whether the lsn and the chain continue the log (D6, D9), or `none` if the record is invalid.
+   */
   readonly order: 'ok' | 'broken' | 'none';
-  /** A later valid header says that this record had been synced (D10, D21). */
+  /** Whether a later valid header says that this record had been synced (D10, D21). */
   readonly laterProof: 'yes' | 'no';
-  /** The record before is the Mark of a clean shutdown, so nothing was being written (D20). */
+  /** Whether the previous record marks a clean shutdown, which rules out a torn write (D20). */
   readonly cleanMark: 'yes' | 'no';
   /** Whether the rest of the segment, from here on, is all zero. */
   readonly rest: 'zero' | 'nonZero';
@@ -26,7 +29,7 @@ export interface RecoveryCase {
 export type RecoveryDecision =
   | 'accept'
   | 'endOfLog'
-  /** Cut here, keep a `.torn` copy, count and log. */
+  /** Recovery truncates the log here, saves the removed bytes in a `.torn` file, and warns. */
   | 'tornTail'
   | 'corrupt'
   /** Corrupt, and the header still says which entries are lost. */
@@ -76,7 +79,7 @@ export const RECOVERY_TABLE: readonly RecoveryRow[] = [
 
   row(['last',    'bad',  '-',    '-',      'no',  'no',  '-'],       'tornTail'),
   row(['last',    'ok',   'bad',  '-',      'no',  'no',  '-'],       'tornTail'),
-  // The sectors of one write may reach the disk in any order: a later one may be there alone.
+  // The sectors of one write may reach the disk in any order, so a later one may survive alone.
   row(['last',    'zero', '-',    '-',      'no',  'no',  'nonZero'], 'tornTail'),
 
   row(['last',    'zero', '-',    '-',      'no',  '-',   'zero'],    'endOfLog'),
@@ -98,7 +101,7 @@ export function matchingRows(found: RecoveryCase): readonly RecoveryRow[] {
   );
 }
 
-/** A case without a row would be a bug of the table, so nothing is trusted then. */
+/** Returns the decision for a case. A missing row would be a bug, so it counts as corrupt. */
 export function decide(found: RecoveryCase): RecoveryDecision {
   return matchingRows(found)[0]?.decision ?? 'corrupt';
 }

@@ -1,9 +1,10 @@
 /**
- * Opens a log: reads every record in order, decides how it ends, rewrites the unsealed tail.
+ * Recovers a log: replays every record, classifies the end, and rewrites the last segment.
  *
- * Only under the guard (D31). It changes nothing before all segments have been judged, so a refusal
- * leaves the directory as it was. Everything that it returns has been written again and synced
- * first, as the page cache cannot be trusted after a failed fsync (D18).
+ * The caller must hold the directory lock (D31). Nothing is changed until all segments are
+ * validated, so a rejected directory stays as it was. The last segment is written again and synced
+ * before it is used, because after a failed fsync the page cache may show bytes that are not on the
+ * disk (D18).
  */
 
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';
@@ -28,9 +29,9 @@ export interface RecoveryOptions {
   readonly identity: DirectoryIdentity;
   readonly segmentBytes: number;
   readonly logger: Logger | undefined;
-  /** Called when the log has been judged, before the first change. May refuse it as well. */
+  /** Called after the log is validated and before the first change. May throw to reject the log. */
   readonly judged: (state: StoredState) => void;
-  /** Called when the disk surely holds that log, and not only the page cache (D18). */
+  /** Called once the recovered log is known to be on the disk, not only in the page cache (D18). */
   readonly secured: (state: StoredState) => void;
 }
 
@@ -42,13 +43,13 @@ export interface RecoveredLog {
   readonly segment: OpenSegment;
   readonly offset: number;
   readonly head: LogHead;
-  /** The size of a torn last write that was cut off; mostly 0. */
+  /** The size of the torn write that was truncated, or 0 if there was none. */
   readonly tornBytes: number;
 }
 
 /**
- * The segments in order. The first ones may be gone, none behind them (D6). Throws
- * OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
+ * Lists the segments in order. The oldest ones may have been trimmed, but the rest must have no gap
+ * (D6). Throws OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
  */
 export function listSegments(fileSystem: FileSystem, path: string): readonly SegmentName[] {
   const logPath = logPathOf(path);
@@ -67,7 +68,7 @@ export function listSegments(fileSystem: FileSystem, path: string): readonly Seg
   return segments;
 }
 
-/** What a person needs to know about a log that is refused. */
+/** Describes how a segment ends, for error messages. */
 export function describeEnd({ decision, lost, position }: SegmentEnd): string {
   switch (decision) {
     case 'corruptIdentityKnown': {
@@ -99,7 +100,7 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
     const file = `${logPath}/${name.file}`;
     paths.set(name.seq, file);
     const bytes = withIo(file, 'reading', () => fileSystem.readFile(file));
-    // By place and not by number: a trimmed log does not begin at 1.
+    // Do not compare `seq` with the number of segments: a trimmed log does not begin at 1.
     const isLast = name === names.at(-1);
     const segment = { bytes, file, name, segment: isLast ? 'last' : 'notLast' } as const;
     walk.enter(segment);

@@ -1,9 +1,10 @@
 /**
- * Every opening rewrites the unsealed tail before it relies on any byte of it (D18).
+ * Rewrites the last segment whenever the log is opened, before any byte of it is relied on (D18).
  *
- * After a failed fsync, the page cache may show what is not on the disk. A copy that was synced and
- * then renamed over the old file can be trusted. The copy holds the valid prefix, a Mark that
- * proves it (D10), and zeros: no stale byte can parse later (D22). The old file stays until then.
+ * After a failed fsync, the page cache may show bytes that are not on the disk, and another fsync
+ * would not write them. A copy that was synced and then renamed over the old file can be trusted.
+ * The copy holds the valid prefix, a Mark that proves that it was synced (D10), and zeros, so that
+ * no stale byte can later parse as a record (D22). A crash before the rename leaves the old file.
  */
 
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';
@@ -23,12 +24,12 @@ import {
 } from '../format/record.js';
 import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
 
-/** Elections write a few records each, also on a disk that has no room for a whole segment. */
+/** The space to allocate if a whole segment does not fit. Elections must still write records. */
 const SCARCE_ROOM_BYTES = 64 * 1024;
 
 export interface TailRewrite {
   readonly file: string;
-  /** Segment header and valid records. */
+  /** The segment header and the valid records. */
   readonly kept: Uint8Array;
   readonly position: ScanPosition;
   readonly state: StoredState;
@@ -45,17 +46,18 @@ export interface RewrittenTail {
 export function rewriteTail(fileSystem: FileSystem, rewrite: TailRewrite): RewrittenTail {
   const { file, kept, position, state, seed } = rewrite;
   const drafts: RecordDraft[] = [];
-  // A crash between the switch and the first record leaves a segment without its State (D7).
+  // A crash right after a segment switch leaves a segment without its State record (D7).
   if (kept.length === SEGMENT_HEADER_BYTES) drafts.push(stateDraft(state));
-  // After this Mark, the last one is no longer that of a clean shutdown, so later records may be
-  // torn again.
+  // This Mark also supersedes a clean-shutdown Mark. Otherwise recovery would treat a torn write
+  // after this restart as corruption.
   const endOf = (): number => drafts.reduce((end, draft) => end + recordBytes(draft), kept.length);
   drafts.push(...proofDrafts(endOf(), markDraft(state.acceptedIdx)));
   const usedBytes = endOf();
   const leastBytes = usedBytes + MARK_RESERVE_BYTES;
   const bytes = new Uint8Array(Math.max(rewrite.segmentBytes, leastBytes));
   bytes.set(kept);
-  // All of it becomes visible by the rename, which comes after the sync: so all of it is synced.
+  // Each record may claim that its predecessors are synced, because the file becomes visible only
+  // through the rename, which follows the sync.
   let head: LogHead = { ...position, syncedLsn: position.nextLsn - 1 };
   let offset = kept.length;
   for (const draft of drafts) {
@@ -69,7 +71,10 @@ export function rewriteTail(fileSystem: FileSystem, rewrite: TailRewrite): Rewri
   return { sizeBytes, offset, head };
 }
 
-/** All bytes or, on a full disk, the first `leastBytes`. Gives the size; what fails leaves no file. */
+/**
+ * Writes all bytes, or only the first `leastBytes` if the disk is full. Returns the size written.
+ * An attempt that runs out of space leaves no file.
+ */
 function writeWhatFits(
   fileSystem: FileSystem,
   path: string,
@@ -87,7 +92,7 @@ function writeWhatFits(
   }
 }
 
-/** Keeps what is cut for a person to look at. Gives the name of the copy. */
+/** Saves the bytes of a torn tail for later diagnosis. Returns the path of the copy. */
 export function saveTornBytes(
   fileSystem: FileSystem,
   {
@@ -97,7 +102,7 @@ export function saveTornBytes(
   }: { readonly file: string; readonly offset: number; readonly bytes: Uint8Array },
 ): string {
   const copy = `${file}.${offset.toString(16)}.torn`;
-  // The same cut was made by an opening that did not finish.
+  // An interrupted recovery may already have saved the same bytes.
   if (fileSystem.status(copy) !== undefined) fileSystem.remove(copy);
   writeNewFile(fileSystem, copy, bytes);
   return copy;

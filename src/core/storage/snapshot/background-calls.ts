@@ -1,15 +1,15 @@
 /**
- * Long work on the disk beside the log, call by call: snapshots, and what is removed.
+ * Runs long disk tasks alongside the log, such as writing a snapshot or removing files.
  *
- * A piece of work is a generator of calls, so that it reads from top to bottom and the next call is
- * made only when the one before has ended well. Once `end` was called, no call follows.
+ * A task is a generator of disk calls, so it reads from top to bottom, and each call starts only
+ * after the previous one has succeeded. No call starts after `end`.
  */
 
 import type { FileSystem, FileSystemError, Scheduler } from '../../platform/ports/index.js';
 
 export type Done = (error: Error | undefined) => void;
 
-/** Starts something that calls `done` later, once. */
+/** Starts an operation that calls `done` once, asynchronously. */
 export type DiskCall = (done: Done) => void;
 
 export class BackgroundCalls {
@@ -26,7 +26,7 @@ export class BackgroundCalls {
     return this.#end !== undefined;
   }
 
-  /** `done` gets the first error, or why everything has ended meanwhile. Never calls it inline. */
+  /** Runs a task. `done` is called asynchronously, with the first error or the reason of `end`. */
   run(work: Generator<DiskCall, void>, done: Done): void {
     this.#workCount += 1;
     const ended: Done = (error) => {
@@ -54,12 +54,12 @@ export class BackgroundCalls {
     this.#scheduler.defer(() => next(undefined));
   }
 
-  /** What is under way ends, and nothing follows it. */
+  /** Lets the calls in flight finish, and starts no further ones. */
   end(reason: Error): void {
     this.#end ??= reason;
   }
 
-  /** Calls back when nothing is under way. Only after `end`. */
+  /** Calls `done` when no task is running. Call `end` first. */
   settle(done: () => void): void {
     this.#settled = done;
     this.#whenSettled();
@@ -73,7 +73,7 @@ export class BackgroundCalls {
   }
 }
 
-/** Removes a file. That it is gone already is as good: two may want to be rid of one snapshot. */
+/** Removes a file. A missing file is not an error, as two tasks may remove the same snapshot. */
 export function removing(fileSystem: FileSystem, path: string): DiskCall {
   return (done) => {
     fileSystem.startRemove(path, (error) => {

@@ -1,7 +1,7 @@
 /**
- * A large file in the page cache, for systems and file systems without direct access.
+ * A large file that is written through the page cache, for systems without direct I/O.
  *
- * Each piece is synced before the next one: many dirty pages at once would hold up the log's syncs.
+ * Each piece is synced before the next is written, as many dirty pages would delay the log's syncs.
  */
 
 import type { FileHandle, LargeFile, ReadDone } from '../../platform/ports/index.js';
@@ -13,7 +13,7 @@ export class BufferedLargeFile implements LargeFile {
   readonly #isHalted: () => boolean;
   #end = 0;
 
-  /** `isHalted`: from then on nothing is written, and nothing synced (D17). */
+  /** Once `isHalted` returns true, a write in flight is not followed by a sync (D17). */
   constructor(handle: FileHandle, isHalted: () => boolean) {
     this.#handle = handle;
     this.#isHalted = isHalted;

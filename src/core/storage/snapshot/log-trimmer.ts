@@ -1,18 +1,19 @@
 /**
- * Removes what a snapshot has made superfluous: older snapshots first, then segments (D33).
+ * Removes the files that a snapshot has made obsolete: older snapshots first, then segments (D33).
  *
- * Segments go from the oldest on, with a directory sync after each, so that a crash never leaves a
- * gap. None goes before a later record proves everything that let it go: without one, damage to the
- * end of the log looks torn and is cut (D24), and the log would need segments that are gone.
+ * Segments are removed oldest first, with a directory sync after each, so a crash never leaves a
+ * gap. Nothing is removed until a later record proves that the records which allow it were synced.
+ * Without that proof, recovery would truncate damage to those records as a torn tail (D24), and the
+ * remaining log would need files that are gone.
  */
 
 import type { FileSystem } from '../../platform/ports/index.js';
 import type { BackgroundCalls, DiskCall } from './background-calls.js';
 
 export interface Trim {
-  /** Everything that was submitted up to here must be proven first. */
+  /** The trim waits until a later record confirms that the batches up to here were synced. */
   readonly position: number;
-  /** The oldest segment that stays. */
+  /** The number of the oldest segment to keep. */
   readonly firstSeq: number;
   readonly snapshotIdx: number;
 }
@@ -21,14 +22,14 @@ export interface LogTrimmerOptions {
   readonly fileSystem: FileSystem;
   readonly calls: BackgroundCalls;
   readonly logPath: string;
-  /** By number, the oldest first. */
+  /** The segment paths by number, oldest first. */
   readonly segments: Map<number, string>;
   readonly removeSnapshotsBefore: (snapshotIdx: number) => Iterable<DiskCall>;
-  /** For a log whose flushes are not synced: brings to the disk what let everything go. */
+  /** With `sync: 'never'`, syncs the log so that the records which allow the trim are durable. */
   readonly syncLog: DiskCall | undefined;
   /** Called before segments are removed. */
   readonly removing: (firstSeq: number) => void;
-  /** Called with an error of the disk that must stop the storage (D17). */
+  /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
 
@@ -42,7 +43,7 @@ export class LogTrimmer {
     this.#options = options;
   }
 
-  /** Takes the place of one that has not begun. */
+  /** Schedules a trim, replacing any earlier one that has not started. */
   want(trim: Trim): void {
     this.#wanted = trim;
     this.#proceed();

@@ -1,9 +1,9 @@
 /**
- * The files in `snap/`: the snapshot that the log names, and the next one while it is made.
+ * Manages the files in `snap/`: the snapshot that the log refers to, and the next one.
  *
- * `<S>.snap` holds all entries below S, whole; a `.tmp` is never read. What a snapshot says is the
- * business of its owner. A full disk ends the making of one and nothing else (D35); any other error
- * ends the storage (D17).
+ * `<S>.snap` is a complete snapshot of all entries below S; a `.tmp` file is never read. The
+ * contents are opaque here. A full disk aborts only the snapshot that is being written (D35). Any
+ * other error stops the storage (D17).
  */
 
 import { assert } from '../../assert.js';
@@ -19,22 +19,22 @@ import { ioError, missingSnapshot, withIo } from '../format/storage-errors.js';
 
 export interface SnapshotFilesOptions {
   readonly fileSystem: FileSystem;
-  /** Undefined: through the page cache. */
+  /** Direct I/O for snapshots. If undefined, they go through the page cache. */
   readonly largeFiles: LargeFiles | undefined;
   readonly calls: BackgroundCalls;
   readonly logger: Logger | undefined;
   /** The data directory. */
   readonly path: string;
-  /** The snapshot that the log names; 0: none. */
+  /** The index of the snapshot that the log refers to, or 0 if there is none. */
   readonly snapshotIdx: LogIndex;
-  /** Called with an error of the disk that must stop the storage (D17). */
+  /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
 
 export class SnapshotFiles {
   readonly #options: SnapshotFilesOptions;
   readonly #directory: string;
-  /** Those that are there, whole. */
+  /** The indices of the complete snapshots on disk. */
   readonly #finished: Set<LogIndex>;
   #writer: FileSnapshotWriter | undefined;
   #writerCount = 0;
@@ -54,9 +54,9 @@ export class SnapshotFiles {
       ...this.#options,
       directory: this.#directory,
       file: `${this.#directory}/${name}`,
-      // One that was given up may still be there.
+      // The name is unique, because the file of an abandoned writer may still exist.
       temporary: `${this.#directory}/${name}.${count}.tmp`,
-      // A transfer may have brought it, too late to be named.
+      // A transfer may have finished this file too late for the log to refer to it.
       isReplacing: !isNamed && this.#finished.delete(snapshotIdx),
       isNamed,
       isLatest: () => this.#writerCount === count,
@@ -75,7 +75,7 @@ export class SnapshotFiles {
     const ahead = new ReadAhead(file, status.sizeBytes);
     let readCount = 0;
     let isClosed = false;
-    // Never under a read: its number may be another file's by then.
+    // Never close during a read, because the descriptor could be reused for another file.
     const closeUnread = (): void => {
       if (!isClosed || readCount > 0) return;
       try {
@@ -102,12 +102,12 @@ export class SnapshotFiles {
     };
   }
 
-  /** Whether it is there, whole. */
+  /** Whether a complete snapshot with this index is on disk. */
   has(snapshotIdx: LogIndex): boolean {
     return this.#finished.has(snapshotIdx);
   }
 
-  /** Later ones stay: the log may be about to name one. */
+  /** Removes older snapshots. Newer ones stay, because the log may be about to refer to one. */
   *removeBefore(snapshotIdx: LogIndex): Generator<DiskCall, void> {
     const { fileSystem } = this.#options;
     for (const name of fileSystem.list(this.#directory)) {
@@ -118,7 +118,9 @@ export class SnapshotFiles {
     }
   }
 
-  /** Only when nothing is under way. What was not finished is removed at the next start. */
+  /**
+   * Closes the writer's file. No call may be in flight. The next start removes unfinished files.
+   */
   close(): void {
     const error = this.#writer?.close();
     if (error !== undefined) this.#options.failed(error);
@@ -132,13 +134,13 @@ export class SnapshotFiles {
   }
 }
 
-/** Reads more than it is asked for: the next chunks are wanted next, and no page cache has them. */
+/** Reads ahead, because chunks are usually requested in order and direct I/O has no page cache. */
 class ReadAhead {
   readonly #file: LargeFile;
   readonly #sizeBytes: number;
   #position = 0;
   #lastAsked = 0;
-  /** Never written over: views of it were given out. */
+  /** The last bytes read. The buffer is never reused, because callers hold views of it. */
   #bytes: Uint8Array = new Uint8Array(0);
 
   constructor(file: LargeFile, sizeBytes: number) {
@@ -147,7 +149,8 @@ class ReadAhead {
   }
 
   *covering(position: number, length: number): Generator<DiskCall, void> {
-    // Two nodes that fetch different parts would throw away what was read for each other.
+    // Read ahead only for sequential access. Two nodes that fetch different parts would otherwise
+    // keep discarding each other's read-ahead.
     const isOnward =
       position >= this.#lastAsked && position - this.#lastAsked <= SNAPSHOT_RUN_BYTES;
     this.#lastAsked = position;
@@ -161,7 +164,7 @@ class ReadAhead {
       });
   }
 
-  /** As much of it as was read. */
+  /** Returns as much of the range as is buffered. */
   bytesAt(position: number, length: number): Uint8Array {
     const from = position - this.#position;
     return from < 0 ? new Uint8Array(0) : this.#bytes.subarray(from, from + length);

@@ -1,8 +1,8 @@
 /**
- * The snapshots of one log, and what may go because of them.
+ * Implements `SnapshotStore` for one log, and enforces its ordering rules.
  *
- * It holds the order together that `SnapshotStore` asks for: nothing is named that is not on the
- * disk (D25), and nothing is removed before the log has named what takes its place (D33).
+ * The log refers to a snapshot only after the file is durable (D25), and no file is removed until
+ * the log durably refers to the snapshot that replaces it (D33).
  */
 
 import { assert } from '../../assert.js';
@@ -23,13 +23,13 @@ export interface SnapshotKeeperOptions extends Pick<
   readonly ports: StoragePorts;
   /** The data directory. */
   readonly path: string;
-  /** The snapshot that the log names; 0: none. */
+  /** The index of the snapshot that the log refers to, or 0 if there is none. */
   readonly snapshotIdx: LogIndex;
   readonly identity: DirectoryIdentity;
-  /** IDENTITY says already that a program must know snapshots (D4). */
+  /** Whether IDENTITY already has the flag that requires snapshot support (D4). */
   readonly areSnapshotsRequired: boolean;
   readonly reserve: DiskReserve;
-  /** What may go as the log is now. */
+  /** Returns what the current state of the log allows to be removed. */
   readonly covered: () => Trim;
 }
 
@@ -78,19 +78,20 @@ export class SnapshotKeeper implements SnapshotStore {
     return this.#options.reserve.hasRoomFor(sizeBytes);
   }
 
-  /** Whether it is there, whole. */
+  /** Whether a complete snapshot with this index is on disk. */
   has(snapshotIdx: LogIndex): boolean {
     return this.#files.has(snapshotIdx);
   }
 
-  /** Before the log names it. */
+  /** Must be called before the log refers to the snapshot. */
   prepareToName(snapshotIdx: LogIndex): void {
     assert(this.has(snapshotIdx), 'a snapshot is on the disk before the log names it');
     this.requireNewProgram();
   }
 
   /**
-   * Before the log holds what earlier programs do not know: they must refuse the data, not call it damaged (D4).
+   * Sets the snapshot flag in IDENTITY. Must be called before the log gets an operation that older
+   * versions do not know, so that they report an unsupported format and not corruption (D4).
    */
   requireNewProgram(): void {
     if (this.#isRequired) return;
@@ -104,17 +105,17 @@ export class SnapshotKeeper implements SnapshotStore {
     this.#isRequired = true;
   }
 
-  /** Records on the disk prove everything up to `position`. */
+  /** Reports that later records confirm the sync of all batches up to `position`. */
   proven(position: number): void {
     this.#trimmer.proven(position);
   }
 
-  /** From now on nothing is written (D17). */
+  /** Stops all further writes after a disk failure (D17). */
   halt(error: Error): void {
     this.#calls.end(error);
   }
 
-  /** Calls back when nothing is under way. */
+  /** Stops all tasks, and calls `done` when no disk call is in flight. */
   stop(reason: Error, done: () => void): void {
     this.#calls.end(reason);
     this.#calls.settle(() => {

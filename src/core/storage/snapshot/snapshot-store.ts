@@ -1,61 +1,66 @@
 /**
- * What whoever makes and reads snapshots needs of the disk.
+ * The storage interface for writing and reading snapshots.
  *
- * A snapshot is a file of chunks, and only its owner knows what they say. This order keeps it safe
- * (D25): `write` every chunk, `finish`, submit `setSnapshot`, then `removeCovered`. A snapshot that
- * the log does not name counts for nothing, and is gone after the next start (D34).
+ * A snapshot is a file of chunks whose contents only the caller understands. The crash-safe order
+ * is: `write` every chunk, `finish`, submit `setSnapshot`, then `removeCovered` (D25). A snapshot
+ * that the log does not refer to has no effect, and is removed at the next start (D34).
  */
 
 import type { LogIndex } from '../../omnipaxos/model/ballot.js';
 
 /**
- * Never called inline. OMNIKV_DISK_FULL ends this snapshot only, and its file is removed (D35).
- * After any other error the storage has failed.
+ * Always called asynchronously. OMNIKV_DISK_FULL aborts only this snapshot, and its file is removed
+ * (D35). Any other error means that the storage has failed.
  */
 export type SnapshotDone = (error: Error | undefined) => void;
 
 export interface SnapshotStore {
   /**
-   * Begins the snapshot of all entries below `snapshotIdx`, which must not be below that of the log.
-   * An equal index replaces a damaged file (D42). One snapshot is written at a time.
+   * Starts a snapshot of all entries below `snapshotIdx`, which must not be below the log's current
+   * snapshot. An equal index replaces a damaged file (D42). One snapshot is written at a time.
    */
   create(snapshotIdx: LogIndex): SnapshotWriter;
 
-  /** The snapshot that the log names, or one that is finished. Throws OMNIKV_CORRUPT_DATA. */
+  /**
+   * Opens the log's current snapshot or a finished one. Throws OMNIKV_CORRUPT_DATA if it is gone.
+   */
   open(snapshotIdx: LogIndex): SnapshotReader;
 
   /**
-   * Removes all snapshots but the one that the log names, and the segments whose entries are all
-   * below `compactedIdx`: in the background, and not before the disk can prove that they may go
-   * (D33). Call it when nobody reads an older snapshot any more, and no server still needs the
-   * entries from here.
+   * Removes the snapshots older than the log's current one, and the segments whose entries are all
+   * below `compactedIdx`. This runs in the background, once the records that allow it are confirmed
+   * to be synced (D33). Call it when no reader uses an older snapshot and no peer needs the
+   * entries.
    */
   removeCovered(): void;
 
-  /** How large the next snapshot may get: the disk reserve has room for it from now on (D35). */
+  /** Sets the expected size of the next snapshot, which the disk reserve then includes (D35). */
   reserve(sizeBytes: number): void;
 
-  /** Whether the disk had room for so much, and for the log, when it was last asked. */
+  /** Whether `sizeBytes` plus the space kept for the log were free at the last check. */
   hasRoomFor(sizeBytes: number): boolean;
 }
 
-/** One call at a time. */
+/** Writes one snapshot. Only one call may be in flight at a time. */
 export interface SnapshotWriter {
-  /** Appends one chunk, or several. The bytes may not change until `done`. `checksum`: their CRC-32, if it is known. */
+  /**
+   * Appends one or more chunks. The bytes must not change until `done` is called. `checksum` is
+   * their CRC-32, if the caller already has it.
+   */
   write(chunk: Uint8Array, done: SnapshotDone, checksum?: number): void;
 
-  /** Brings the file to the disk under its name, and reads it back (D28). Nothing follows. */
+  /** Makes the file durable under its final name, and verifies it by reading it back (D28). */
   finish(done: SnapshotDone): void;
 
-  /** Removes the file instead. Also while a call is under way, which then never ends. */
+  /** Discards the snapshot. If a call is in flight, its callback is never called. */
   abandon(): void;
 }
 
-/** One call at a time. */
+/** Reads one snapshot. Only one call may be in flight at a time. */
 export interface SnapshotReader {
   readonly sizeBytes: number;
 
-  /** Fewer bytes than `length` only at the end of the file. */
+  /** Reads `length` bytes, or fewer at the end of the file. */
   read(
     position: number,
     length: number,

@@ -1,7 +1,7 @@
 /**
- * Brings one snapshot to the disk: written aside, synced, renamed, and read back (D25, D28).
+ * Writes one snapshot to a temporary file, then syncs it, renames it and reads it back (D25, D28).
  *
- * Until the log names it, it counts for nothing, so it may be thrown away at any point.
+ * The snapshot has no effect until the log refers to it, so it can be discarded at any step.
  */
 
 import { assert } from '../../assert.js';
@@ -21,20 +21,20 @@ export interface FileSnapshotWriterOptions {
   readonly directory: string;
   readonly file: string;
   readonly temporary: string;
-  /** Whether `file` is there: one that the log does not name. */
+  /** Whether `file` already exists, although the log does not refer to it. */
   readonly isReplacing: boolean;
-  /** The log names `file`, so it is replaced atomically and is never discarded (D42). */
+  /** Whether the log refers to `file`. It is then replaced atomically and never discarded (D42). */
   readonly isNamed: boolean;
   readonly open: (file: string) => LargeFile;
-  /** False once another one has begun, perhaps under the same name. */
+  /** Returns false once a newer writer has started, possibly for the same file name. */
   readonly isLatest: () => boolean;
-  /** Called when it is on the disk, and was read back. */
+  /** Called when the snapshot is durable and has been read back. */
   readonly finished: () => void;
-  /** Called with an error of the disk that must stop the storage (D17). */
+  /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
 
-/** What was written, to compare it with what the disk returns. */
+/** The location and checksum of a write, for verifying the file when it is read back. */
 interface WrittenChunk {
   readonly position: number;
   readonly sizeBytes: number;
@@ -47,7 +47,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   #sizeBytes = 0;
   #largestChunkBytes = 0;
   #file: LargeFile | undefined;
-  /** What there is to throw away. */
+  /** The file to remove if the snapshot is discarded. */
   #path: string | undefined;
   #isBusy = false;
   #isAbandoned = false;
@@ -57,7 +57,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     this.#options = options;
   }
 
-  /** Whether the next one may begin. */
+  /** Whether this writer has finished, failed or been abandoned, so that the next may start. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -85,7 +85,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     if (!this.#isBusy) this.#discard(() => undefined);
   }
 
-  /** Leaves the file as it is. Gives the error, if there is one. */
+  /** Closes the file without removing it. Returns the error, if any. */
   close(): Error | undefined {
     const file = this.#file;
     this.#file = undefined;
@@ -106,17 +106,18 @@ export class FileSnapshotWriter implements SnapshotWriter {
     const { fileSystem, directory, file, temporary, isReplacing } = this.#options;
     const written = this.#opened();
     yield (done) => written.sync(done);
-    // Another one of the same name may have begun since each call, or a trim have removed this one.
+    // Check for abandonment after every disk call. By then a newer writer may use the same name, or
+    // a trim may have removed this file.
     if (this.#isGivenUp()) return;
     this.#closeOrThrow();
-    // To rename over a large file takes as long as to remove it.
+    // Remove the old file in the background. Renaming over a large file would block for as long.
     if (isReplacing) yield removing(fileSystem, file);
     if (this.#isGivenUp()) return;
     fileSystem.rename(temporary, file);
     this.#path = this.#options.isNamed ? undefined : file;
     yield (done) => fileSystem.startDirectorySync(directory, done);
     if (this.#isGivenUp()) return;
-    // A handle of its own: what the disk holds, and not what is left in memory.
+    // Read through a new handle, to see the file and not what the writer has buffered.
     const found = this.#options.open(file);
     this.#file = found;
     const memory = new Uint8Array(this.#largestChunkBytes);
@@ -130,7 +131,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     this.#closeOrThrow();
   }
 
-  /** A question of its own, as the answer changes while a disk call is under way. */
+  /** This is a method so that TypeScript does not narrow the flag, which changes across yields. */
   #isGivenUp(): boolean {
     return this.#isAbandoned;
   }
@@ -151,7 +152,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   #opened(): LargeFile {
     if (this.#file !== undefined) return this.#file;
     const { fileSystem, directory, temporary, open } = this.#options;
-    // Some programs copy no empty directories.
+    // Some copy tools skip empty directories, so `snap/` may be missing.
     if (fileSystem.status(directory) === undefined) {
       fileSystem.makeDirectory(directory);
       fileSystem.syncDirectory(parentOf(directory));
@@ -187,7 +188,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     this.#discard(() => done(isFull ? fullDisk(file, error) : undefined));
   }
 
-  /** Nothing is written any more: what there is of the file goes at the next start (D34). */
+  /** Fails the storage. Nothing more may be written, so the next start removes the file (D34). */
   #fail(error: Error, done: SnapshotDone): void {
     this.#isOver = true;
     this.close();
@@ -207,7 +208,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   *#discarding(): Generator<DiskCall, void> {
     if (this.#path === undefined) return;
     const { fileSystem, temporary } = this.#options;
-    // Its name may be needed again before a large file is gone.
+    // Rename the file first, because removing a large file is slow and its name may be reused.
     if (this.#path !== temporary) {
       if (!this.#options.isLatest() || fileSystem.status(this.#path) === undefined) return;
       fileSystem.rename(this.#path, temporary);
