@@ -1,8 +1,9 @@
 /**
- * Applies decided entries to the state machine, in order, each exactly once.
+ * Applies decided entries to the state machine, in order and exactly once.
  *
- * In slices: a node that catches up on a long log must still answer heartbeats (R8). A decided
- * entry that cannot be decoded stops the node: another node may have applied it (D4).
+ * The work is done in time slices, because a node that is catching up on a long log must still
+ * answer heartbeats (R8). A decided entry that cannot be decoded stops the node. Skipping it would
+ * make the state diverge from that of nodes which applied it (D4).
  */
 
 import { AssertionError } from '../assert.js';
@@ -15,12 +16,12 @@ import type { Proposal } from './requests/request.js';
 import type { Snapshots } from './snapshot/snapshots.js';
 import type { StateMachine } from './ports/state-machine.js';
 
-/** So many entries are decoded before the first of them is applied. */
+/** How many entries are decoded before the first of them is applied. */
 const GROUP_SIZE = 64;
-/** Of the log at once. What a slice has no time for is read again. */
+/** How much of the log is read at once. Entries that a slice does not reach are read again. */
 const READ_BYTES = 16 * 1_024;
 
-/** Who waits for the entries of the log. */
+/** Matches applied entries to this node's pending proposals, and answers their clients. */
 export interface AppliedListener {
   takeOldestIf(entry: Uint8Array): Proposal | undefined;
   take(command: Command): Proposal | undefined;
@@ -42,7 +43,7 @@ export class Applier {
     this.#options = options;
   }
 
-  /** Applies what is decided, for about one slice of time. True if more is left. */
+  /** Applies decided entries for about one time slice. Returns true if more are left. */
   applySlice(): boolean {
     const { consensus, stateMachine, clock, snapshots } = this.#options;
     if (snapshots?.isLoading === true) return false;
@@ -55,7 +56,8 @@ export class Applier {
         const to = endOfGroup(entries, from);
         this.#applyGroup(entries, from, to);
         from = to;
-        // After each group: until its code is compiled, a node takes twenty times as long.
+        // Check the time after each group, because code that V8 has not compiled yet is twenty
+        // times slower.
         if (clock.nowMs() >= endsAtMs) return stateMachine.appliedIdx < decidedIdx;
       }
     }
@@ -73,7 +75,7 @@ export class Applier {
       own[i] = listener.takeOldestIf(entry);
       const command = own[i]?.command ?? decode(entry, firstIdx + i);
       commands[i] = command;
-      // Of two copies of a request the first one answers: it is the one that was executed.
+      // If a request is in the log twice, answer with the first copy, which is the one executed.
       own[i] ??= listener.take(command);
     }
     stateMachine.readAhead(commands);

@@ -1,19 +1,19 @@
 /**
- * Holds a bare Decide back until the next AcceptDecide, which says the same, but never longer than
- * a tick.
+ * Delays a standalone Decide for at most one tick, because the next AcceptDecide carries the same
+ * information.
  *
- * Under load, every Decide would otherwise wake each follower once more for every batch. Delay is
- * safe, as messages may be late or reordered anyway (N9). It only makes the followers apply a
- * little later. No other message is ever held back.
+ * Under load, each Decide would otherwise wake every follower a second time per batch. The delay is
+ * safe, because the protocol tolerates late and reordered messages (N9); followers only apply a
+ * little later. No other message is delayed.
  */
 
 import type { Message } from '../omnipaxos/model/messages.js';
 
 export class DecideDelay {
-  /** The latest for each peer. */
+  /** The latest delayed Decide for each peer. */
   readonly #held = new Map<number, Message<Uint8Array>>();
 
-  /** Returns the messages that may leave now. */
+  /** Returns the messages that should be sent now. */
   pass(messages: readonly Message<Uint8Array>[]): readonly Message<Uint8Array>[] {
     const passing: Message<Uint8Array>[] = [];
     for (const message of messages) {
@@ -22,7 +22,8 @@ export class DecideDelay {
         continue;
       }
       const held = this.#held.get(message.to);
-      // The next ballot may be of the next configuration, which a follower enters by this Decide (M4).
+      // Send the Decide before a Prepare. The Prepare may belong to the next configuration, which
+      // the follower enters only through this Decide (M4).
       if (held !== undefined && message.body.kind === 'prepare') passing.push(held);
       // An AcceptDecide carries the newest decided index itself.
       const isSaid = message.body.kind === 'prepare' || message.body.kind === 'acceptDecide';
@@ -36,7 +37,7 @@ export class DecideDelay {
     return this.#held.size > 0;
   }
 
-  /** At every tick. */
+  /** Returns the delayed messages for sending. Called at every tick. */
   takeHeld(): readonly Message<Uint8Array>[] {
     if (this.#held.size === 0) return [];
     const held = [...this.#held.values()];

@@ -1,11 +1,11 @@
 /**
- * How late the event loop was in the last minute, measured by its ticks (R8).
+ * Measures the event loop's delay over the last minute, from the lateness of ticks (R8).
  *
- * A tick waits behind whatever blocks the loop, so its lateness says for how long. Recording stores
- * one number; the percentile is computed on demand.
+ * A tick waits for whatever blocks the loop, so its lateness shows how long the loop was blocked.
+ * Recording stores one number; the percentile is computed on demand.
  */
 
-/** A minute of ticks of 10 ms. */
+/** One minute of samples at one tick per 10 ms. */
 const SAMPLE_COUNT = 6_000;
 
 export interface LoopDelaySummary {
@@ -22,7 +22,7 @@ export class LoopDelay {
     this.#count += 1;
   }
 
-  /** Zeros before the first tick. */
+  /** Returns zeros if nothing has been recorded yet. */
   summary(): LoopDelaySummary {
     const sorted = this.#samples.slice(0, Math.min(this.#count, SAMPLE_COUNT)).sort();
     const rank = Math.max(0, Math.ceil(sorted.length * 0.99) - 1);

@@ -1,6 +1,6 @@
 /**
- * Which messages of the protocol a node takes now. Messages may be lost anyway (N9), so the others
- * are simply dropped.
+ * Decides which protocol messages the node can handle now. The others are dropped, which is safe
+ * because the protocol tolerates message loss (N9).
  */
 
 import type { Message } from '../omnipaxos/model/messages.js';
@@ -14,7 +14,7 @@ export interface MessageGateOptions {
   readonly diskRoom: () => DiskRoom;
   /** See `Snapshotter.leavesRoomForLog`. */
   readonly snapshotLeavesRoom: () => boolean;
-  /** False for a node that is about to stop (E8). */
+  /** Returns false if the node is about to stop, and so must not accept a hand-over (E8). */
   readonly mayLead: () => boolean;
 }
 
@@ -29,7 +29,7 @@ export class MessageGate {
     const { body } = message;
     switch (body.kind) {
       case 'proposalForward': {
-        // The limits must be the first entry of the log (C3).
+        // The entry that sets the table limits must precede any forwarded entry (C3).
         const { role, phase } = this.#options.consensus.status();
         if (role !== 'leader' || phase !== 'accept') return false;
         this.#options.proposer.proposeLimits();
@@ -40,8 +40,8 @@ export class MessageGate {
       case 'acceptSync':
       case 'acceptDecide':
       case 'decidedEntries':
-        // Without room a node looks like a slow peer, and the quorum goes on without it. What a delete is, only a leader
-        // looks at (D19).
+        // A follower without disk space drops entries, so it looks like a slow peer and the quorum
+        // continues without it. Only the leader tells deletes from other writes (D19).
         return body.entries.length === 0 || this.#hasRoomForLog;
       default:
         return true;

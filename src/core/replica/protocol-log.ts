@@ -1,6 +1,4 @@
-/**
- * What happens in the protocol, as lines of the node's log.
- */
+/** Writes protocol events to the node's diagnostic log. */
 
 import { formatBallot } from '../omnipaxos/model/ballot.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
@@ -19,7 +17,10 @@ const EVENT_NAMES: Readonly<Record<BallotEvent['kind'], string>> = {
   leaderKnown: 'leader-known',
 };
 
-/** A node that learns gets entries a hundred times a second, and those lines would push all others out. */
+/**
+ * Transfers are logged at most this often. A learner gets entries a hundred times a second, and
+ * those lines would push all others out of the size-limited log.
+ */
 const TRANSFER_LINE_MS = 1_000;
 
 export class ProtocolLog {

@@ -1,4 +1,4 @@
-/** What a replica is made of, and whom it tells. */
+/** The callbacks through which a replica reports to its host. */
 
 import type { Message } from '../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
@@ -14,53 +14,56 @@ import type { StateMachine } from './ports/state-machine.js';
 import type { HistorySizes } from './watch/change-history.js';
 
 export interface ReplicaHandlers {
-  /** Messages that may leave now, each for the node in its `to`. */
+  /** Receives the protocol messages that are ready to send, each to the node in its `to`. */
   readonly onMessages: (messages: readonly Message<Uint8Array>[]) => void;
-  /** A request or an answer to pass on (X7), or a piece of a snapshot. */
+  /** Sends a relayed request or response (X7), or a message of a snapshot transfer. */
   readonly onRelay: (to: number, message: SideMessage) => void;
-  /** What happened in the protocol, when the replica has dealt with it. Default: nobody has to know. */
+  /** Called with each protocol event after the replica has handled it. */
   readonly onEvent?: (event: ProtocolEvent) => void;
-  /** Before anything changes: the moment for ticks that have passed meanwhile. Default: none is ever left out. */
+  /**
+   * Called before each input is handled, so that a sleeping host can first deliver skipped ticks.
+   */
   readonly onInput?: () => void;
-  /** Every answer of the turn has been given: a good moment to write to sockets. */
+  /** Called after the last response of a turn, which is the time to flush sockets. */
   readonly onTurnEnd: () => void;
-  /** Called once; the process must then end (D17). */
+  /** Called once on a fatal error. The process must then exit (D17). */
   readonly onFatal: (error: unknown) => void;
 }
 
 export interface ReplicaOptions {
   readonly pid: number;
-  /** Built on `storage`. */
+  /** The protocol instance, which must have been built on `storage`. */
   readonly consensus: Consensus;
   readonly storage: Storage<Uint8Array>;
   readonly stateMachine: StateMachine;
   readonly ports: ReplicaPorts;
   readonly handlers: ReplicaHandlers;
-  /** See D19. Default: always enough. */
+  /** Returns which writes the free disk space allows (D19). Default: all of them. */
   readonly diskRoom?: () => DiskRoom;
-  /** See R12. Default: memory is not limited. */
+  /** Returns how much memory the state may use (R12). Default: no limit. */
   readonly memoryBudget?: () => MemoryBudget;
   /**
-   * Must be far from the one of every earlier life of this node, so that no relayed id is used
-   * twice (X7).
+   * The first id for relayed requests. It must be far from the ids of every earlier run of this
+   * node, so that a late response cannot match a new request (X7).
    */
   readonly firstRelayId: number;
   /**
-   * False if that peer does not understand relayed requests, or has no room. Default: always true.
+   * Returns false if the peer does not support relayed requests, or its send buffer is full.
+   * Default: always true.
    */
   readonly canRelayTo?: (pid: number) => boolean;
-  /** False while a part of a snapshot would hold up heartbeats to that peer. Default: always true. */
+  /** Returns false while a snapshot chunk would delay heartbeats to the peer. Default: true. */
   readonly canSendChunkTo?: (pid: number) => boolean;
   /** The protocol version of a connected peer. Default: every peer is current, and the level is raised on first need. */
   readonly versionOf?: (pid: number) => number;
   /** The Unix time, which clock entries record for restores. Default: 0. */
   readonly wallMs?: () => number;
-  /** The interval at which the owner calls `tick`. Default: `TICK_MS`. */
+  /** The interval at which the host calls `tick`. Default: `TICK_MS`. */
   readonly tickMs?: number;
   /** How much history the node keeps for watches. */
   readonly historySizes?: HistorySizes;
-  /** Without it the log is kept for ever, and a log that names a snapshot cannot be used. */
+  /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */
   readonly snapshots?: SnapshotSettings | undefined;
-  /** What this node writes into the first entry of a new log, if it is the one to write it. */
+  /** The limits that this node puts in the first entry of a new log, if it is the first leader. */
   readonly tableLimits?: TableLimits;
 }

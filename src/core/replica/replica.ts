@@ -1,12 +1,12 @@
 /**
- * One node without sockets: drives the protocol, the storage and the state machine (P1–P9).
+ * One node without its sockets: drives the protocol, the storage and the state machine (P1–P9).
  *
- * Everything that arrives in one turn of the event loop is handled at its end: one append, one
- * batch of messages, one flush if none is under way, and the answers. A client is answered after
- * its entry is decided and applied (P8).
+ * Everything that arrives in one turn of the event loop is handled together at its end, with one
+ * append, one batch of messages, one flush unless one is in flight, and then the responses. A
+ * client is answered only after its entry is decided and applied (P8).
  *
- * The first failed assertion or flush ends the replica: it calls `onFatal` once, and from then on
- * takes nothing and sends nothing (D17).
+ * The first failed assertion or flush stops the replica. It calls `onFatal` once, and from then on
+ * accepts no input and sends nothing (D17).
  */
 
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
@@ -73,18 +73,18 @@ export class Replica {
   readonly #connected = new Set<number>();
   #isTurnScheduled = false;
   #isFlushing = false;
-  /** It is at rest, and no key waits to be sorted. */
+  /** Whether the node is at rest and all keys are sorted. */
   #isSorted = false;
-  /** It is looking for a successor, and must not become one itself (S1). */
+  /** Whether the node is handing over before it stops. It must not become leader again (S1). */
   #isLeaving = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
   #ticksSinceCheck = 0;
-  /** For how many ticks this node could not have learned of new entries. */
+  /** For how many ticks this node has been unable to learn of new entries. */
   #leaderlessTicks = 0;
   /** The applied index at the last tick, and the number of ticks since it last changed. */
   #idleAtIdx = 0;
   #idleTicks = 0;
-  /** When the first request of this turn arrived; they arrive together. */
+  /** The arrival time of this turn's first request, which all requests of the turn share. */
   #arrivedAtMs: number | undefined;
 
   constructor(options: ReplicaOptions) {
@@ -148,12 +148,15 @@ export class Replica {
     });
   }
 
-  /** While a snapshot is loaded: where it ends. Clients are told this number (K7). */
+  /**
+   * The applied index that is reported to clients (K7). While a snapshot is loading, this is the
+   * index of that snapshot.
+   */
   get appliedIdx(): number {
     return Math.max(this.#options.stateMachine.appliedIdx, this.#snapshots?.loadingIdx ?? 0);
   }
 
-  /** Where clients should go; 0: not known. */
+  /** The pid of the leader that clients should contact, or 0 if it is unknown. */
   get leaderHint(): number {
     return this.#consensus.getCurrentLeader()?.pid ?? 0;
   }
@@ -173,12 +176,12 @@ export class Replica {
     return refusesWrites(this.#diskRoom(), this.leaderHint === this.#options.pid);
   }
 
-  /** The node between this one and the leader, if one is needed and known (X7). */
+  /** The neighbour through which this node reaches the leader, if one is needed and known (X7). */
   get relaysThrough(): number | undefined {
     return this.#relay.neighbourAt(this.#options.ports.clock.nowMs());
   }
 
-  /** Who takes part; undefined: this node joins, and has met no stop sign yet. */
+  /** The current members. Undefined for a joining node that has not seen a stop sign yet. */
   get configuration(): Configuration | undefined {
     return this.#consensus.getConfiguration();
   }
@@ -191,28 +194,34 @@ export class Replica {
     return this.#snapshots;
   }
 
-  /** Writes that were proposed and not applied. */
+  /** The number of writes that are proposed but not yet applied. */
   get pendingCount(): number {
     return this.#proposer.pendingCount;
   }
 
-  /** What a stopping node waits for: its own writes, and requests that it passed on (S1). */
+  /** The number of pending writes and relayed requests, which a stopping node waits for (S1). */
   get underWayCount(): number {
     return this.#proposer.pendingCount + this.#relay.count;
   }
 
-  /** Nothing is under way, and nothing has been applied since the last tick. */
+  /** Whether no write is pending, and nothing has been applied since the last tick. */
   get isIdle(): boolean {
     if (this.#proposer.pendingCount > 0 || this.appliedIdx !== this.#idleAtIdx) return false;
     return this.appliedIdx >= this.#consensus.getDecidedIdx();
   }
 
-  /** Work that would delay clients waits for this, because short idle moments also occur under load (R8). */
+  /**
+   * Whether the node has been idle for a while. Work that would delay clients waits for this and
+   * not for `isIdle`, because short idle moments also occur under load (R8).
+   */
   get isAtRest(): boolean {
     return this.#idleTicks >= IDLE_AFTER_TICKS && this.isIdle;
   }
 
-  /** How many of the next ticks have nothing to do: the owner may sleep, and gives them when `onInput` is called. */
+  /**
+   * How many of the next ticks have nothing to do. The host may sleep through them, but must
+   * deliver the ones that have passed when `onInput` is called.
+   */
   get quietTicks(): number {
     const isWaiting =
       !this.isIdle ||
@@ -285,7 +294,7 @@ export class Replica {
     });
   }
 
-  /** One tick, however long the node was paused (P12). */
+  /** Advances protocol time by one tick, regardless of how much real time has passed (P12). */
   tick(): void {
     this.#input(() => {
       this.#consensus.tick();
@@ -293,7 +302,8 @@ export class Replica {
       if (held.length > 0) this.#options.handlers.onMessages(held);
       this.#idleTicks = this.appliedIdx === this.#idleAtIdx ? this.#idleTicks + 1 : 0;
       this.#idleAtIdx = this.appliedIdx;
-      // Sorting at rest spares the first scan of a large store the wait. A node that is no member only seems to rest.
+      // Sort the keys at rest, so that the first scan of a large store need not wait. A learner is
+      // excluded, because it only looks idle between transfers.
       const maySort = this.isAtRest && this.isMember;
       this.#isSorted = maySort && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
       this.#snapshots?.look(this.#diskRoom() === 'enough');
@@ -313,7 +323,7 @@ export class Replica {
       this.#connected.add(pid);
       this.#levels.linkUp(pid);
       this.#consensus.reconnected(pid);
-      // What was forwarded over the broken link may be lost (H12).
+      // Proposals that were forwarded over the broken link may have been lost (H12).
       if (this.leaderHint === pid) this.#repeatPending();
     });
   }
@@ -326,7 +336,10 @@ export class Replica {
     });
   }
 
-  /** `done` is called once, in this turn or later (E8). Until then this node leads on. */
+  /**
+   * Transfers the leadership, and keeps leading until then (E8). Calls `done` once, in this turn or
+   * later.
+   */
   handOver(request: HandOverRequest, done: OnHandOver): void {
     this.#scheduleTurn();
     if (this.#state !== 'running' || this.#isLeaving) {
@@ -344,7 +357,9 @@ export class Replica {
     return refusal;
   }
 
-  /** Before it refuses anything, a leader looks for a successor; then calls `done` (S1). */
+  /**
+   * Starts a shutdown: a leader tries to hand over while it still serves, then calls `done` (S1).
+   */
   leave(done: () => void): void {
     if (this.#state === 'stopped') {
       done();
@@ -355,7 +370,7 @@ export class Replica {
     this.#beginHandOver({ to: 0, timeoutMs: SHUTDOWN_HAND_OVER_MS }, () => done());
   }
 
-  /** Takes no more requests, and refuses those that have not been proposed yet (S1). */
+  /** Rejects all new requests, and those that have not been proposed yet (S1). */
   refuseNew(): void {
     if (this.#state !== 'running') return;
     this.#state = 'stopping';
@@ -369,7 +384,7 @@ export class Replica {
     this.#options.handlers.onTurnEnd();
   }
 
-  /** What is still pending ends as unknown (S1). After this, no call has any effect. */
+  /** Answers the pending writes with "unknown" and stops. Later calls have no effect (S1). */
   stop(): void {
     this.refuseNew();
     if (this.#state === 'stopped') return;
@@ -386,7 +401,7 @@ export class Replica {
     return this.#snapshots?.isLoading === true;
   }
 
-  /** A node that learns of no new entries would report "no changes" for ever (W7). */
+  /** Rejects long polls on a node that gets no new entries, as it would report no changes (W7). */
   #longPollRefusal(): Refusal | undefined {
     if (this.#leaderlessTicks < MAX_LEADERLESS_TICKS && this.isMember && !this.#isLoading)
       return undefined;
@@ -473,15 +488,14 @@ export class Replica {
     this.#logClock.afterWrites(this.#proposer.takeTtlCount());
     const nowMs = this.#options.ports.clock.nowMs();
     this.#handOver.poll(nowMs);
-    // AcceptDecide leaves before this node's own disk starts, so that the disks work side by side
-    // (P5).
+    // Send AcceptDecide before the local flush, so that all disks write in parallel (P5).
     this.#sendMessages();
     const durable = this.#startFlush();
-    // The flush may have failed at once (D17).
+    // The flush may have failed synchronously (D17).
     if (this.#state === 'stopped') return;
     if (durable !== undefined) {
       consensus.durable(durable);
-      // Accepted need not wait until entries are applied (P3).
+      // Send Accepted now. It must wait for the disk, but not for entries to be applied (P3).
       this.#sendMessages();
     }
     const hasMore = this.#applier.applySlice();
@@ -499,8 +513,8 @@ export class Replica {
   }
 
   /**
-   * Group commit: one write and one fdatasync for everything submitted so far. What comes in the
-   * meantime waits for the next one. Returns what is durable if the flush has already ended.
+   * Starts a group commit of everything submitted so far. Later batches wait for the next one.
+   * Returns the durable position if the flush completed synchronously.
    */
   #startFlush(): StoragePosition | undefined {
     if (this.#isFlushing || !this.#consensus.hasUnflushed) return undefined;
@@ -517,13 +531,13 @@ export class Replica {
     return durable;
   }
 
-  /** Work that only another turn can continue, and that a flush may have made room for. */
+  /** Whether there is work that needs another turn, and that a flush may have unblocked. */
   get #isWaiting(): boolean {
     if (this.#consensus.hasUnflushed || this.#handOver.isUnderWay) return true;
     return this.#hasRequests;
   }
 
-  /** Writes that are not proposed yet, and reads that are not being confirmed yet. */
+  /** Whether writes are waiting to be proposed, or reads to start their confirmation round. */
   get #hasRequests(): boolean {
     return this.#proposer.waitingCount + this.#reader.waitingCount > 0;
   }
@@ -556,17 +570,17 @@ export class Replica {
     this.#snapshots?.handleEvent(event);
     switch (event.kind) {
       case 'leaderKnown':
-        // If this node leads: the limits must be the first entry of the log (C3).
+        // The entry that sets the table limits must be the first of a new log (C3).
         if (event.ballot.pid === this.#options.pid) this.#proposer.proposeLimits();
         this.#repeatPending();
         break;
       case 'quorumLost':
-        // They may still be chosen, now or later (H11).
+        // The pending entries may still be decided later, so their outcome is unknown (H11).
         this.#proposer.endPending('the leader lost its quorum before the request was decided');
         break;
       case 'configurationEntered':
         if (event.configuration.members.includes(this.#options.pid)) break;
-        // Nobody takes anything from this node any more; a member may have proposed it again (H11).
+        // A removed node can no longer propose, but a member may still decide its entries (H11).
         this.#proposer.endPending('this node was removed before the request was decided');
         break;
       case 'becameLeader':
@@ -595,7 +609,7 @@ export class Replica {
     }
   }
 
-  /** The one place that ends the replica (D17). */
+  /** Stops the replica after a fatal error, and reports only the first one (D17). */
   #fail(error: unknown): void {
     if (this.#state === 'stopped') return;
     this.#state = 'stopped';
@@ -603,7 +617,7 @@ export class Replica {
   }
 }
 
-/** A disk error explains more than the first failure that it caused. */
+/** Prefers the disk error, if there is one, to the failure that it caused. */
 function rootCause(error: unknown, storageFailure: Error | undefined): unknown {
   if (storageFailure === undefined) return error;
   return storageFailure instanceof OmnikvError ? storageFailure : systemError(storageFailure);
@@ -625,7 +639,7 @@ function proposeMembers(
   const leader = consensus.getCurrentLeader()?.pid ?? 0;
   const inForce = consensus.getConfiguration();
   const known = inForce?.configurationId ?? 0;
-  // A node that joins, or has not heard of the last change: the caller looks for the leader elsewhere.
+  // This node is joining or has missed the last change, so the caller should try another node.
   if (inForce === undefined || known < ends) {
     return {
       code: 'OMNIKV_NOT_LEADER',

@@ -1,12 +1,14 @@
 /**
- * Protocol time from a monotonic clock: one tick every `tickMs`.
+ * Derives protocol time from a monotonic clock: one tick every `tickMs`.
  *
- * A busy event loop is late at every tick. Missed ticks are made up for, or elections would take
- * longer on a busy node than on its peers. But never more than `MAX_TICKS_AT_ONCE`, and only after
- * the sockets have been read: a round must not end before its answers have been seen (P12).
+ * A busy event loop is late for every tick. Missed ticks are delivered later, or elections would
+ * take longer on a busy node than on its peers. At most `MAX_TICKS_AT_ONCE` are delivered together,
+ * and only after the sockets have been read, because a heartbeat round must not end before its
+ * replies are seen (P12).
  *
- * An idle node would wake up a hundred times a second to count. So it sleeps through ticks in which nothing is due, and
- * gives them together: when the next one is due, or before any other input. Nothing happens later than without that.
+ * An idle node would wake a hundred times a second only to count. It therefore sleeps through ticks
+ * in which nothing is due, and delivers them together when the next one is due or before any other
+ * input. Sleeping delays nothing.
  */
 
 import { MAX_TICKS_AT_ONCE } from '../limits.js';
@@ -16,9 +18,14 @@ export interface TickDriverOptions {
   readonly tickMs: number;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** `lateMs`: how much later than due the first of them was (R8); undefined if nothing was due, and it slept. */
+  /**
+   * Delivers `count` ticks. `lateMs` is how late the timer fired (R8), or undefined for ticks that
+   * the node slept through.
+   */
   readonly onTicks: (count: number, lateMs: number | undefined) => void;
-  /** How many of the next ticks have nothing to do. Default: none, so that each comes by itself. */
+  /**
+   * Returns how many of the next ticks have nothing to do. Default: 0, so the node never sleeps.
+   */
   readonly quietTicks?: () => number;
 }
 
@@ -26,7 +33,7 @@ export class TickDriver {
   readonly #options: TickDriverOptions;
   /** When the next tick is due. */
   #dueAtMs = 0;
-  /** How many of the next ticks it sleeps through. The timer is for the one behind them. */
+  /** How many of the next ticks are slept through. The timer is set for the tick after them. */
   #quietCount = 0;
   #timer: Timer | undefined;
 
@@ -45,7 +52,7 @@ export class TickDriver {
     this.#quietCount = 0;
   }
 
-  /** Gives the ticks that have passed in its sleep. To be called before any other input. */
+  /** Delivers the ticks that have passed during sleep. Call this before any other input. */
   catchUp(): void {
     if (this.#quietCount === 0) return;
     const { clock, tickMs, onTicks } = this.#options;
@@ -58,7 +65,7 @@ export class TickDriver {
     if (!wasPaused) onTicks(count, undefined);
   }
 
-  /** Wakes up sooner if an input has left something to do. To be called after it. */
+  /** Shortens the sleep if an input has created work. Call this after each input. */
   review(): void {
     if (this.#quietCount === 0) return;
     const quietCount = this.#options.quietTicks?.() ?? 0;
@@ -98,10 +105,10 @@ export class TickDriver {
     const count = this.#quietCount + missedCount + 1;
     this.#dueAtMs += count * tickMs;
     this.#quietCount = 0;
-    // Nobody knows where in its sleep a paused process stood still.
+    // After a pause, cap all ticks, as it is unknown how much of the sleep preceded the pause.
     const wasPaused = missedCount >= MAX_TICKS_AT_ONCE;
     onTicks(wasPaused ? MAX_TICKS_AT_ONCE : count, lateMs);
-    // Stopped meanwhile.
+    // `onTicks` may have stopped the driver.
     if (this.#timer === undefined) return;
     this.#quietCount = quietTicks?.() ?? 0;
     this.#arm();

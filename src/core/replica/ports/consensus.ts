@@ -1,8 +1,7 @@
 /**
- * What the replica needs of the protocol: exactly the methods of `OmniPaxos` that it calls.
+ * The methods of `OmniPaxos` that the replica calls. Log entries are encoded commands.
  *
- * Log entries are encoded commands. The short list keeps the replica testable against a scripted
- * log, and shows at a glance what the replica uses.
+ * The narrow type lets tests drive the replica with a scripted log.
  */
 
 import type { OmniPaxos } from '../../omnipaxos/omnipaxos.js';

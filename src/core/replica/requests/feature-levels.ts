@@ -19,7 +19,7 @@ export interface FeatureLevelsOptions {
   readonly consensus: Consensus;
   readonly stateMachine: Pick<StateMachine, 'level' | 'appliedIdx' | 'contentBytes'>;
   readonly connected: ReadonlySet<number>;
-  /** The protocol version of a connected peer. Without this function, no level is raised unasked. */
+  /** The protocol version of a connected peer. If undefined, the level is raised only on demand. */
   readonly versionOf: ((pid: number) => number) | undefined;
 }
 
@@ -27,9 +27,9 @@ export class FeatureLevels {
   readonly #options: FeatureLevelsOptions;
   /** The version of each peer when it was last connected. */
   readonly #versions = new Map<number, number>();
-  /** The leadership in which this node has caught up with the log, which may contain a level entry. */
+  /** The ballot in which this leader has caught up with the log, which may hold a level entry. */
   #currentIn: Ballot | undefined;
-  /** The leadership in which this node has appended the level entry. */
+  /** The ballot in which this leader appended the level entry. */
   #raisedIn: Ballot | undefined;
 
   constructor(options: FeatureLevelsOptions) {

@@ -1,10 +1,9 @@
 /**
- * A hand-over as the leader's owner sees it: whom to ask, for how long, and what came of it (E8).
+ * Transfers the leadership: chooses a follower, waits for it, and reports the outcome (E8).
  *
- * The protocol tells one follower to take over, and the only answer is that it does. So followers
- * are asked one after the other, the longest log first, until another leader is known or time is
- * up. Until then this node goes on leading and holds nothing back, so a failed hand-over costs
- * nothing.
+ * The protocol tells one follower to take over. There is no acknowledgement other than the takeover
+ * itself, so followers are asked one by one, longest log first, until another leader is known or
+ * the time is up. This node keeps serving until then, so a failed hand-over costs nothing.
  */
 
 import { HAND_OVER_ATTEMPT_MS } from '../../limits.js';
@@ -12,7 +11,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { Refusal } from './request.js';
 
 export interface HandOverRequest {
-  /** 0: the node that can lead soonest. */
+  /** The node that should lead, or 0 for whichever can take over soonest. */
   readonly to: number;
   readonly timeoutMs: number;
 }
@@ -37,7 +36,7 @@ interface Task {
   readonly to: number;
   readonly deadlineAtMs: number;
   readonly done: OnHandOver;
-  /** The follower that is being asked; 0: none. */
+  /** The follower that is currently being asked, or 0 for none. */
   asked: number;
   attemptEndsAtMs: number;
   readonly tried: Set<number>;
@@ -70,15 +69,12 @@ export class HandOver {
     this.poll(nowMs);
   }
 
-  /** Gives up. The node that was asked may still take over. */
+  /** Cancels the hand-over. A follower that was already asked may still take over. */
   end(refusal: Refusal): void {
     this.#finish({ kind: 'refused', refusal });
   }
 
-  /**
-   * Called once a turn: checks whether another node has taken over, or the next one should be
-   * asked.
-   */
+  /** Checks whether another node has taken over or the next should be asked. Called every turn. */
   poll(nowMs: number): void {
     const task = this.#task;
     if (task === undefined) return;
@@ -146,8 +142,8 @@ export class HandOver {
 }
 
 /**
- * It need not be the node that was asked last: an earlier one may have answered late, or an
- * election come first.
+ * The new leader need not be the node that was asked last: an earlier one may have reacted late, or
+ * an election may have come first.
  */
 function outcomeUnder(leader: number, to: number): HandOverOutcome {
   if (to === 0 || to === leader) return { kind: 'handedOver', leader };

@@ -1,19 +1,19 @@
 /**
- * What this node does with requests, by what it knows of the leader. One table:
+ * Decides what this node does with a request, given what it knows about the leader:
  *
- * | leader        | link to it | peers reached    | a request …                                     |
- * |---------------|------------|------------------|-------------------------------------------------|
- * | (no member)   |            |                  | OMNIKV_NOT_LEADER at once, naming a member      |
- * | this, ready   |            |                  | is served                                       |
- * | this, not yet |            |                  | waits, then OMNIKV_NOT_LEADER; but a write is   |
- * |               |            |                  | proposed as soon as the log has been adopted    |
- * | another       | up         |                  | OMNIKV_NOT_LEADER at once, naming it            |
- * | another       | down       |                  | waits for an election, then … naming it         |
- * | none          |            | fewer than half  | waits, then OMNIKV_NO_QUORUM                    |
- * | none          |            | enough           | waits, then OMNIKV_NOT_LEADER                   |
+ * | leader        | link to it | members reached | the request                                |
+ * |---------------|------------|-----------------|--------------------------------------------|
+ * | (not member)  |            |                 | OMNIKV_NOT_LEADER at once, naming a member |
+ * | this, ready   |            |                 | is served                                  |
+ * | this, not yet |            |                 | waits, then OMNIKV_NOT_LEADER; a write is  |
+ * |               |            |                 | proposed once the Prepare phase has ended  |
+ * | another       | up         |                 | OMNIKV_NOT_LEADER at once, naming it       |
+ * | another/none  | down       | half or fewer   | waits, then OMNIKV_NO_QUORUM               |
+ * | another       | down       | a majority      | waits, then OMNIKV_NOT_LEADER, naming it   |
+ * | none          |            | a majority      | waits, then OMNIKV_NOT_LEADER              |
  *
- * Because requests wait, clients notice nothing of an election but the time that it takes. Nothing
- * has been proposed yet, so a request that waited too long is refused and never unknown (C6).
+ * Because requests wait, clients see an election only as latency. A waiting request has not been
+ * proposed, so after its timeout it is rejected, and its outcome is never unknown (C6).
  */
 
 import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../limits.js';
@@ -22,7 +22,7 @@ import type { Refusal } from './request.js';
 
 export interface LeadershipView {
   readonly pid: number;
-  /** Undefined: this node joins, and does not know them yet. */
+  /** Undefined if this node is joining and does not know the members yet. */
   readonly members: readonly number[] | undefined;
   /** Other nodes with an open connection. */
   readonly connected: ReadonlySet<number>;
@@ -31,12 +31,15 @@ export interface LeadershipView {
 
 export type Disposition =
   | { readonly kind: 'serve' }
-  /** Requests older than `timeoutMs` get the refusal. */
+  /** Requests wait, and are rejected with `refusal` once they are `timeoutMs` old. */
   | { readonly kind: 'wait'; readonly timeoutMs: number; readonly refusal: Refusal };
 
 export const SERVE: Disposition = { kind: 'serve' };
 
-/** A leader proposes from its adoption on: only reads must wait until it is ready (Q4). */
+/**
+ * Whether this node leads and has finished the Prepare phase, but is not ready yet. It may then
+ * propose writes; only reads must wait until it is ready (Q4).
+ */
 export function isAdopted(consensus: Consensus, pid: number): boolean {
   const leader = consensus.getCurrentLeader();
   return leader?.pid === pid && !leader.isReady && consensus.status().phase === 'accept';

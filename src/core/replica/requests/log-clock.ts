@@ -33,7 +33,7 @@ export interface LogClockOptions {
   readonly clock: Clock;
   readonly wallMs: () => number;
   readonly tickMs: number | undefined;
-  /** False while this node rejects renewals. Locks must not run out in that time (D19). */
+  /** Returns false while this node rejects renewals. Locks must not expire in that time (D19). */
   readonly acceptsRenewals: () => boolean;
 }
 
@@ -41,7 +41,7 @@ export class LogClock {
   readonly #options: LogClockOptions;
   /** A longer gap between two readings means that the process was paused, and counts as this much. */
   readonly #maxStepMs: number;
-  /** The leadership that the following fields belong to. */
+  /** The ballot of the leadership period that the following fields belong to. */
   #ballot: Ballot | undefined;
   /** The clock starts when the entries below this index are applied. */
   #startIdx = 0;
@@ -143,7 +143,8 @@ export class LogClock {
     const leader = consensus.getCurrentLeader();
     if (leader?.isReady !== true) return false;
     if (this.#ballot === undefined || !ballotsEqual(this.#ballot, leader.ballot)) {
-      // Time that an earlier leadership did not record is lost. Another leader may have started TTLs since.
+      // Restart from the applied log time. Time that an earlier ballot did not record must be
+      // dropped, because another leader may have started TTLs since.
       this.#ballot = leader.ballot;
       this.#startIdx = consensus.getDecidedIdx();
       this.#logMs = this.#appendedMs = this.#appendedIdx = 0;
@@ -161,7 +162,7 @@ export class LogClock {
       wallMs: Math.max(0, Math.floor(wallMs())),
     });
     if (!consensus.appendNow(new Array<Uint8Array>(count).fill(entry))) {
-      // The log takes no more entries, renewals included.
+      // The log accepts no entries, not even renewals, so the clock must stop.
       this.#readAtMs = undefined;
       return;
     }

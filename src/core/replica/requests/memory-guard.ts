@@ -1,9 +1,10 @@
 /**
  * Keeps the state within the memory of a node (R12). A decided entry must be applied on every node,
- * and again after every restart, so the only safe place to say no is before the leader proposes it.
+ * and again after every restart, so a write can be rejected safely only before it is proposed.
  *
- * A write is rejected when the applied state has reached the budget. Proposed writes are not in that
- * state yet, so the guard reserves their worst case and lets further writes wait for the outcome.
+ * A write is rejected when the applied state has reached the budget. Proposed writes are not in
+ * that state yet, so the guard reserves their worst case and lets further writes wait for the
+ * outcome.
  */
 
 import { valueMemoryBytes } from '../../kv/model/heap-size.js';
@@ -14,7 +15,7 @@ import type { Proposal, Refusal } from './request.js';
 
 /** A generous bound for a row and the headers of its key and value. */
 const WRITE_OVERHEAD_BYTES = 192;
-/** The sessions together cannot store enough replies of this size to matter. */
+/** Replies up to this size are not counted, because all sessions together store too few. */
 const SMALL_REPLY_BYTES = 1_024;
 /** How much a new leader proposes before it has applied the log and knows the size of the state. */
 const BLIND_BYTES = 256 * 1_024;
@@ -45,7 +46,7 @@ interface Limit {
 
 export class MemoryGuard {
   readonly #options: MemoryGuardOptions;
-  /** One for each turn that proposed something, oldest first. It ends with the turn's last proposal. */
+  /** One reservation per turn, oldest first. Each is released when its last proposal settles. */
   readonly #reservations: { readonly last: Proposal; readonly sizeBytes: number }[] = [];
   #reservedBytes = 0;
   /** The part of `#reservedBytes` that this turn added. */
@@ -84,7 +85,7 @@ export class MemoryGuard {
 
   /** Reserves memory for the proposal if the answer is `admitted`. */
   admit(proposal: Proposal, operation: Operation): 'admitted' | 'wait' | Refusal {
-    // The replies of requests without a session have a bound of their own.
+    // Only replies stored in sessions count. The table for idempotency keys has its own bound.
     const replyBytes = proposal.command.kind === 'request' ? this.#replyBytesOf(operation) : 0;
     if (replyBytes === 0 && !mayGrow(operation)) return 'admitted';
     // A conditional delete must work on a full node. The budget for replies bounds what it stores.
@@ -149,7 +150,7 @@ export class MemoryGuard {
     if (operation.kind !== 'put' && operation.kind !== 'compareAndSet') return true;
     const value = operation.kind === 'put' ? operation.value : operation.replacement;
     const stored = this.#options.stateMachine.get(operation.key)?.value;
-    // A string moves to the heap what bytes kept outside it.
+    // Replacing bytes with a string moves the value onto the V8 heap.
     if (stored === undefined || (value.kind === 'text' && stored.kind !== 'text')) return true;
     return valueMemoryBytes(value) > valueMemoryBytes(stored);
   }
@@ -173,7 +174,7 @@ function describe({ name, usedBytes, budgetBytes }: Limit): string {
   return `the data takes ${used} MB of the ${budget} MB of ${name} that a node has for it. Delete keys, or ${REMEDIES[name]}`;
 }
 
-/** Released clients fail on an id that they do not know. This one means "no space, do not retry". */
+/** Uses OMNIKV_DISK_FULL ("no space, do not retry"), as released clients fail on unknown ids. */
 function outOfMemory(message: string): Refusal {
   return { code: 'OMNIKV_DISK_FULL', message, leader: 0 };
 }

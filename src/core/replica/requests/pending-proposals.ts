@@ -1,10 +1,10 @@
 /**
- * Proposals that were taken and are not applied yet (H12).
+ * Tracks the requests that are proposed but not applied yet (H12).
  *
- * A request is identified by (session id, sequence) or by its nonce, no matter who forwards it. If
- * a client repeats it, the repetition waits for the entry that is already under way. Proposals keep
- * the order in which they were proposed; a leader decides them in that order, so the common case of
- * "the next entry is the oldest proposal" costs one comparison.
+ * A request is identified by (session id, sequence) or by its nonce, whichever node forwards it. If
+ * a client retries, the retry waits for the entry that is already pending. Proposals are kept in
+ * the order in which they were proposed. A leader decides them in that order, so matching the next
+ * applied entry usually costs one comparison with the oldest proposal.
  */
 
 import type { Command } from '../../kv/operations/command.js';
@@ -14,17 +14,17 @@ import type { ClientCommand } from '../../wire/client-messages.js';
 import type { Proposal, Waiter } from './request.js';
 
 /**
- * How many settled proposals at the front of the queue, or idle sessions, are worth a pass to
- * forget them.
+ * How many settled proposals at the front of the queue, or idle sessions, accumulate before they
+ * are removed.
  */
 const COMPACT_COUNT = 4_096;
 const MAX_IDLE_SESSIONS = 4_096;
 
 export class PendingProposals {
-  /** Sessions keep their place when nothing is under way (see `#forgetIdleSessions`). */
+  /** The pending proposals of each session. Idle sessions stay (see `#forgetIdleSessions`). */
   readonly #ofSession = new Map<number, Proposal | undefined>();
   readonly #ofNonce = new Map<string, Proposal>();
-  /** In order of proposing, settled ones among them. */
+  /** The proposals in the order in which they were proposed, including some settled ones. */
   #order: (Proposal | undefined)[] = [];
   #head = 0;
   #count = 0;
@@ -33,7 +33,7 @@ export class PendingProposals {
     return this.#count;
   }
 
-  /** The proposal of the same request, if one is under way. */
+  /** Returns the pending proposal of the same request, if there is one. */
   find(command: Command): Proposal | undefined {
     switch (command.kind) {
       case 'request': {
@@ -54,7 +54,7 @@ export class PendingProposals {
     }
   }
 
-  /** The caller has made sure that the same request is not there. */
+  /** Adds a proposal. The caller has checked that the same request is not pending. */
   add(proposal: Proposal): void {
     const { command } = proposal;
     if (command.kind === 'request') {
@@ -68,7 +68,7 @@ export class PendingProposals {
     this.#count += 1;
   }
 
-  /** Takes out the oldest proposal if its entry has these bytes, and is therefore this command. */
+  /** Removes and returns the oldest proposal if its entry equals `entry`. */
   takeOldestIf(entry: Uint8Array): Proposal | undefined {
     if (this.#count === 0) return undefined;
     const oldest = this.#oldest();
@@ -77,7 +77,7 @@ export class PendingProposals {
     return oldest;
   }
 
-  /** Takes out the proposal of the same request, wherever it stands in the queue. */
+  /** Removes and returns the proposal of the same request, wherever it is in the queue. */
   take(command: Command): Proposal | undefined {
     if (this.#count === 0) return undefined;
     const proposal = this.find(command);
@@ -97,20 +97,21 @@ export class PendingProposals {
     }
   }
 
-  /** All that are under way, in the order in which they were proposed. */
+  /** Returns all pending proposals, in the order in which they were proposed. */
   all(): readonly Proposal[] {
     const isPending = (proposal: Proposal | undefined): proposal is Proposal =>
       proposal?.isSettled === false;
     return this.#order.slice(this.#head).filter(isPending);
   }
 
-  /** Proposals whose every waiter has passed its deadline are given up; the expired are returned. */
+  /**
+   * Removes the proposals whose waiters have all passed their deadline, and returns the waiters.
+   */
   takeExpired(nowMs: number): readonly Waiter[] {
     const expired: Waiter[] = [];
     for (const proposal of this.all()) {
       const waiting = waitersOf(proposal).filter((waiter) => waiter.deadlineAtMs > nowMs);
-      // A waiter with a later deadline keeps the proposal alive, and the others are answered with
-      // it.
+      // One waiter with a later deadline keeps the proposal pending, and the others wait with it.
       if (waiting.length > 0) continue;
       expired.push(...waitersOf(proposal));
       this.settle(proposal);
@@ -145,8 +146,8 @@ export class PendingProposals {
   }
 
   /**
-   * Rare on purpose: deleting on every reply makes the Map rehash, and the old tables keep replies
-   * alive until a full collection.
+   * Runs rarely on purpose. Deleting on every reply would make the Map rehash, and its old tables
+   * would keep replies alive until a full garbage collection.
    */
   #forgetIdleSessions(): void {
     for (const [sessionId, proposal] of this.#ofSession) {
@@ -155,7 +156,7 @@ export class PendingProposals {
   }
 }
 
-/** Every request that waits for the outcome. */
+/** Returns the original request and its retries, which all wait for the same outcome. */
 export function waitersOf(proposal: Proposal): readonly Waiter[] {
   return proposal.duplicates === undefined ? [proposal] : [proposal, ...proposal.duplicates];
 }
@@ -164,7 +165,7 @@ function sequenceOf(proposal: Proposal): number {
   return proposal.command.kind === 'request' ? proposal.command.sequence : -1;
 }
 
-/** A registration and a one-shot are different requests, even with one nonce. */
+/** Includes the kind, because a registration and a write may use the same nonce. */
 function nonceName(command: Exclude<ClientCommand, { kind: 'request' }>): string {
   return `${command.kind}:${nonceKey(command.nonce)}`;
 }

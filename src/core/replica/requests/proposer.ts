@@ -1,10 +1,10 @@
 /**
- * Writes: from a client's command to an entry of the log, and back to an answer.
+ * Turns clients' writes into log entries, and answers them once they are applied.
  *
- * A request is refused before it is proposed, or never. Once the protocol has an entry, its outcome
- * is what the state machine says, or unknown (C4, C6). When a new leader is known, entries are
- * proposed again until they are applied (H12). Proposals leave in lots that fit a frame and do not
- * fill a link (R10). The rest waits here.
+ * A request can be rejected only before it is proposed. After that, its outcome is either the state
+ * machine's reply or unknown (C4, C6). After a leader change, pending entries are proposed again
+ * until they are applied (H12). Proposals are sent in batches that fit a frame and do not saturate
+ * a link (R10); the rest wait here.
  */
 
 import type { ErrorId } from '../../errors.js';
@@ -41,13 +41,16 @@ export interface ProposerOptions {
   readonly stateMachine: StateMachine;
   readonly sizeOf: (entry: Uint8Array) => number;
   readonly diskRoom: () => DiskRoom;
-  /** Undefined: memory is not limited. */
+  /** If undefined, memory is not limited. */
   readonly memoryGuard?: MemoryGuard | undefined;
   readonly levels: Pick<FeatureLevels, 'admit'>;
   readonly tableLimits: TableLimits;
 }
 
-/** Set by the first entry of a log, and replicated state from then on (C3). */
+/**
+ * The capacities of the tables that deduplicate sessions and idempotency keys (`oneShot`). The
+ * first entry of a log sets them, and they are replicated state from then on (C3).
+ */
 export interface TableLimits {
   readonly sessionLimit: number;
   readonly oneShotLimit: number;
@@ -72,12 +75,12 @@ export const DISK_FULL: Refusal = {
 export class Proposer {
   readonly #options: ProposerOptions;
   readonly #pending = new PendingProposals();
-  /** Taken from clients, not yet proposed. */
+  /** Writes that have arrived from clients and are not proposed yet. */
   #arrived: Proposal[] = [];
   #arrivedBytes = 0;
-  /** Proposed under an earlier leader, to be proposed again. */
+  /** Writes that were proposed under an earlier leader and must be proposed again. */
   #again: Proposal[] = [];
-  /** The lot that was forwarded last, and when to forward it again. */
+  /** The batch that was forwarded last, and when to forward it again. */
   #forwarded: readonly Proposal[] = [];
   #forwardAgainAtMs = 0;
   #ttlCount = 0;
@@ -118,7 +121,7 @@ export class Proposer {
     this.#keep(proposal);
   }
 
-  /** At the end of a turn: everything that arrived in it becomes one append, or waits. */
+  /** Proposes the writes that arrived in this turn, or lets them wait. Called at the turn's end. */
   admit(disposition: Disposition, nowMs: number): void {
     if (disposition.kind === 'wait') {
       this.#keepPatient(disposition, nowMs);
@@ -136,7 +139,7 @@ export class Proposer {
     return count;
   }
 
-  /** The first entry of every log sets the limits; whatever follows stands on it (C3). */
+  /** Proposes the table limits if the log is empty. Applying any other entry needs them (C3). */
   proposeLimits(): void {
     const { consensus } = this.#options;
     if (consensus.getAcceptedIdx() > 0) return;
@@ -145,8 +148,8 @@ export class Proposer {
   }
 
   /**
-   * After a change of leader, or a broken link to it: everything that it may have missed is
-   * proposed again.
+   * Schedules all pending writes to be proposed again, after the leader changed or the link to it
+   * broke.
    */
   repeatPending(): void {
     this.#again = [...this.#pending.all()];
@@ -154,8 +157,8 @@ export class Proposer {
   }
 
   /**
-   * Forwards to another node that leads: the next lot when the last one has been applied. If
-   * nothing happens, the same lot again, because a leader without room drops what it is sent.
+   * Forwards pending writes to the leader, one batch after the previous one is applied. After a
+   * timeout the same batch is sent again, because an overloaded leader drops forwarded proposals.
    */
   forwardAgain(nowMs: number): void {
     if (this.#again.length + this.#forwarded.length === 0) return;
@@ -166,7 +169,7 @@ export class Proposer {
     if (this.#forwarded.length > 0) this.#propose(this.#forwarded);
   }
 
-  /** The oldest proposal, if its entry has these bytes. */
+  /** Removes and returns the oldest proposal if its entry equals `entry`. */
   takeOldestIf(entry: Uint8Array): Proposal | undefined {
     return this.#pending.takeOldestIf(entry);
   }
@@ -175,7 +178,7 @@ export class Proposer {
     return this.#pending.take(command);
   }
 
-  /** Only once the entry is decided and applied (P8). */
+  /** Answers the request and its retries. The entry must be decided and applied (P8). */
   answer(proposal: Proposal, reply: CommandReply): void {
     proposal.sink.reply(proposal.requestId, { kind: 'executed', reply });
     if (proposal.duplicates === undefined) return;
@@ -184,7 +187,7 @@ export class Proposer {
     }
   }
 
-  /** What was proposed may still be chosen, so its outcome is unknown (H11). */
+  /** Answers all pending writes with "unknown", because they may still be decided (H11). */
   endPending(message: string): void {
     for (const proposal of this.#pending.all()) {
       this.#pending.settle(proposal);
@@ -195,9 +198,11 @@ export class Proposer {
   }
 
   /**
-   * A snapshot has replaced entries that nobody applied here. What its tables know is answered. The
-   * rest is unknown, and not proposed again: its session may have expired, and the client would
-   * take that for an answer (K10).
+   * Settles the pending writes after a snapshot replaced entries that this node never applied.
+   *
+   * A write whose reply is stored in the snapshot gets that reply. The others are unknown and are
+   * not proposed again: the session may have expired meanwhile, and the client would read that
+   * error as "not applied" (K10).
    */
   settleSkipped(): void {
     for (const proposal of this.#pending.all()) {
@@ -299,8 +304,8 @@ export class Proposer {
   }
 
   /**
-   * Before apply, only a repeat of the last sequence can be answered: anything else may be out of
-   * date (C2).
+   * Answers a retry from its stored reply, or attaches it to the pending original. Any other
+   * verdict on a sequence number must wait for apply, because the state may be stale (C2).
    */
   #answeredOrAttached(proposal: Proposal): boolean {
     const { command } = proposal;
@@ -328,7 +333,7 @@ export class Proposer {
     }
   }
 
-  /** The oldest proposals that must be proposed again and have not been applied in the meantime. */
+  /** Removes and returns the next batch of unapplied proposals that must be proposed again. */
   #takeLot(): readonly Proposal[] {
     const lot: Proposal[] = [];
     let lotBytes = 0;
@@ -346,7 +351,7 @@ export class Proposer {
 
   #refusalOf(code: ErrorId): Refusal {
     if (code === 'OMNIKV_NO_QUORUM') {
-      // If a neighbour hears another leader, the client can have its request passed on (X7).
+      // If a neighbour hears another leader, the client can have its request relayed (X7).
       const leader = this.#options.consensus.routesToLeader()?.leader ?? 0;
       return { code, message: 'the leader has lost its quorum', leader };
     }
@@ -354,12 +359,18 @@ export class Proposer {
   }
 }
 
-/** A leader refuses all but deletes before a follower refuses any (D19). */
+/**
+ * Whether the disk is too full for ordinary writes. A leader rejects them earlier than a follower
+ * does, which keeps the remaining space for deletes (D19).
+ */
 export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
   return room === 'none' || (isLeader && room === 'forDeletes');
 }
 
-/** The reserve is for operations that cannot grow the state, and for the sessions that they need (D19). */
+/**
+ * Only operations that cannot grow the state, and registrations for them, may use the disk reserve
+ * (D19).
+ */
 function hasRoomFor(command: ClientCommand, room: DiskRoom): boolean {
   if (room !== 'forDeletes') return room === 'enough';
   return command.kind === 'register' || !mayGrow(command.operation);

@@ -1,13 +1,13 @@
 /**
- * Reads: linearizable ones by read rounds (Q1), local ones at once (Q6).
+ * Serves reads: linearizable ones after a confirmation round (Q1), local ones at once (Q6).
  *
- * All linearizable reads of one turn are one read of the protocol: they share its round and its
- * index, and are answered together when that index is applied. A read changes nothing, so it may
- * wait and be asked again when the leader changes, until its deadline.
+ * All linearizable reads of one turn share one round and one read index, and are answered together
+ * when that index is applied. A read changes nothing, so it can be retried under a new leader until
+ * its deadline.
  *
- * Scans take time, and a turn has only so much of it (R8). They need the keys in order: if many keys
- * are new, each turn sorts a slice while the scans wait. Then each turn answers as many of them as
- * a slice of items allows. A scan that has waited sees the state of a later index.
+ * Scans are spread over turns so that they do not block the event loop (R8). They need the keys in
+ * order, so if many keys are new, each turn sorts a slice while the scans wait. Each turn then
+ * answers scans up to a limit of items. A scan that has waited sees the state at a later index.
  */
 
 import { unreachable } from '../../assert.js';
@@ -30,9 +30,9 @@ export interface ReaderOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly logClock: Pick<LogClock, 'isOverdue' | 'timeLeftMs'>;
-  /** True while there is no whole state that could be read. */
+  /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
-  /** Answers the read once there is a snapshot of at least the state of now. */
+  /** Answers the request once a snapshot includes at least the current state. */
   readonly makeSnapshot: (read: Read) => void;
 }
 
@@ -61,18 +61,16 @@ const LOADING: Refusal = {
 export class Reader {
   readonly #options: ReaderOptions;
   #arrived: Read[] = [];
-  /**
-   * In the order in which they were asked. They are confirmed in the same order, unless they fail.
-   */
+  /** The groups that await confirmation, oldest first. They are confirmed in that order. */
   #asked: AskedGroup[] = [];
   #askedCount = 0;
-  /** Confirmed, and waiting for their index to be applied; in order of confirmation. */
+  /** The confirmed groups that wait for their index to be applied, oldest first. */
   #confirmed: ConfirmedGroup[] = [];
-  /** Scans that could be answered once the keys are in order, and it is their turn. */
+  /** Scans that wait only for the keys to be sorted, or for a turn with capacity. */
   #scans: Read[] = [];
   /** Confirmed reads that wait for the clock entry that removes one of their keys (V9). */
   #overdue: Read[] = [];
-  /** Items of this turn. */
+  /** The number of items that were scanned in this turn. */
   #scannedCount = 0;
   #lastGroup = 0;
   /** The state machine's `addedKeyCount` in the previous turn. */
@@ -87,7 +85,7 @@ export class Reader {
     return this.#arrived.length;
   }
 
-  /** A read has no answer yet, and a deadline. */
+  /** Whether any read is unanswered, so that its deadline must be checked. */
   get isWaiting(): boolean {
     return (
       this.#arrived.length + this.#askedCount + this.#confirmed.length + this.#overdue.length > 0 ||
@@ -95,7 +93,7 @@ export class Reader {
     );
   }
 
-  /** True while scans wait for their turn. */
+  /** Whether scans are waiting for a later turn. */
   get hasScans(): boolean {
     return this.#scans.length > 0;
   }
@@ -108,9 +106,7 @@ export class Reader {
     else this.#answer(read);
   }
 
-  /**
-   * Called at the end of a turn: everything that arrived in it asks the protocol once, or waits.
-   */
+  /** Starts one confirmation round for this turn's reads, or lets them wait for a leader. */
   admit(disposition: Disposition, nowMs: number): void {
     if (this.#arrived.length === 0) return;
     const arrived = this.#arrived;
@@ -140,10 +136,10 @@ export class Reader {
       return;
     }
     const { code } = outcome;
-    // The next leader is asked again, or leadership.ts refuses them.
+    // Queue the reads again. They are retried, or rejected by the table in leadership.ts.
     if (code === 'OMNIKV_NOT_LEADER') this.#arrived.push(...reads);
     else {
-      // A neighbour may hear another leader (X7).
+      // If a neighbour hears another leader, the client can have its request relayed (X7).
       const leader = this.#options.consensus.routesToLeader()?.leader ?? 0;
       for (const read of reads) refuse(read, { code, message: messageOf(code), leader });
     }
@@ -183,7 +179,7 @@ export class Reader {
     this.#scans = this.#scans.slice(count);
   }
 
-  /** Ends reads at their deadline. They certainly had no effect. */
+  /** Rejects the reads whose deadline has passed. */
   expire(nowMs: number): void {
     this.#asked = this.#asked.map(({ id, reads }) => {
       const alive = this.#refuseExpired(reads, nowMs);
@@ -230,7 +226,7 @@ export class Reader {
     else this.#reply(read);
   }
 
-  /** Scans that still wait have had their slice of this turn. */
+  /** Whether a new scan must wait. If scans are queued, this turn has already sorted its slice. */
   #mustWait(): boolean {
     if (this.hasScans || this.#scannedCount >= SCAN_SLICE) return true;
     return this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);

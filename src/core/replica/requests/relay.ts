@@ -1,16 +1,17 @@
 /**
- * Requests of clients that cannot ask the leader themselves, passed on for them (X7).
+ * Relays the requests of clients that cannot reach the leader (X7).
  *
- *     client → this node → the leader                    if this node has heard it lately
- *     client → this node → a neighbour → the leader      if only a neighbour has: one hop more
+ *     client → this node → leader                if this node has heard the leader recently
+ *     client → this node → neighbour → leader    if only a neighbour has
  *
- * The leader executes them, reads included, as it does for its own clients; a request keeps its
- * session and sequence, or its nonce, so passing it on twice is safe. The neighbour only passes a
- * request on. It repeats nothing, and drops the request if there is no hop left.
+ * The leader executes them, reads included, like those of its own clients. A request keeps its
+ * session and sequence, or its nonce, so relaying it twice is safe. The neighbour only forwards: it
+ * never retries, and forwards nothing that has no hop left.
  *
- * A silent cut gives no hint. If no answer comes for a moment, the next way is tried, or the only
- * one again. What cannot be settled is unknown (C4), and the client asks again. A change that has
- * left this node is never refused, because a refusal of one copy says nothing about another.
+ * A silent partition gives no signal, so after a short timeout this node tries the next route, or
+ * the only one again. A write that has left this node is never reported as rejected, because a
+ * rejection of one copy says nothing about another. Without a result its outcome is unknown, and
+ * the client retries (C4).
  */
 
 import { RELAY_FOR_OTHERS_MS, RELAY_TIMEOUT_MS, RELAY_SUSPICION_MS } from '../../limits.js';
@@ -34,7 +35,7 @@ export interface RelayOptions {
   /** See `RelayedRequests`. */
   readonly firstId: number;
   readonly consensus: Pick<Consensus, 'routesToLeader' | 'getCurrentLeader'>;
-  /** Whether the peer is connected, understands relayed requests, and has room for more. */
+  /** Whether the peer is connected, supports relayed requests, and has space in its send buffer. */
   readonly canSendTo: (pid: number) => boolean;
   readonly send: (to: number, message: RelayMessage) => void;
   /** Executes a request here, like one of this node's own clients. */
@@ -56,7 +57,7 @@ const TOO_MANY: Refusal = {
   message: 'too many requests are being relayed',
   leader: 0,
 };
-/** Another node may find a way. */
+/** The response to a relayed read that got no answer. Another node may have a working route. */
 const LOST: Refusal = {
   code: 'OMNIKV_UNREACHABLE',
   message: 'a relayed read was not answered',
@@ -66,7 +67,7 @@ const LOST: Refusal = {
 export class Relay {
   readonly #options: RelayOptions;
   readonly #relayed: RelayedRequests;
-  /** Ways that gave no answer or a refusal, and until when the others are tried first. */
+  /** Routes that timed out or rejected a request, and until when other routes are preferred. */
   readonly #suspectUntilMs = new Map<number, number>();
 
   constructor(options: RelayOptions) {
@@ -74,7 +75,7 @@ export class Relay {
     this.#relayed = new RelayedRequests(options.firstId);
   }
 
-  /** Requests that were passed on and have no answer yet. */
+  /** The number of relayed requests that have no response yet. */
   get count(): number {
     return this.#relayed.count;
   }
@@ -86,9 +87,7 @@ export class Relay {
     return via === undefined || via === routes?.leader ? undefined : via;
   }
 
-  /**
-   * Passes on the request of a client if this node has to. False: the node can handle it itself.
-   */
+  /** Relays a client's request if necessary. Returns false if this node should handle it itself. */
   relay(waiter: Waiter, request: ReplicaRequest): boolean {
     const { body, isRelayable } = request;
     if (isRelayable !== true || !REQUESTS[body.kind].isRelayable || !isForLeader(body))
@@ -99,13 +98,13 @@ export class Relay {
     }
     const nowMs = waiter.arrivedAtMs;
     const via = this.#nextWay(nowMs);
-    // Asking again is cheap, and an election is short.
+    // Reject instead of waiting: a retry is cheap, and an election is short.
     if (via === undefined) refuse(waiter, NO_WAY);
     else this.#begin({ ...waiter, request, via, isOwn: true }, nowMs);
     return true;
   }
 
-  /** A request or an answer from another node. */
+  /** Handles a relayed request or response from another node. */
   handle(from: number, message: ReceivedRelay, nowMs: number): void {
     if (message.kind === 'reply') {
       this.#handleReply(from, message.reply, nowMs);
@@ -120,7 +119,7 @@ export class Relay {
       this.#options.serve(sink, { ...request, isRelayable: false });
       return;
     }
-    // A node that has given up on it since then has sent another one.
+    // Limit the wait, because after that time the sender has given up or sent another copy.
     const deadlineAtMs = nowMs + Math.min(request.deadlineMs, RELAY_FOR_OTHERS_MS);
     const waiter = { sink, requestId: request.id, arrivedAtMs: nowMs, deadlineAtMs };
     const [via] = routes.via;
@@ -129,7 +128,7 @@ export class Relay {
     } else refuse(waiter, { ...NOT_HEARD, leader: routes.leader });
   }
 
-  /** The connection to this peer is gone, and so is everything that was on its way (N8). */
+  /** Reroutes or fails the requests that were sent over a connection that has closed (N8). */
   linkDown(pid: number, nowMs: number): void {
     for (const relayed of this.#relayed.all()) {
       if (relayed.via !== pid) continue;
@@ -139,17 +138,14 @@ export class Relay {
     }
   }
 
-  /**
-   * Called every few ticks: ends requests at their deadlines, and tries another way if no answer
-   * has come.
-   */
+  /** Fails requests at their deadline, and retries unanswered ones. Called every few ticks. */
   onTick(nowMs: number): void {
     for (const relayed of this.#relayed.all()) {
       if (nowMs >= relayed.deadlineAtMs) this.#lose(relayed, DEADLINE_PASSED);
       else if (relayed.isOwn && nowMs - relayed.sentAtMs >= relayed.timeoutMs) {
         this.#suspect(relayed.via, nowMs);
         relayed.timeoutMs *= 2;
-        // If there is only one way, it is tried again: it may be slow, or have lost a single frame.
+        // A single route is tried again, because it may be slow or have lost one frame.
         const next = this.#nextWay(nowMs);
         if (next === undefined) this.#lose(relayed, LOST);
         else this.#send(relayed, next, nowMs);
@@ -157,7 +153,7 @@ export class Relay {
     }
   }
 
-  /** Ends all requests; the node is stopping. */
+  /** Fails all requests, because the node is stopping. */
   endAll(): void {
     for (const relayed of this.#relayed.all()) this.#lose(relayed, LOST);
   }
@@ -186,7 +182,7 @@ export class Relay {
     if (relayed?.asked.has(from) !== true) return;
     if (body.kind === 'refused') {
       this.#suspect(from, nowMs);
-      // A node that has not been asked yet may know more. None is asked again after it refused.
+      // Try a route that has not been tried yet. After a rejection, no route is tried twice.
       const next = relayed.isOwn ? this.#nextWay(nowMs) : undefined;
       if (next !== undefined && !relayed.asked.has(next)) {
         this.#send(relayed, next, nowMs);
@@ -194,8 +190,8 @@ export class Relay {
       }
     } else this.#suspectUntilMs.delete(from);
     const isWrite = relayed.request.body.kind === 'execute';
-    // Between nodes a frame may come twice (N9), so a refusal of one copy does not settle a change
-    // (C4).
+    // A frame between nodes may arrive twice (N9), so the rejection of one copy does not prove that
+    // the write was not applied (C4).
     if (isWrite && !isOutcome(body)) this.#lose(relayed, LOST);
     else this.#settle(relayed, body);
   }
@@ -215,7 +211,7 @@ export class Relay {
     relayed.sink.reply(relayed.requestId, body);
   }
 
-  /** A change that was passed on may have taken effect. A read leaves no trace (C4). */
+  /** Gives up on a request. A write may have been applied, so its outcome is unknown (C4). */
   #lose(relayed: Relayed, refusal: Refusal): void {
     this.#relayed.remove(relayed);
     const isWrite = relayed.request.body.kind === 'execute';
@@ -225,8 +221,8 @@ export class Relay {
 }
 
 /**
- * Only a result settles a change: a refusal or an "expired" may be about another copy of the same
- * request.
+ * Whether the response is a definite result of a write. A rejection or an "expired" may refer to
+ * another copy of the same request.
  */
 function isOutcome(body: ServerReplyBody): boolean {
   if (body.kind !== 'executed') return false;

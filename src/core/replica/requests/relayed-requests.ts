@@ -1,17 +1,17 @@
 /**
- * Requests that a node has passed on and that have no answer yet, by the id they were sent under.
- * Bounded in number and in bytes (R1).
+ * The relayed requests that have no response yet, by the id under which they were sent. The table
+ * is bounded in count and in bytes (R1).
  */
 
 import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
 import type { ReplicaRequest } from '../../wire/client-request-codec.js';
 import type { Waiter } from './request.js';
 
-/** A request on its way through this node. */
+/** A request that this node is relaying. */
 export interface Relayed extends Waiter {
   readonly id: number;
   readonly request: ReplicaRequest;
-  /** True for this node's own clients. Another node looks for other ways itself. */
+  /** True for this node's own clients. Requests from other nodes are retried by those nodes. */
   readonly isOwn: boolean;
   via: number;
   sentAtMs: number;
@@ -27,8 +27,8 @@ export class RelayedRequests {
   #nextId: number;
 
   /**
-   * Ids count from `firstId`, so that an answer meant for an earlier life of the node finds no
-   * request in this one.
+   * Ids start at `firstId`, so that a response meant for an earlier run of this node matches no
+   * request of this run.
    */
   constructor(firstId: number) {
     this.#nextId = firstId;
@@ -57,13 +57,13 @@ export class RelayedRequests {
     if (this.#byId.delete(relayed.id)) this.#bytes -= sizeOf(relayed.request);
   }
 
-  /** As they stand now. */
+  /** Returns a copy, so the caller may remove requests while iterating. */
   all(): readonly Relayed[] {
     return [...this.#byId.values()];
   }
 }
 
-/** Reads do not count: they hold a key, or the bounds of a scan. */
+/** Reads count as zero bytes, because they hold only keys or the bounds of a scan. */
 function sizeOf({ commandBytes }: ReplicaRequest): number {
   return commandBytes?.length ?? 0;
 }

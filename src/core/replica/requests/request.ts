@@ -1,15 +1,16 @@
 /**
- * A client's request on its way through the replica, and where its answer goes.
+ * The types of a client's request inside the replica, and helpers to answer it.
  *
- * Each request is answered exactly once, by the code that takes it out of the last place that held
- * it: ok, refused (certainly not applied) or unknown (C4).
+ * Each request is answered exactly once, by the code that removes it from its last queue. The
+ * answer is a result, `refused` (the wire name for "rejected, certainly not applied") or unknown
+ * (C4).
  */
 
 import type { ErrorId } from '../../errors.js';
 import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
 import type { RequestFor } from '../../wire/requests.js';
 
-/** One connection of a client. A closed one swallows what it is given. */
+/** Sends responses to one client connection. A closed connection discards them. */
 export interface ReplySink {
   reply(requestId: number, body: ServerReplyBody): void;
 }
@@ -26,11 +27,11 @@ export interface Proposal extends Waiter {
   /** The command as a log entry. */
   readonly entry: Uint8Array;
   readonly sizeBytes: number;
-  /** The same request asked for again while it is pending. */
+  /** Retries of this request that arrived while it was pending. */
   duplicates: Waiter[] | undefined;
   /** The next pending proposal of the same session. */
   nextOfSession: Proposal | undefined;
-  /** Left the pending table: answered, or given up. */
+  /** Whether the proposal has left the pending table, because it was answered or timed out. */
   isSettled: boolean;
 }
 
@@ -41,7 +42,7 @@ export interface Read extends Waiter {
 export interface Refusal {
   readonly code: ErrorId;
   readonly message: string;
-  /** Where to go; 0: not known. */
+  /** The pid of the node that the client should try next, or 0 if it is unknown. */
   readonly leader: number;
 }
 
@@ -60,7 +61,7 @@ export const SHUTTING_DOWN: Refusal = {
   leader: 0,
 };
 
-/** Only before proposing (C6). */
+/** Valid only for requests that were never proposed, as it promises that nothing changed (C6). */
 export const DEADLINE_PASSED: Refusal = {
   code: 'OMNIKV_TIMEOUT',
   message: 'the deadline passed before the request was proposed',

@@ -1,8 +1,8 @@
 /**
- * Neighbouring chunks of a snapshot, which one write brings to the disk.
+ * Collects consecutive chunks of a snapshot, so that one disk write stores them all.
  *
- * A write takes some turns of a busy event loop, however small it is. Chunk by chunk, a large snapshot would be written
- * more slowly than the log grows.
+ * Even a small write takes several turns of a busy event loop. With one write per chunk, a large
+ * snapshot would be written more slowly than the log grows.
  */
 
 import { SNAPSHOT_CHUNK_BYTES, SNAPSHOT_RUN_BYTES } from '../../limits.js';
@@ -14,18 +14,20 @@ export class ChunkRun {
   readonly #writer = new ByteWriter(new Uint8Array(0));
   #checksum = 0;
 
-  /** The next chunk may not fit. */
+  /** Whether another chunk might not fit. */
   get isFull(): boolean {
     return this.#writer.sizeBytes + SNAPSHOT_CHUNK_BYTES > SNAPSHOT_RUN_BYTES;
   }
 
-  /** Copies it. It was just made, or checked. */
+  /**
+   * Copies the chunk. It must be freshly encoded or verified, as its stored checksum is trusted.
+   */
   add(chunk: Uint8Array): void {
     this.#writer.fixedBytes(chunk);
     this.#checksum = crc32OfChunk(chunk, this.#checksum);
   }
 
-  /** The next run is written over this one, so nothing may be added until `done`. */
+  /** Writes the collected chunks. The buffer is reused, so do not call `add` until `done`. */
   writeTo(file: SnapshotWriter, done: SnapshotDone): void {
     file.write(this.#writer.view(0), done, this.#checksum);
     this.#writer.rewind(0);

@@ -6,7 +6,7 @@ import type { SnapshotInfo } from '../../omnipaxos/model/messages.js';
 const FIRST_DELAY_MS = 100;
 
 export class FetchBackoff {
-  /** Undefined: the delay applies to every snapshot. */
+  /** The snapshot that the delay applies to, or undefined if it applies to every snapshot. */
   #failedDigest: number | undefined;
   #delayMs = 0;
   #retryAtMs = 0;

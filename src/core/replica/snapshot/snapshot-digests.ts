@@ -1,6 +1,8 @@
 /**
- * The digests by which states of any size are compared (D38): those of the snapshots that this process made, and on
- * request that of a snapshot which is written nowhere. A look at a doubtful state must not replace the last good one.
+ * The digests by which nodes compare their states (D38).
+ *
+ * Every snapshot that this process writes provides one. On request, another is computed without
+ * writing a file, because checking a suspect state must not replace the last good snapshot.
  */
 
 import type { FrozenState } from '../../kv/frozen-state.js';
@@ -15,7 +17,7 @@ type Head = Pick<SnapshotHead, 'clusterId' | 'loggedBytes'>;
 export interface SnapshotDigestsOptions {
   readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'freeze'>;
   readonly ports: Pick<ReplicaPorts, 'clock' | 'scheduler'>;
-  /** Of a snapshot that began now; undefined while a state is loaded. */
+  /** The head that a snapshot would have if it began now. Undefined while a snapshot is loading. */
   readonly head: () => Head | undefined;
 }
 
@@ -42,9 +44,12 @@ export class SnapshotDigests {
     this.#made = [...others, { snapshotIdx, digest }].slice(-KEPT_DIGESTS);
   }
 
-  /** Takes the place of an earlier request. Does nothing if the state has passed the index. */
+  /**
+   * Computes a digest when the state reaches `atIdx`, replacing any earlier request. Does nothing
+   * if the state is already past that index.
+   */
   request(atIdx: number): void {
-    // Before entry 0 there is no state.
+    // The empty state at index 0 has no snapshot.
     if (atIdx < Math.max(1, this.#options.stateMachine.appliedIdx)) return;
     if ([...this.#made, this.#frozen].some((known) => known?.snapshotIdx === atIdx)) return;
     this.end();
@@ -52,7 +57,7 @@ export class SnapshotDigests {
     this.look();
   }
 
-  /** Called after each entry. */
+  /** Starts the requested digest if its index is reached. Called after each applied entry. */
   look(): void {
     if (this.#options.stateMachine.appliedIdx === this.#wantedIdx) this.#begin();
   }
@@ -70,7 +75,7 @@ export class SnapshotDigests {
     this.#goOn(this.#frozen, new SnapshotEncoder(this.#wantedIdx), head);
   }
 
-  /** Half of the time is left to clients. */
+  /** Encodes one time slice after an equally long pause, which leaves half the time to clients. */
   #goOn(frozen: FrozenState, encoder: SnapshotEncoder, head: Head): void {
     const { clock, scheduler } = this.#options.ports;
     scheduler.after(SLICE_MS, () => {

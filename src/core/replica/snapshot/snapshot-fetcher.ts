@@ -1,10 +1,11 @@
 /**
- * Fetches a snapshot from all nodes that have it, chunk by chunk, and writes it to the own disk.
+ * Fetches a snapshot chunk by chunk from all nodes that have it, and writes it to the local disk.
  *
- * The offer says what the snapshot is, and its digest who has the same one. The leader is asked
- * only if nobody else has it, but for the head of what it has offered: who is asked keeps the
- * snapshot (X9). A transfer under way is finished before a newer snapshot is taken: finishing ends,
- * beginning anew need not. A restart begins anew (D27).
+ * The digest in the offer identifies the snapshot, so any node with the same digest can supply
+ * chunks. The leader is asked only if no other node has it. The exception is the first chunk, which
+ * is requested from the node that made the offer, because a request makes that node keep the
+ * snapshot (X9). A running transfer is normally finished even if a newer snapshot appears, as
+ * starting over each time might never end. A restart discards a partial transfer (D27).
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -26,18 +27,19 @@ export interface SnapshotFetcherOptions {
   readonly store: SnapshotStore;
   readonly offer: SnapshotOffer;
   readonly offeredBy: number;
-  /** It takes no other's place. */
+  /** False if this fetch superseded another one. */
   readonly isFirst: boolean;
   readonly connected: ReadonlySet<number>;
-  /** As far as it is known. */
+  /** Returns the pid of the presumed leader. */
   readonly leader: () => number;
   readonly send: (to: number, message: ChunkRequest) => void;
   /**
-   * It is on the disk, and its digest is the offered one. `givenBy`: who gave the last chunk, and so has the log behind
-   * it (X9). `configuration`: see `StateHead`.
+   * Called when the snapshot is on disk and has the offered digest. `givenBy` is the node that sent
+   * the last chunk, and so still has the log after the snapshot (X9). For `configuration`, see
+   * `StateHead`.
    */
   readonly onDone: (givenBy: number, configuration: Configuration | undefined) => void;
-  /** Nobody has it any more, or what came was something else: another offer is needed. */
+  /** Called if no peer has an intact copy any more, or with an error. A new offer is needed. */
   readonly onGone: (error?: Error) => void;
 }
 
@@ -51,16 +53,16 @@ export class SnapshotFetcher {
   readonly #options: SnapshotFetcherOptions;
   readonly #writer: SnapshotWriter;
   readonly #run = new ChunkRun();
-  /** Chunks that are on their way, by number. */
+  /** The outstanding requests, by chunk number. */
   readonly #asked = new Map<number, Asked>();
-  /** Chunks that came before their turn. */
+  /** The chunks that have arrived and wait to be written in order. */
   readonly #early = new Map<number, Uint8Array>();
   readonly #without = new Set<number>();
-  /** Who let the last chunk wait too long, and has sent none since: the longest first. */
+  /** The peers that timed out and have sent nothing since, ordered by when they last timed out. */
   readonly #silent = new Set<number>();
-  /** Of those who were late: over a slow link, asking again makes the rest later still. */
+  /** The increased timeouts of slow peers. On a slow link, a retry would only add more delay. */
   readonly #patienceMs = new Map<number, number>();
-  /** So many chunks are written, or being written. */
+  /** The number of chunks that are written or being written. */
   #takenCount = 0;
   #position = 0;
   #digest = 0;
@@ -79,12 +81,12 @@ export class SnapshotFetcher {
     return this.#options.offer.snapshot.snapshotIdx;
   }
 
-  /** What has come, as a part of all that was decided when it was offered: from 0 to 1. */
+  /** The fetched share, from 0 to 1, of the log that was decided when the offer was made. */
   get learned(): number {
     return (this.#progress * this.snapshotIdx) / this.#options.offer.decidedIdx;
   }
 
-  /** What its file takes so far. */
+  /** The current size of the partial file. */
   get sizeBytes(): number {
     return this.#position;
   }
@@ -94,8 +96,11 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Another snapshot that spares most of the log takes its place once, in its first half. Later ones do only if nobody
-   * who may have this one answers. The same one never does: over a slow link, beginning anew would never end.
+   * Whether this fetch should be abandoned for the newly offered snapshot.
+   *
+   * The first fetch is superseded in its first half if the new snapshot saves most of the log that
+   * would follow. Otherwise a fetch is superseded only if no peer that may have its snapshot
+   * responds. The same snapshot never restarts it, as that might never end on a slow link.
    */
   givesWayTo(newOffer: SnapshotOffer): boolean {
     const { connected, offer, isFirst } = this.#options;
@@ -107,12 +112,12 @@ export class SnapshotFetcher {
     return [...connected].every((pid) => this.#without.has(pid) || this.#silent.has(pid));
   }
 
-  /** Who did not have this snapshot may have made it since. */
+  /** Notes an offer. A peer that lacked this snapshot may have written it since. */
   offered(from: number, { snapshot }: SnapshotOffer): void {
     if (snapshot.digest === this.#options.offer.snapshot.digest) this.#without.delete(from);
   }
 
-  /** Asks for chunks that nobody brings. Called at the end of a turn, and each tick. */
+  /** Retries timed-out requests and requests the next chunks. Called per tick and per chunk. */
   look(nowMs: number): void {
     if (this.#isEnded) return;
     for (const [number, { to, atMs, patienceMs }] of this.#asked) {
@@ -149,7 +154,7 @@ export class SnapshotFetcher {
     this.look(nowMs);
   }
 
-  /** Another state has made it useless, or the node stops. */
+  /** Cancels the fetch and discards its file. */
   end(): void {
     this.#isEnded = true;
     this.#writer.abandon();
@@ -161,7 +166,7 @@ export class SnapshotFetcher {
     this.#options.send(to, { kind: 'chunkRequest', snapshotIdx, digest, number });
   }
 
-  /** Where another one can be asked instead, nobody waits for a slow one. */
+  /** The timeout for a request. It stays short as long as another peer can be asked instead. */
   #patienceWith(pid: number): number {
     const canAskOther = [...this.#options.connected].some(
       (other) => other !== pid && !this.#without.has(other) && !this.#silent.has(other),
@@ -175,7 +180,7 @@ export class SnapshotFetcher {
     return isAwake && connected.has(offeredBy) ? offeredBy : this.#nextSource();
   }
 
-  /** The one with the fewest chunks under way; undefined if all have enough. */
+  /** The peer with the fewest outstanding requests, or undefined if all are at their limit. */
   #nextSource(): number | undefined {
     const load = new Map(this.#sources().map((pid) => [pid, 0]));
     for (const { to } of this.#asked.values()) {
@@ -186,16 +191,16 @@ export class SnapshotFetcher {
     return idlest !== undefined && idlest[1] < CHUNKS_PER_SOURCE ? idlest[0] : undefined;
   }
 
-  /** Somebody can be reached, and nobody of them has the snapshot. */
+  /** Whether some peers are connected, and none of them has the snapshot. */
   get #isGoneEverywhere(): boolean {
     return this.#options.connected.size > 0 && this.#sources().length === 0;
   }
 
   #sources(): readonly number[] {
     const able = [...this.#options.connected].filter((pid) => !this.#without.has(pid));
-    // A link may be up and its node stopped: it would be the idlest one for ever.
+    // Skip silent peers. A paused node keeps its link up, and would always look the least busy.
     const awake = able.filter((pid) => !this.#silent.has(pid));
-    // Nobody answers: one after the other is asked again, as each may be back.
+    // All peers are silent, so try them one after another, as any of them may have recovered.
     if (awake.length === 0) {
       return [...this.#silent].filter((pid) => able.includes(pid)).slice(0, 1);
     }
@@ -227,7 +232,10 @@ export class SnapshotFetcher {
     });
   }
 
-  /** Once the log names a snapshot there is no way back: one that cannot be read is no use (D27). */
+  /**
+   * Checks that this version can decode the snapshot. Once the log refers to it, the entries that
+   * it replaces are gone (D27).
+   */
   #readHead(chunk: Uint8Array): boolean {
     const decoded = decodeChunk(chunk);
     if (decoded.ok && decoded.value.kind === 'head') {

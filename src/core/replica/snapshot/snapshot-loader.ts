@@ -1,6 +1,6 @@
 /**
- * Brings the state machine to where a snapshot ends, in slices of time, so that the node goes on
- * voting and accepting meanwhile (R8). Nobody reads the state before the last chunk is in (D26).
+ * Loads a snapshot into the state machine in time slices, so that the node keeps voting and
+ * accepting meanwhile (R8). The state must not be read until the last chunk is loaded (D26).
  */
 
 import { splitPart, type StatePart } from '../../kv/frozen-state.js';
@@ -19,7 +19,10 @@ import type { ReplicaPorts } from '../ports/replica-ports.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
-/** Between two looks at the clock. A node loads when it starts, with code that is not compiled yet. */
+/**
+ * How many items are loaded between two clock checks. The number is small because loading happens
+ * at startup, before V8 has compiled the code.
+ */
 const STEP_ITEMS = 128;
 
 export interface LoadOptions {
@@ -29,7 +32,7 @@ export interface LoadOptions {
   readonly clusterId: string;
   readonly snapshotIdx: number;
   readonly done: (loaded: FinishedSnapshot) => void;
-  /** The disk cannot be read, or does not give back what was written. */
+  /** Called if the file cannot be read or is damaged. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -43,7 +46,7 @@ export class SnapshotLoader {
   #sliceEndsAtMs = 0;
   #isEnded = false;
 
-  /** Begins at once. */
+  /** Starts loading immediately. */
   constructor(options: LoadOptions) {
     this.#options = options;
     this.#decoder = new SnapshotDecoder(options.snapshotIdx);
@@ -51,7 +54,7 @@ export class SnapshotLoader {
     this.#read(CHUNK_HEADER_BYTES, (bytes) => this.#expectChunk(bytes));
   }
 
-  /** Nothing is called any more. */
+  /** Cancels loading; no further callbacks are delivered. */
   end(): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -78,7 +81,7 @@ export class SnapshotLoader {
     }
   }
 
-  /** Each read ends with the header of the next chunk, which says how much to read then. */
+  /** Reads a chunk together with the next header, which gives the size of the next read. */
   #expectChunk(headerBytes: Uint8Array): void {
     const isThere = headerBytes.length >= CHUNK_HEADER_BYTES;
     const header = isThere ? readChunkHeader(headerBytes) : undefined;

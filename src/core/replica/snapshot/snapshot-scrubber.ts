@@ -27,7 +27,7 @@ export class SnapshotScrubber {
     this.#options = options;
   }
 
-  /** Switches to a snapshot that was just written or loaded, or to none. A pass under way ends. */
+  /** Switches to a newly written or loaded snapshot, or to none. Cancels a running pass. */
   watch(snapshot: FinishedSnapshot | undefined): void {
     this.#stop();
     this.#snapshot = snapshot;

@@ -1,9 +1,10 @@
 /**
- * Gives the chunks of this node's newest snapshot to nodes that lag behind the log.
+ * Serves the chunks of this node's newest snapshot to nodes that need entries which are compacted.
  *
- * Every node with the same snapshot has the same chunks, so a node can take them from all of them
- * side by side. Nothing is remembered of a receiver. While somebody asks, the snapshot stays the
- * newest one: whoever has it must find the log behind it, or would begin anew for ever (X9).
+ * Equal snapshots have equal chunks on every node, so a receiver can fetch from several nodes in
+ * parallel. The source keeps no state per transfer. While chunks are being requested, this node
+ * postpones its next snapshot. Otherwise the receiver could find the following log compacted, and
+ * would have to start over again and again (X9).
  */
 
 import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_SNAPSHOT_HOLD_MS } from '../../limits.js';
@@ -13,7 +14,7 @@ import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.js
 
 export interface SnapshotSourceOptions extends StoredSnapshotOptions {
   readonly send: (to: number, message: ChunkMessage) => void;
-  /** False while so much waits in the link that heartbeats would be late. */
+  /** Returns false while the link's send queue is so long that heartbeats would be late. */
   readonly canSendTo: (to: number) => boolean;
 }
 
@@ -35,20 +36,20 @@ export class SnapshotSource {
     this.#options = options;
   }
 
-  /** From now on this one is given. */
+  /** Serves this snapshot from now on. */
   offer(snapshot: FinishedSnapshot): void {
     this.close();
     this.#snapshot = snapshot;
   }
 
-  /** Somebody is on its way behind this snapshot: the next one would take the log away from under it. */
+  /** Notes that a lagging peer still needs entries which the next snapshot would compact. */
   followed(nowMs: number): void {
     this.#followedAtMs = nowMs;
   }
 
   /**
-   * True while the snapshot must stay the newest one, unless the log has grown too long behind it. `orLog`: also for
-   * who has it already, and follows the log.
+   * Whether the next snapshot should wait because a peer is fetching this one, or, with `orLog`, is
+   * catching up on the log after it. False once that log has grown too long.
    */
   isServing(nowMs: number, loggedBytes: number, orLog: boolean): boolean {
     const snapshot = this.#snapshot;
@@ -76,12 +77,12 @@ export class SnapshotSource {
     this.look();
   }
 
-  /** Somebody has asked, and had no room for the answer yet. */
+  /** Whether a request is queued, for example because its link's send queue is full. */
   get isWaiting(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** Reads the next chunk for whoever has room in its link. */
+  /** Reads the chunk for the oldest request whose link can accept it. */
   look(): void {
     if (this.#isReading || this.#snapshot === undefined) return;
     const at = this.#waiting.findIndex(({ from }) => this.#options.canSendTo(from));
@@ -90,7 +91,7 @@ export class SnapshotSource {
     if (asked !== undefined) this.#give(asked, this.#snapshot);
   }
 
-  /** Also forgets who has asked: they ask again. */
+  /** Stops serving, and drops the queued requests. The peers will repeat them. */
   close(): void {
     this.#waiting = [];
     this.#file?.close();

@@ -1,8 +1,8 @@
 /**
- * The snapshots of a replica: made here, loaded at a start, given to others, or fetched from them.
+ * Coordinates a replica's snapshots: writing, loading, serving and fetching them.
  *
- * Only one of making, loading and fetching goes on at a time, as each replaces the newest snapshot
- * of this node. While a state is loaded, `isLoading` keeps everybody from reading it.
+ * Only one of writing, loading and fetching runs at a time, because each replaces this node's
+ * newest snapshot. While `isLoading` is true, the state must not be read.
  */
 
 import { errorIdOf } from '../../errors.js';
@@ -30,11 +30,11 @@ import {
 } from './snapshotter.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
-/** Where snapshots are kept, and what they say of their cluster. */
+/** The store for snapshots, and the cluster id that they carry. */
 export interface SnapshotSettings {
   readonly store: SnapshotStore;
   readonly clusterId: string;
-  /** Default: DEFAULT_DISTANCES. Simulated logs are small. */
+  /** Default: DEFAULT_DISTANCES. The simulator uses smaller ones, because its logs are short. */
   readonly distances?: SnapshotDistances;
 }
 
@@ -48,17 +48,17 @@ export interface SnapshotsOptions {
   readonly canSendTo: (to: number) => boolean;
   readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
   readonly onFailure: (error: unknown) => void;
-  /** Runs what the disk has brought, as everything that reaches the replica from outside. */
+  /** Runs a disk callback as an input of the replica, which catches errors and schedules a turn. */
   readonly input: (run: () => void) => void;
-  /** Entries were passed over that this node had not applied: who waits for them is answered (K10). */
+  /** Called after a fetched snapshot replaced unapplied entries, to answer their clients (K10). */
   readonly onSkipped: () => void;
 }
 
-/** Who gives the log behind the snapshot that was fetched last. */
+/** The peer that supplies the log after the last fetched snapshot. */
 interface LogSource {
   readonly pid: number;
   readonly sinceMs: number;
-  /** How many entries were missing then; undefined until another node offers a snapshot. */
+  /** The number of missing entries at `sinceMs`. Undefined until another node offers a snapshot. */
   missingCount: number | undefined;
 }
 
@@ -77,7 +77,7 @@ export class Snapshots {
   #loadingIdx = 0;
   #lastDamage: { readonly reason: string; readonly atMs: number } | undefined;
   #logSource: LogSource | undefined;
-  /** What was offered last, if the disk had no room for it. */
+  /** The last offered snapshot, if it did not fit on the disk. */
   #tooLarge: SnapshotInfo | undefined;
 
   constructor(options: SnapshotsOptions) {
@@ -118,22 +118,22 @@ export class Snapshots {
     });
   }
 
-  /** Nobody may read the state, and no entry is applied. */
+  /** Whether a snapshot is loading. The state must not be read then, and no entry is applied. */
   get isLoading(): boolean {
     return this.#loader !== undefined;
   }
 
-  /** Where the state stands, or will stand once it is loaded. */
+  /** The index of the snapshot that is loading or was loaded last, or 0 if there is none. */
   get loadingIdx(): number {
     return this.#loadingIdx;
   }
 
-  /** While a snapshot is fetched: how much of the log it has brought, from 0 to 1. */
+  /** During a fetch, the share of the decided log that has arrived, from 0 to 1. */
   get fetched(): number | undefined {
     return this.#fetcher?.learned;
   }
 
-  /** Set while this node waits for room on its disk: the size of the snapshot that it needs (X13). */
+  /** The size of the snapshot that this node needs, while it lacks the disk space for it (X13). */
   get noRoomForBytes(): number | undefined {
     const { snapshotIdx = 0, sizeBytes } = this.#tooLarge ?? {};
     return snapshotIdx > this.#options.consensus.getDecidedIdx() ? sizeBytes : undefined;
@@ -150,12 +150,12 @@ export class Snapshots {
     return `its snapshot was damaged (${damage.reason}) and has been replaced. Check the disk`;
   }
 
-  /** Loads the snapshot that the log names: without it, the first entries are missing. */
+  /** Loads the snapshot that the log refers to, which replaces the compacted entries. */
   start({ snapshotIdx = 0, compactedIdx = 0 }: Partial<StoredState>): void {
     if (snapshotIdx > 0) this.#load(snapshotIdx, compactedIdx);
   }
 
-  /** An entry of this size was applied, and the next one was not yet. */
+  /** Must be called after each applied entry, with its encoded size. */
   applied(sizeBytes: number): void {
     this.#snapshotter.applied(sizeBytes);
     this.digests.look();
@@ -169,7 +169,10 @@ export class Snapshots {
     else request();
   }
 
-  /** Somebody lacks the entries from here on. One that follows the log from far behind must still find it (X9). */
+  /**
+   * Notes that a peer needs the log from `fromIdx` on. If the next snapshot would compact those
+   * entries, it is postponed (X9).
+   */
   logAsked(fromIdx: number): void {
     const { consensus, ports } = this.#options;
     const isThere = fromIdx >= consensus.getCompactedIdx();
@@ -177,7 +180,7 @@ export class Snapshots {
     if (isThere && isFarBehind) this.#source.followed(ports.clock.nowMs());
   }
 
-  /** A leader sends them the log unasked. */
+  /** A leader's followers do not request entries, so their accepted indices count as requests. */
   #keepLogForFollowers(): void {
     for (const { isConnected, acceptedIdx } of this.#options.consensus.status().peers) {
       if (isConnected && acceptedIdx !== undefined) this.logAsked(acceptedIdx);
@@ -186,7 +189,7 @@ export class Snapshots {
 
   handleEvent(event: ProtocolEvent): void {
     if (event.kind !== 'snapshotOffered') return;
-    // Of a later version: the log must not name what this one cannot load.
+    // Ignore a snapshot from a newer version: the log must not refer to one that cannot be loaded.
     if (event.offer.snapshot.layout !== SNAPSHOT_LAYOUT) return;
     this.#fetcher?.offered(event.from, event.offer);
     if (!event.isNeeded) return;
@@ -198,10 +201,10 @@ export class Snapshots {
   #fetchIfRoom(from: number, offer: SnapshotOffer): void {
     const { pid, consensus, settings, ports } = this.#options;
     const { sizeBytes } = offer.snapshot;
-    // A member gets the room of its old files back. Who joins has none, and a next snapshot must fit, too (X13).
+    // A learner has no old files to reclaim, so it needs space for two snapshots (X13).
     const isMember = consensus.getConfiguration()?.members.includes(pid) === true;
     const neededBytes = isMember ? sizeBytes : 2 * sizeBytes;
-    // A fetch that gives way frees its file.
+    // The file of a superseded fetch is removed, so its space counts as free.
     if (settings.store.hasRoomFor(neededBytes - (this.#fetcher?.sizeBytes ?? 0))) {
       this.#tooLarge = undefined;
       this.#fetch(from, offer);
@@ -212,7 +215,10 @@ export class Snapshots {
     }
   }
 
-  /** Another snapshot would only take its room on the link, and never end if writes make one after the other (X9). */
+  /**
+   * Whether this node is catching up on the log after its last fetched snapshot. Another fetch
+   * would then only compete for bandwidth, and under constant writes never be the last (X9).
+   */
   #isLogComing({ from, offer }: { readonly from: number; readonly offer: SnapshotOffer }): boolean {
     const { connected, consensus, ports } = this.#options;
     const source = this.#logSource;
@@ -233,7 +239,7 @@ export class Snapshots {
     else this.#fetcher?.handle(from, message, nowMs);
   }
 
-  /** A tick may have something to do, other than to look at a full disk. */
+  /** Whether the next tick may have work to do, other than checking a full disk. */
   get isWaiting(): boolean {
     return this.#fetcher !== undefined || this.#source.isWaiting || this.#snapshotter.isWaiting;
   }
@@ -243,7 +249,7 @@ export class Snapshots {
     return this.#snapshotter.leavesRoomForLog;
   }
 
-  /** Called each tick. `hasDiskReserve`: see D35. */
+  /** Called at every tick. `hasDiskReserve` is false if the disk is nearly full (D35). */
   look(hasDiskReserve: boolean): void {
     const nowMs = this.#options.ports.clock.nowMs();
     this.#source.look();
@@ -252,7 +258,10 @@ export class Snapshots {
     if (!this.isLoading) this.#snapshotter.look(nowMs, hasDiskReserve);
   }
 
-  /** The log has brought the entries, and own snapshots wait for the fetch. Or others have taken its room (X13). */
+  /**
+   * Cancels a fetch whose entries have arrived through the log, because it blocks this node's own
+   * snapshots. Also cancels it if the disk has filled up meanwhile (X13).
+   */
   #endUselessFetch(): void {
     if (this.#fetcher === undefined) return;
     const { consensus, settings } = this.#options;
@@ -305,7 +314,7 @@ export class Snapshots {
 
   #publish(snapshot: FinishedSnapshot, keptFromIdx: number): void {
     const { consensus, settings } = this.#options;
-    // Named only now that it is whole: what the log names is there (D25, D34).
+    // Refer to the snapshot only now that it is durable, so a crash cannot lose it (D25, D34).
     consensus.compact(snapshot.info, keptFromIdx);
     this.#source.offer(snapshot);
     this.#scrubber.watch(snapshot);
@@ -338,7 +347,7 @@ export class Snapshots {
     this.#endFetch('superseded by another snapshot');
     this.#fetcher = new SnapshotFetcher({
       ...{ store: settings.store, offer, offeredBy: from, isFirst, connected, send },
-      // A node that joins follows nobody, but the offer tells whose round it is.
+      // A learner follows no leader, so use the owner of the offer's ballot.
       leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
       onDone: (givenBy, configuration) => {
         input(() => {
@@ -359,7 +368,7 @@ export class Snapshots {
     const { ports, onSkipped } = this.#options;
     this.#source.close();
     this.#load(snapshotIdx, snapshotIdx, () => {
-      // Only now: a large state takes longer to load than anybody is waited for.
+      // Start the timeout for the log only now, because loading a large state can outlast it.
       const sinceMs = ports.clock.nowMs();
       this.#logSource = { pid: givenBy, sinceMs, missingCount: undefined };
       onSkipped();

@@ -1,15 +1,16 @@
 /**
- * Makes snapshots of the state while the store goes on, so that the log can lose its beginning.
+ * Writes snapshots of the state while the node keeps serving, so that the log can be compacted.
  *
- * The bytes of the log say when. Where their sum passes a multiple of SNAPSHOT_POINT_BYTES lies a
- * point, and all nodes choose the same ones without a word: so their snapshots are equal, byte for
- * byte, but for one that had to wait. The sum is part of the snapshot and outlives restarts and leaders.
+ * Snapshots start at "points": the entries at which the total size of the log passes a multiple of
+ * SNAPSHOT_POINT_BYTES. All nodes choose the same points without communicating, so their snapshots
+ * are byte-identical unless one was postponed. The total is stored in the snapshot, so it survives
+ * restarts and leader changes.
  *
- * A snapshot is also made when the state has shrunk to half of the last one, which frees that file (D43),
- * and when the last one is damaged (D42).
+ * A snapshot is also written when the state has shrunk to half of the last one, which frees that
+ * file (D43), and when the last one is damaged (D42).
  *
- * One chunk at a time, with a pause after each, so that clients hardly notice; several in a hurry. A full disk
- * ends the snapshot and not the node (D35).
+ * Normally one chunk is written at a time, followed by a pause, so that clients hardly notice. An
+ * urgent snapshot writes several. A full disk aborts the snapshot but not the node (D35).
  */
 
 import { errorIdOf } from '../../errors.js';
@@ -32,7 +33,10 @@ import type { Consensus } from '../ports/consensus.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
-/** How much log lies between two points, and how much stays below a snapshot (L7). */
+/**
+ * The log bytes between two snapshot points, and those kept below a snapshot for lagging followers
+ * (L7).
+ */
 export interface SnapshotDistances {
   readonly pointBytes: number;
   readonly keptBytes: number;
@@ -51,13 +55,13 @@ export interface SnapshotterOptions {
   readonly store: SnapshotStore;
   readonly distances: SnapshotDistances;
   readonly ports: ReplicaPorts;
-  /** True while another snapshot than the newest one would do harm. `canWait`: the next point is as good. */
+  /** Whether a new snapshot must not start now. `canWait` says that it could be postponed. */
   readonly isOnHold: (loggedBytes: number, canWait: boolean) => boolean;
-  /** True while another node fetches the newest one. */
+  /** Whether another node is fetching the newest snapshot. */
   readonly isFetched: (loggedBytes: number) => boolean;
-  /** Entries from `keptFromIdx` on are to stay in the log. */
+  /** Called when a snapshot is durable. Entries from `keptFromIdx` on must stay in the log. */
   readonly onFinished: (snapshot: FinishedSnapshot, keptFromIdx: number) => void;
-  /** A disk that has failed ends the node (D17). */
+  /** Called with a disk error, which must stop the node (D17). */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -66,14 +70,14 @@ export interface FinishedSnapshot {
   readonly info: SnapshotInfo;
   /** The encoded size of all entries that are in it. */
   readonly loggedBytes: number;
-  /** Where each of its chunks begins in the file. */
+  /** The file offset of each chunk. */
   readonly positions: readonly number[];
 }
 
-/** Somebody waits for a snapshot of at least the entries below an index. */
+/** A request for a snapshot that includes at least the entries below `atLeastIdx`. */
 export interface Requested {
   readonly atLeastIdx: number;
-  /** Undefined: there is no room for one on the disk. */
+  /** Called with the snapshot's index, or with undefined if the disk is too full for one. */
   readonly done: (snapshotIdx: number | undefined) => void;
 }
 
@@ -104,21 +108,23 @@ interface Making {
 export class Snapshotter {
   readonly #options: SnapshotterOptions;
   #loggedBytes = 0;
-  /** Where the log passed the last two multiples of `keptBytes`, the older first. */
+  /**
+   * The last two places where the log's total size passed a multiple of `keptBytes`, older first.
+   */
   #marks: readonly [Mark, Mark] = [START, START];
-  /** The log has lost what was logged before. */
+  /** The value of `#loggedBytes` below which the log has been compacted. */
   #logBeginsAtBytes = 0;
-  /** Up to there lies neither a point nor a mark. */
+  /** The value of `#loggedBytes` at which the next point or mark is reached. */
   #quietUntilBytes: number;
-  /** Of the last snapshot. */
+  /** The file size of the last snapshot. */
   #lastSizeBytes = 0;
-  /** Of the state machine, when the last snapshot was begun. */
+  /** The state machine's `contentBytes` when the last snapshot was started. */
   #lastContentBytes = 0;
   #making: Making | undefined;
   #retryAtMs = 0;
-  /** Its point has passed, and it is not on the disk yet. */
+  /** Whether a point has passed whose snapshot is not on disk yet. */
   #isDue = false;
-  /** The disk is nearly full, and clients wait for room. */
+  /** Whether the disk is nearly full, so that clients depend on a snapshot to free space. */
   #isUrgent = false;
   #lastIdx = 0;
   #isDamaged = false;
@@ -130,7 +136,7 @@ export class Snapshotter {
     this.#quietUntilBytes = this.#nextStop(0);
   }
 
-  /** The state comes from this snapshot, and the next entry is the one behind it. `hasLog`: older entries are there, too. */
+  /** Continues from a loaded snapshot. `hasLog` says whether entries below it are still stored. */
   continueFrom({ info, loggedBytes }: FinishedSnapshot, hasLog: boolean): void {
     this.#lastIdx = info.snapshotIdx;
     this.#isDamaged = false;
@@ -139,14 +145,14 @@ export class Snapshotter {
     this.#loggedBytes = loggedBytes;
     const mark = { idx: info.snapshotIdx, loggedBytes };
     this.#marks = [mark, mark];
-    // Somewhere below: at least so much is kept (L7).
+    // The exact start of the log is unknown, but at least `keptBytes` were kept (L7).
     const keptBytes = hasLog ? this.#options.distances.keptBytes : 0;
     this.#logBeginsAtBytes = Math.max(0, loggedBytes - keptBytes);
     this.#quietUntilBytes = this.#nextStop(loggedBytes);
     this.#isDue = false;
   }
 
-  /** An entry of this size was applied, and the next one was not yet. */
+  /** Must be called after each applied entry, with its encoded size. */
   applied(sizeBytes: number): void {
     const before = this.#loggedBytes;
     this.#loggedBytes += sizeBytes;
@@ -165,13 +171,16 @@ export class Snapshotter {
     this.#begin(!this.#isUrgent);
   }
 
-  /** A snapshot under way may be too old: then the next one begins as soon as it has ended. */
+  /**
+   * Answers once a recent enough snapshot exists. If the one in progress is too old, another starts
+   * after it.
+   */
   request(requested: Requested): void {
     this.#requests = [...this.#requests, requested];
     this.answerRequests();
   }
 
-  /** A new snapshot can be given to others: made here, or by another node. */
+  /** Answers the requests that the last snapshot satisfies, and starts a new one for the rest. */
   answerRequests(): void {
     const requests = this.#requests;
     this.#requests = requests.filter(({ atLeastIdx }) => !this.covers(atLeastIdx));
@@ -201,19 +210,19 @@ export class Snapshotter {
     return this.#loggedBytes;
   }
 
-  /** The next snapshot lets go of the log below. */
+  /** The index below which the next snapshot allows the log to be compacted. */
   get keptFromIdx(): number {
     return this.#marks[0].idx;
   }
 
-  /** A snapshot has yet to be made, and a tick begins it. */
+  /** Whether a snapshot is needed, which a tick will start. */
   get isWaiting(): boolean {
     return this.#requests.length > 0 || this.#isDue || this.#isDamaged || this.#hasShrunk;
   }
 
   /**
-   * Called each tick. Below the reserve of the disk only a snapshot can free the log, and no new
-   * entry will bring the next point (D35).
+   * Starts a snapshot if one is needed. Called at every tick. Below the disk reserve this cannot
+   * wait for the next point: only a snapshot frees the log, and writes are rejected (D35).
    */
   look(nowMs: number, hasDiskReserve: boolean): void {
     if (this.#requests.length > 0) this.#begin();
@@ -237,7 +246,10 @@ export class Snapshotter {
     return freedBytes >= Math.max(this.#options.distances.pointBytes, this.#lastSizeBytes / 2);
   }
 
-  /** One under way would take the last one, and the log behind it, from somebody who has begun to fetch that (X9). */
+  /**
+   * Cancels a snapshot in progress if a peer has started to fetch the previous one. Finishing would
+   * remove that file and the log after it (X9).
+   */
   #endIfInTheWay(): void {
     if (this.#making === undefined || this.#isAwaited) return;
     if (this.#options.isFetched(this.#loggedBytes)) this.end();
@@ -247,7 +259,10 @@ export class Snapshotter {
     return this.#isUrgent || this.#isDamaged || this.#requests.length > 0;
   }
 
-  /** For the next one. What one under way has written is taken already, and the old file gives as much back. */
+  /**
+   * Reserves disk space for the next snapshot. Bytes that a snapshot in progress has written are
+   * subtracted as far as removing the old file will free them again.
+   */
   #reserveRoom(): void {
     const nextSizeBytes = this.#nextSizeBytes;
     const growth = Math.max(0, nextSizeBytes - this.#lastSizeBytes);
@@ -255,20 +270,22 @@ export class Snapshotter {
     this.#options.store.reserve(Math.max(0, nextSizeBytes - taken));
   }
 
-  /** Whether the log may grow now: a snapshot under way would never end if the log took its room (D35). */
+  /**
+   * Whether the log may grow now. A snapshot could never finish if the log used its space (D35).
+   */
   get leavesRoomForLog(): boolean {
     const making = this.#making;
     const restBytes = Math.max(0, this.#nextSizeBytes - (making?.sizeBytes ?? 0));
     return making === undefined || this.#options.store.hasRoomFor(restBytes);
   }
 
-  /** About. */
+  /** The estimated size of the next snapshot. */
   get #nextSizeBytes(): number {
     const growth = this.#options.stateMachine.contentBytes - this.#lastContentBytes;
     return Math.max(0, this.#lastSizeBytes + growth);
   }
 
-  /** By the log that could go, and by what was deleted since the last one. */
+  /** Whether a snapshot fits and would free enough space, from the log and from deleted keys. */
   get #wouldFreeMuch(): boolean {
     const { distances, store } = this.#options;
     const nextSizeBytes = this.#nextSizeBytes;
@@ -278,7 +295,7 @@ export class Snapshotter {
     return freedBytes >= least && store.hasRoomFor(nextSizeBytes);
   }
 
-  /** Another state takes the place of this one, or the node stops. */
+  /** Cancels the snapshot in progress, if there is one. */
   end(): void {
     const making = this.#making;
     if (making === undefined) return;
@@ -294,8 +311,8 @@ export class Snapshotter {
   }
 
   /**
-   * The larger the last snapshot, the fewer points are taken: every 1st, 2nd, 4th … So all nodes
-   * take the same ones, and one that has missed some is in step again at the next.
+   * Whether to snapshot at this point. Larger snapshots use only every 2nd, 4th, 8th … point. With
+   * powers of two, nodes that have missed points still agree on later ones.
    */
   #isTaken(point: number): boolean {
     const { pointBytes } = this.#options.distances;
@@ -306,12 +323,12 @@ export class Snapshotter {
     return point % step === 0 && !this.#isFarBehind;
   }
 
-  /** While old entries are applied in a hurry, a snapshot would soon be out of date. */
+  /** Whether the node is catching up on so many entries that a snapshot would soon be outdated. */
   get #isFarBehind(): boolean {
     const { appliedIdx } = this.#options.stateMachine;
     const { pointBytes, keptBytes } = this.#options.distances;
     const waiting = this.#options.consensus.getDecidedIdx() - appliedIdx;
-    // What is in flight to a follower may be decided at once, and is no hurry.
+    // A normal window of in-flight entries may be decided at once, which does not count as lag.
     return waiting * (this.#loggedBytes / appliedIdx) > Math.max(pointBytes, keptBytes);
   }
 
@@ -319,7 +336,7 @@ export class Snapshotter {
     if (this.#making !== undefined) return;
     if (this.#options.isOnHold(this.#loggedBytes, canWait)) return;
     const { stateMachine, store } = this.#options;
-    // Nothing came since the last one.
+    // Nothing was applied since the last snapshot.
     if (this.covers(stateMachine.appliedIdx)) return;
     const frozen = stateMachine.freeze();
     const { snapshotIdx } = frozen;
@@ -363,7 +380,7 @@ export class Snapshotter {
     });
   }
 
-  /** True if it was the last one. */
+  /** Encodes the next chunk. Returns true if it was the last one. */
   #addChunk(making: Making): boolean {
     const { frozen, encoder, loggedBytes } = making;
     const part = frozen.next();
@@ -377,7 +394,10 @@ export class Snapshotter {
     return part === undefined;
   }
 
-  /** Clients get most of the time and of the disk, unless too much comes together meanwhile. */
+  /**
+   * Whether to write faster at the clients' expense: when the snapshot is urgent, or when too much
+   * log or too many old values have accumulated since it started.
+   */
   #isInHurry({ frozen, loggedBytes }: Making): boolean {
     const mostBytes = Math.max(frozen.keptBytes, this.#loggedBytes - loggedBytes);
     return this.#isAwaited || mostBytes > MAX_FROZEN_BYTES;
@@ -423,7 +443,8 @@ export class Snapshotter {
     }
     for (const { done } of this.#requests) done(undefined);
     this.#requests = [];
-    // Nodes that share a disk try one after the other: each may take as long as this one did.
+    // Stagger the retries by pid, so that nodes which share a disk do not compete for its space.
+    // Each is given as long as this attempt took.
     const nowMs = ports.clock.nowMs();
     const tookMs = SNAPSHOT_RETRY_MS / 8 + nowMs - (making?.beganAtMs ?? nowMs);
     this.#retryAtMs = nowMs + SNAPSHOT_RETRY_MS + tookMs * (pid % 8);

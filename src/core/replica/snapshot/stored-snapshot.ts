@@ -11,9 +11,9 @@ import type { FinishedSnapshot } from './snapshotter.js';
 
 export interface StoredSnapshotOptions {
   readonly store: Pick<SnapshotStore, 'open'>;
-  /** The file is missing, or does not hold what was written. */
+  /** Called if the file is missing or does not hold what was written. */
   readonly onDamage: (reason: string) => void;
-  /** The disk has failed, which ends the node (D17). */
+  /** Called with a disk error, which must stop the node (D17). */
   readonly onFailure: (error: Error) => void;
 }
 

@@ -43,7 +43,7 @@ export interface HistoryRead {
   readonly costBytes: number;
 }
 
-/** Where the records of one page begin. */
+/** A sparse index of the records in one page. */
 interface PageMarks {
   readonly page: Page;
   /** The log indices and offsets of some records, including the first. */

@@ -16,7 +16,7 @@ import { SelectorIndex } from './selector-index.js';
 
 /** One turn reads this much of the history before the event loop gets control back (R8). */
 const TURN_BYTES = 1_024 * 1_024;
-/** What one response costs of that, besides the bytes that it reads. */
+/** The fixed cost of one response, which counts towards TURN_BYTES. */
 const RESPONSE_COST_BYTES = 512;
 /** Timeouts are checked this often, because a check visits every request. */
 const TIMEOUT_CHECK_MS = 200;
