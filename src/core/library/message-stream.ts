@@ -1,8 +1,8 @@
 /**
- * Messages between instances as bytes, for a program with a network of its own.
+ * Serialises protocol messages for programs that provide their own network.
  *
- * They lie in the stream as they do between the nodes of a cluster: whole, checked, one after another
- * (docs/internals/formats.md). What the entries are made of is the program's own matter: its codec says it.
+ * The format is the one that omnikv's own nodes use: a sequence of length-prefixed, checksummed
+ * frames (docs/internals/formats.md). The program's codec encodes the entries.
  */
 
 import { OmnikvError } from '../errors.js';

@@ -50,8 +50,9 @@ const MESSAGE_DEPTH = 4;
  * // and whenever a message arrives: omniPaxos.handleIncoming(message)
  * ```
  *
- * An instance runs nothing by itself, and the same inputs give the same outputs. It copies arguments and results, so
- * you may change them after the call. An instance whose storage has failed takes no further input.
+ * An instance runs nothing by itself, and the same inputs give the same outputs. It copies
+ * arguments and results, so you may change them after the call. An instance whose storage has
+ * failed takes no further input.
  */
 export class OmniPaxos<T> extends Protocol<T> {
   readonly #copyArgument: Copy<T>;
@@ -147,7 +148,9 @@ export class OmniPaxos<T> extends Protocol<T> {
  * ```
  */
 export class OmniPaxosConfig extends ProtocolConfig {
-  /** Reads a TOML file of either layout. A relative path is resolved against the working directory. */
+  /**
+   * Reads a TOML file of either layout. A relative path is resolved against the working directory.
+   */
   static override withToml(path: string): OmniPaxosConfig;
   /** @deprecated Omit `fileSystem`, or pass the options to the constructor. */
   static override withToml(path: string, fileSystem?: ConfigFiles): OmniPaxosConfig;

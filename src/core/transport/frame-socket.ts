@@ -201,7 +201,8 @@ export class FrameSocket {
   }
 
   /**
-   * Sends what is queued, then closes. Gives up after CLOSE_TIMEOUT_MS if the other end does not read.
+   * Sends what is queued, then closes. Gives up after CLOSE_TIMEOUT_MS if the other end does not
+   * read.
    */
   closeAfterFlush(reason: CloseReason): void {
     if (this.#reason !== undefined) return;

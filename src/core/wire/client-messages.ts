@@ -132,7 +132,10 @@ export type ServerReplyBody =
       readonly tickets: readonly ListedTicket[];
       readonly hasMore: boolean;
     }
-  /** All selected changes from the request's `since` up to, but not including, `next`. See `decodeChanges`. */
+  /**
+   * All selected changes from the request's `since` up to, but not including, `next`. See
+   * `decodeChanges`.
+   */
   | { readonly kind: 'changes'; readonly changes: Uint8Array; readonly next: number }
   | { readonly kind: 'ticket'; readonly state: TicketState }
   /** `json` is a serialised `NodeStatus`. JSON is acceptable because this is not a hot path. */

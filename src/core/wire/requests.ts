@@ -347,7 +347,10 @@ export function isHandledBy<H extends Handler>(
   return REQUESTS[body.kind].handler === handler;
 }
 
-/** The protocol version that a node needs to decode the request. An older node would close the connection. */
+/**
+ * The protocol version that a node needs to decode the request. An older node would close the
+ * connection.
+ */
 export function versionOfRequest(body: ClientRequestBody): number {
   if (body.kind !== 'execute' || body.command.kind === 'register')
     return REQUESTS[body.kind].sinceVersion;

@@ -37,7 +37,9 @@ export function plainStopSigns<T>(): StopSigns<T> {
   };
 }
 
-/** Only the exact shape counts, because a program's own entries may have a field called `stopSign`. */
+/**
+ * Only the exact shape counts, because a program's own entries may have a field called `stopSign`.
+ */
 function plainStopSignOf(entry: unknown): StopSign | undefined {
   const stopSign = (entry as { readonly stopSign?: Partial<StopSign> | null } | null)?.stopSign;
   if (!Number.isInteger(stopSign?.ends) || !Array.isArray(stopSign?.next?.members))

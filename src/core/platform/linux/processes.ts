@@ -82,7 +82,9 @@ function readBootId(): string {
   }
 }
 
-/** If either side could not read its boot id, the pid and the start time alone identify a process. */
+/**
+ * If either side could not read its boot id, the pid and the start time alone identify a process.
+ */
 function isOfThisBoot({ bootId }: ProcessIdentity): boolean {
   const ours = readBootId();
   return bootId === ours || bootId === UNKNOWN_BOOT_ID || ours === UNKNOWN_BOOT_ID;

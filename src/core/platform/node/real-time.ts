@@ -1,6 +1,6 @@
 /**
- * Clocks and timers that keep running when a test runner installs fake ones. Code that runs inside a
- * user's process (the client, and everything behind `omnikv/testing`) must use these.
+ * Clocks and timers that keep running when a test runner installs fake ones. Code that runs inside
+ * a user's process (the client, and everything behind `omnikv/testing`) must use these.
  *
  * Vitest, Jest and `node:test` replace the global timers, the exports of `node:timers`, `Date`,
  * `performance` and `process.hrtime`, and may do so before this module is loaded.
@@ -67,8 +67,8 @@ function nodeTimer(delayMs: number, task: () => void): Timer {
 }
 
 /**
- * The idle timeout of a socket that never connects, which uses Node's internal timers. Such a timeout
- * does not keep the process alive, so an open message port does that.
+ * The idle timeout of a socket that never connects, which uses Node's internal timers. Such a
+ * timeout does not keep the process alive, so an open message port does that.
  */
 function socketTimer(delayMs: number, task: () => void): Timer {
   const socket = new (process.getBuiltinModule('node:net').Socket)();
