@@ -179,7 +179,7 @@ describe('the guard with a name in the file system (D36)', () => {
     child.kill('SIGKILL');
     await once(child, 'exit');
     await expect(careful.acquire(identity, directory)).rejects.toMatchObject(BUSY);
-    expect(new Set(asked)).toEqual(new Set([file?.maker?.osPid]));
+    expect(new Set(asked)).toEqual(new Set([file?.owner?.osPid]));
     // A copy of the socket is another file than its name says, so nobody is asked about it.
     const copy = join(directory, 'copy');
     mkdirSync(copy);

@@ -37,29 +37,33 @@ describe.each([
 ])('a process %s', (_, processes) => {
   it('is found while exactly this process lives (S5)', async () => {
     const self = processes.current();
-    expect(await processes.look(self)).toMatchObject({ isStopped: false, nodePid: undefined });
+    expect(await processes.inspect(self)).toMatchObject({ isStopped: false, nodePid: undefined });
     const others: readonly ProcessIdentity[] = [
       { ...self, startTime: self.startTime + 500 },
       { ...self, startTime: self.startTime - 500 },
       { ...self, bootId: 'another boot' },
       { ...self, osPid: 2 ** 22 + 1 },
     ];
-    for (const other of others) expect(await processes.look(other)).toBeUndefined();
+    for (const other of others) expect(await processes.inspect(other)).toBeUndefined();
   });
 
   it('is told from one that the other adapter wrote down, though the pid is the same', async () => {
     const others = processes === portable ? linuxProcesses : portable;
-    expect(await processes.look(others.current())).toBeUndefined();
+    expect(await processes.inspect(others.current())).toBeUndefined();
   });
 
   it('is known from its start, leads a group, and shows when it is stopped', async () => {
     const osPid = await startNode('--dir', '/a b/ö', '--node', '7', '--place', '1:2', '--ipc');
     const identity = processes.spawned(osPid);
-    expect(await processes.look(identity)).toEqual({ isStopped: false, group: osPid, nodePid: 7 });
+    expect(await processes.inspect(identity)).toEqual({
+      isStopped: false,
+      group: osPid,
+      nodePid: 7,
+    });
     process.kill(osPid, 'SIGSTOP');
-    await until(async () => (await processes.look(identity))?.isStopped === true, 'stopped');
+    await until(async () => (await processes.inspect(identity))?.isStopped === true, 'stopped');
     process.kill(osPid, 'SIGKILL');
-    await until(async () => (await processes.look(identity)) === undefined, 'gone');
+    await until(async () => (await processes.inspect(identity)) === undefined, 'gone');
   });
 
   it('is a node by its command line, in any order of the words', async () => {
@@ -84,7 +88,7 @@ describe.each([
     children.push(shell);
     const [line] = (await once(shell.stdout, 'data')) as [Buffer];
     const identity = processes.spawned(Number(line.toString()));
-    await until(async () => (await processes.look(identity)) === undefined, 'dead');
+    await until(async () => (await processes.inspect(identity)) === undefined, 'dead');
     expect(() => process.kill(identity.osPid, 0)).not.toThrow();
   });
 });
@@ -117,6 +121,6 @@ describe('what the machine prints', () => {
 
 it('a process that could not read the boot id is still found by its pid and start time', async () => {
   const self = { ...linuxProcesses.current(), bootId: 'unknown' };
-  expect(await linuxProcesses.look(self)).toBeDefined();
-  expect(await linuxProcesses.look({ ...self, startTime: self.startTime + 1 })).toBeUndefined();
+  expect(await linuxProcesses.inspect(self)).toBeDefined();
+  expect(await linuxProcesses.inspect({ ...self, startTime: self.startTime + 1 })).toBeUndefined();
 });

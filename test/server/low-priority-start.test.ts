@@ -7,35 +7,35 @@ import { LowPriorityStart } from '../../src/core/server/low-priority-start.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 
 let scheduler: ManualScheduler;
-let isModest: boolean;
+let isLowPriority: boolean;
 let isTaken: boolean;
 let start: LowPriorityStart;
 
 beforeEach(() => {
   scheduler = new ManualScheduler();
-  isModest = false;
+  isLowPriority = false;
   isTaken = true;
-  const setModest = (wanted: boolean): boolean => {
-    if (isTaken) isModest = wanted;
+  const setLowPriority = (wanted: boolean): boolean => {
+    if (isTaken) isLowPriority = wanted;
     return isTaken;
   };
-  start = new LowPriorityStart({ machine: { setModest }, scheduler });
+  start = new LowPriorityStart({ machine: { setLowPriority }, scheduler });
 });
 
 describe('a node that joins', () => {
   it('gives way until it has learned', () => {
     start.begin();
-    expect(isModest).toBe(true);
+    expect(isLowPriority).toBe(true);
     start.end();
-    expect(isModest).toBe(false);
+    expect(isLowPriority).toBe(false);
   });
 
   it('gives way for a moment only, however much there is to learn', () => {
     start.begin();
     scheduler.advance(LOW_PRIORITY_MS - 1);
-    expect(isModest).toBe(true);
+    expect(isLowPriority).toBe(true);
     scheduler.advance(1);
-    expect(isModest).toBe(false);
+    expect(isLowPriority).toBe(false);
   });
 
   it('tries again until the system lets it go on as others do', () => {
@@ -43,18 +43,18 @@ describe('a node that joins', () => {
     isTaken = false;
     start.end();
     scheduler.advance(3 * LOW_PRIORITY_RETRY_MS);
-    expect(isModest).toBe(true);
+    expect(isLowPriority).toBe(true);
     isTaken = true;
     scheduler.advance(LOW_PRIORITY_RETRY_MS);
-    expect(isModest).toBe(false);
+    expect(isLowPriority).toBe(false);
   });
 
   it('leaves a priority alone that somebody has set later', () => {
     start.begin();
     start.end();
-    isModest = true;
+    isLowPriority = true;
     start.end();
     scheduler.advance(LOW_PRIORITY_MS);
-    expect(isModest).toBe(true);
+    expect(isLowPriority).toBe(true);
   });
 });

@@ -6,7 +6,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../src/core/limits.js';
-import { Patience } from '../../src/core/transport/patience.js';
+import { StallTimer } from '../../src/core/transport/stall-timer.js';
 import { ReceiveBudget } from '../../src/core/transport/receive-budget.js';
 import { UnreadAnswers } from '../../src/core/transport/unread-answers.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
@@ -58,22 +58,22 @@ describe('large requests', () => {
   });
 });
 
-describe('patience', () => {
+describe('a stall timer', () => {
   function setUp() {
     const scheduler = new ManualScheduler();
     const state = { moved: 0 as number | undefined, stalls: 0 };
-    const patience = new Patience({
+    const timer = new StallTimer({
       scheduler,
-      patienceMs: 1_000,
+      timeoutMs: 1_000,
       movedBytes: () => state.moved,
       stalled: () => (state.stalls += 1),
     });
-    return { scheduler, state, patience };
+    return { scheduler, state, timer };
   }
 
   it('R4: lasts as long as something moves, and ends when nothing does', () => {
-    const { scheduler, state, patience } = setUp();
-    patience.begin();
+    const { scheduler, state, timer } = setUp();
+    timer.begin();
     for (let moved = 1; moved <= 5; moved++) {
       state.moved = moved;
       scheduler.advance(1_000);
@@ -86,8 +86,8 @@ describe('patience', () => {
   });
 
   it('R4: counts what came while the process itself was stopped', () => {
-    const { scheduler, state, patience } = setUp();
-    patience.begin();
+    const { scheduler, state, timer } = setUp();
+    timer.begin();
     scheduler.advance(60_000);
     state.moved = 1;
     scheduler.runDeferred();

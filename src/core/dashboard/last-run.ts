@@ -34,7 +34,7 @@ export async function readLastRun(
   const { fileSystem, layout } = cluster;
   const stored = readIfThere(fileSystem, layout.dashboardFile, parse);
   if (stored === undefined || stored.place !== layout.identity) return undefined;
-  return { ...stored, isRunning: (await machine.processes.look(stored)) !== undefined };
+  return { ...stored, isRunning: (await machine.processes.inspect(stored)) !== undefined };
 }
 
 /** Does nothing if the cluster has been destroyed. */

@@ -18,7 +18,12 @@ import {
 } from '../limits.js';
 import { FIRST_N, type ConfigurationId, type LogIndex, type Pid } from './model/ballot.js';
 import { isTransfer } from './roles/catch-up.js';
-import { compactLog, requestDecided, sendChunk, sendNews } from './roles/decided-transfer.js';
+import {
+  compactLog,
+  requestDecided,
+  sendChunk,
+  announceDecidedIdx,
+} from './roles/decided-transfer.js';
 import { LeaderElection } from './roles/leader-election.js';
 import { Members } from './model/members.js';
 import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
@@ -120,14 +125,14 @@ export class Configurations<T> {
    */
   reconnected(pid: Pid): void {
     if (this.members.peers.includes(pid)) this.#part.reconnected(pid);
-    else if (pid > 0 && pid !== this.#context.pid) sendNews(this.#context, pid);
+    else if (pid > 0 && pid !== this.#context.pid) announceDecidedIdx(this.#context, pid);
   }
 
   #handleLearner(from: Pid, fromIdx: LogIndex): void {
     const sentIdx = this.#log.decidedIdx;
     this.#learners.set(from, { decidedIdx: fromIdx, sentIdx, atTick: this.#ticks });
     // Reply even if there is nothing to send, because a learner's next request waits for a reply.
-    if (fromIdx === sentIdx) sendNews(this.#context, from);
+    if (fromIdx === sentIdx) announceDecidedIdx(this.#context, from);
   }
 
   compact(snapshot: SnapshotInfo, compactedIdx: LogIndex): void {
@@ -148,7 +153,7 @@ export class Configurations<T> {
     const { log, election, electionTickTimeout } = this.#context;
     const { configuration } = log;
     const { isServing, role } = this.#part.status;
-    const standing = {
+    const state = {
       isServing,
       // Only a leader reports this. A follower cannot tell whether its stop sign is still pending.
       isEnding: log.stopSign !== undefined && role === 'leader',
@@ -168,7 +173,7 @@ export class Configurations<T> {
         return this.#ticks - learner.atTick <= 2 * electionTickTimeout;
       },
     };
-    checkNextMembers(next, configuration, standing);
+    checkNextMembers(next, configuration, state);
     const stopSign = nextConfiguration(next, configuration, log.acceptedIdx);
     return log.measure([this.#options.stopSigns.entryOf(stopSign)]);
   }
@@ -184,7 +189,7 @@ export class Configurations<T> {
   follow(): void {
     while (this.#isOver) {
       const stopSign = this.#decidedStopSign;
-      const isHeir = stopSign !== undefined && this.#isHeir(stopSign.next);
+      const isSuccessor = stopSign !== undefined && this.#isSuccessor(stopSign.next);
       const ended = this.#part.end();
       this.#readOutcomes.push(...this.#part.takeReadOutcomes());
       if (stopSign !== undefined) this.#log.enter(stopSign.next);
@@ -200,7 +205,7 @@ export class Configurations<T> {
       // Forget the learners' progress, which is now stale. Those that did not join will report
       // again.
       this.#learners.clear();
-      if (ended === 'followed' && !isHeir) this.#participant?.start();
+      if (ended === 'followed' && !isSuccessor) this.#participant?.start();
       else this.#participant?.lead({ isFirst: ended === 'ended' });
     }
   }
@@ -210,7 +215,7 @@ export class Configurations<T> {
    * removed and this is the remaining member with the lowest id (M11). A server that is not
    * synchronised with the leader never qualifies: it may be late, and would depose a newer leader.
    */
-  #isHeir({ members }: Configuration): boolean {
+  #isSuccessor({ members }: Configuration): boolean {
     const leader = this.#part.currentLeader?.pid;
     if (leader === undefined || members.includes(leader)) return false;
     const { pid } = this.#context;
@@ -248,7 +253,7 @@ export class Configurations<T> {
     const lastTick = this.#answeredAtTick.get(from) ?? Number.NEGATIVE_INFINITY;
     if (this.#ticks - lastTick < this.#context.resendMessageTickTimeout) return;
     this.#answeredAtTick.set(from, this.#ticks);
-    if (theirs < this.members.configurationId) sendNews(this.#context, from);
+    if (theirs < this.members.configurationId) announceDecidedIdx(this.#context, from);
     else requestDecided(this.#context, from);
   }
 

@@ -23,7 +23,7 @@ export interface NextMembers {
 }
 
 /** The state of the server that is asked to propose the change. */
-export interface Standing {
+export interface ProposerState {
   readonly isServing: boolean;
   /** True if this server leads and its log already ends in a stop sign. */
   readonly isEnding: boolean;
@@ -35,15 +35,15 @@ export interface Standing {
 export function checkNextMembers(
   next: NextMembers,
   current: Configuration | undefined,
-  standing: Standing,
+  state: ProposerState,
 ): asserts current is Configuration {
   if (current === undefined) throw refusal('OMNIKV_NOT_LEADER', 'this server is no member');
-  if (standing.isEnding) {
+  if (state.isEnding) {
     throw refusal('OMNIKV_RECONFIGURING', 'another change of the members is under way');
   }
-  if (!standing.isServing) throw refusal('OMNIKV_NOT_LEADER', 'only a leader that serves can');
+  if (!state.isServing) throw refusal('OMNIKV_NOT_LEADER', 'only a leader that serves can');
   // Entry 0 is reserved for the application, so a stop sign must not be the first entry (C3).
-  if (standing.acceptedIdx === 0) throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty');
+  if (state.acceptedIdx === 0) throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty');
   checkForm(next);
   const reused = next.members.filter(
     (pid) => !current.members.includes(pid) && pid <= current.lastPid,
@@ -52,7 +52,7 @@ export function checkNextMembers(
     const ids = `${reused.join(', ')}: new ids begin above ${current.lastPid}`;
     throw refusal('OMNIKV_MEMBER_ID_USED', ids);
   }
-  checkQuorums(next, current, standing);
+  checkQuorums(next, current, state);
 }
 
 function checkForm({ members, flexibleQuorum }: NextMembers): void {
@@ -70,9 +70,9 @@ function checkForm({ members, flexibleQuorum }: NextMembers): void {
   }
 }
 
-function checkQuorums(next: NextMembers, current: Configuration, standing: Standing): void {
+function checkQuorums(next: NextMembers, current: Configuration, state: ProposerState): void {
   const { readQuorumSize, writeQuorumSize } = membershipWith(next, current.configurationId);
-  const behind = next.members.filter((pid) => !standing.hasLearned(pid));
+  const behind = next.members.filter((pid) => !state.hasLearned(pid));
   const isNewBehind = behind.some((pid) => !current.members.includes(pid));
   const readyCount = next.members.length - behind.length;
   if (!isNewBehind && readyCount >= Math.max(readQuorumSize, writeQuorumSize)) return;

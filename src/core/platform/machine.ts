@@ -20,7 +20,7 @@ import { networkDiskOf } from './linux/network-disk.js';
 import { readOomKillCount } from './linux/oom-kills.js';
 import { readOpenFileLimit } from './linux/open-file-limit.js';
 import { linuxProcesses } from './linux/processes.js';
-import { setModest } from './linux/session-priority.js';
+import { setLowPriority } from './linux/session-priority.js';
 import { lowerOtherThreads } from './linux/thread-priority.js';
 import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports/index.js';
 import { NamedDirectoryGuard } from './portable/directory-guard.js';
@@ -55,7 +55,7 @@ export interface Machine {
    * Lowers or restores this process's CPU priority. Returns false if the caller should retry soon.
    * Does nothing on systems where a lowered priority cannot be restored.
    */
-  setModest(isModest: boolean): boolean;
+  setLowPriority(isLowPriority: boolean): boolean;
   /**
    * Lowers the priority of all current threads except the event loop, if the system allows that.
    */
@@ -88,7 +88,7 @@ const linux: Machine = {
   openFileLimit: readOpenFileLimit,
   oomKillCount: readOomKillCount,
   closeInheritedFiles,
-  setModest: (isModest) => setModest(process.pid, isModest),
+  setLowPriority: (isLowPriority) => setLowPriority(process.pid, isLowPriority),
   lowerOtherThreads: () => lowerOtherThreads(process.pid),
   newMountCheck() {
     const mounted = readMountPoints();
@@ -101,7 +101,7 @@ const linux: Machine = {
 function createPortable(): Machine {
   const processes = new PortableProcesses();
   const guard = new NamedDirectoryGuard({
-    isRunning: async (maker) => (await processes.look(processes.named(maker))) !== undefined,
+    isRunning: async (owner) => (await processes.inspect(processes.named(owner))) !== undefined,
   });
   return {
     processes,
@@ -115,7 +115,7 @@ function createPortable(): Machine {
     // Inherited descriptors cannot be told from Node's own here. On macOS, Node passes none on to
     // its children.
     closeInheritedFiles: () => undefined,
-    setModest: () => true,
+    setLowPriority: () => true,
     lowerOtherThreads: () => undefined,
     newMountCheck: () => (path) => lstatSync(path).dev !== lstatSync(dirname(path)).dev,
     networkDiskOf: () => undefined,

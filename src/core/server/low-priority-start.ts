@@ -10,7 +10,7 @@ import type { Machine } from '../platform/machine.js';
 import type { Scheduler, Timer } from '../platform/ports/index.js';
 
 export interface LowPriorityStartOptions {
-  readonly machine: Pick<Machine, 'setModest'>;
+  readonly machine: Pick<Machine, 'setLowPriority'>;
   readonly scheduler: Pick<Scheduler, 'after'>;
 }
 
@@ -23,7 +23,7 @@ export class LowPriorityStart {
   }
 
   begin(): void {
-    this.#options.machine.setModest(true);
+    this.#options.machine.setLowPriority(true);
     this.#endAfter(LOW_PRIORITY_MS);
   }
 
@@ -32,7 +32,7 @@ export class LowPriorityStart {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
     this.#timer = undefined;
-    if (!this.#options.machine.setModest(false)) this.#endAfter(LOW_PRIORITY_RETRY_MS);
+    if (!this.#options.machine.setLowPriority(false)) this.#endAfter(LOW_PRIORITY_RETRY_MS);
   }
 
   #endAfter(delayMs: number): void {

@@ -160,7 +160,7 @@ export class ClientConnection {
 
   #dialError(failure: DialFailure): OmnikvError {
     const { pid, endpoint } = this.#options;
-    const isDown = failure.kind === 'unreachable' && NOBODY_LISTENS.test(failure.detail);
+    const isDown = failure.kind === 'unreachable' && NO_LISTENER.test(failure.detail);
     const reason = isDown ? 'nothing listens there' : failure.detail;
     return new OmnikvError(
       failure.kind === 'rejected'
@@ -174,7 +174,7 @@ export class ClientConnection {
 /**
  * Matches connect errors that mean no server is listening. Node's text for them repeats the path.
  */
-const NOBODY_LISTENS = /\b(?:ECONNREFUSED|ENOENT)\b/;
+const NO_LISTENER = /\b(?:ECONNREFUSED|ENOENT)\b/;
 
 const ERROR_OF_FAILURE = {
   unreachable: 'OMNIKV_UNREACHABLE',

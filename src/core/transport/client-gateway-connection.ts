@@ -19,7 +19,7 @@ import type { Clock, Scheduler } from '../platform/ports/index.js';
 import type { ReceivedRequest, ServerReply } from '../wire/index.js';
 import { decodeClientRequests, FRAME_KIND, serverReplyBatch } from '../wire/index.js';
 import type { FrameSocket } from './frame-socket.js';
-import { Patience } from './patience.js';
+import { StallTimer } from './stall-timer.js';
 import type { Reservation, ReceiveBudget } from './receive-budget.js';
 import type { UnreadAnswers } from './unread-answers.js';
 import { isHandledBy } from '../wire/requests.js';
@@ -57,8 +57,8 @@ export class ClientGatewayConnection {
   #lastAskedAtMs: number;
   /** True while reading from the socket is paused. */
   #isHeld = false;
-  readonly #patienceWithReader: Patience;
-  readonly #patienceWithSender: Patience;
+  readonly #readStallTimer: StallTimer;
+  readonly #sendStallTimer: StallTimer;
   /** The memory reserved for the large request that is being received, if any. */
   #reservation: Reservation | undefined;
 
@@ -78,15 +78,15 @@ export class ClientGatewayConnection {
     });
     const { clock, scheduler } = shares;
     this.#lastAskedAtMs = clock.nowMs();
-    this.#patienceWithReader = new Patience({
+    this.#readStallTimer = new StallTimer({
       scheduler,
-      patienceMs: CLIENT_READ_TIMEOUT_MS,
+      timeoutMs: CLIENT_READ_TIMEOUT_MS,
       movedBytes: () => (socket.waitingBytes === 0 ? undefined : socket.takenBytes),
       stalled: () => this.giveUp(`${this.unreadBytes} bytes are not being read`),
     });
-    this.#patienceWithSender = new Patience({
+    this.#sendStallTimer = new StallTimer({
       scheduler,
-      patienceMs: CLIENT_SEND_TIMEOUT_MS,
+      timeoutMs: CLIENT_SEND_TIMEOUT_MS,
       movedBytes: () => (this.#isReceiving ? socket.traffic.bytesReceived : undefined),
       stalled: () =>
         socket.close({ kind: 'requestStalled', detail: 'half a request, and no more' }),
@@ -179,7 +179,7 @@ export class ClientGatewayConnection {
   requestBegan(frameBytes: number): void {
     if (this.#reservation !== undefined || frameBytes <= LARGE_REQUEST_BYTES) return;
     this.#reservation = this.#shares.receiving.reserve(frameBytes, () => this.#readOn());
-    if (this.#reservation.isGranted) this.#patienceWithSender.begin();
+    if (this.#reservation.isGranted) this.#sendStallTimer.begin();
     else this.#hold();
   }
 
@@ -192,13 +192,13 @@ export class ClientGatewayConnection {
   sealReplies(): void {
     const frame = this.#replies.take();
     if (frame !== undefined) this.#socket.queue(frame);
-    if (this.#socket.waitingBytes > UNREAD_BYTES) this.#patienceWithReader.begin();
+    if (this.#socket.waitingBytes > UNREAD_BYTES) this.#readStallTimer.begin();
   }
 
   /** Called by `SocketServer` when the socket has closed. */
   ended(): void {
-    this.#patienceWithReader.end();
-    this.#patienceWithSender.end();
+    this.#readStallTimer.end();
+    this.#sendStallTimer.end();
     this.#releaseReservation();
     this.#handlers?.onClose();
   }
@@ -223,7 +223,7 @@ export class ClientGatewayConnection {
     if (isQueued || hasMuchInFlight || this.isClogged) return;
     this.#isHeld = false;
     this.#socket.resume();
-    this.#patienceWithSender.begin();
+    this.#sendStallTimer.begin();
   }
 
   #releaseReservation(): void {

@@ -67,13 +67,13 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
   });
   socket.setHandlers({
     onFrame(kind, body) {
-      const judged = judge(options, kind, body);
+      const result = checkReply(options, kind, body);
       timer.cancel();
-      if (judged.kind === 'accepted') {
-        handlers.onOpen(socket, judged);
+      if (result.kind === 'accepted') {
+        handlers.onOpen(socket, result);
       } else {
-        failure = judged;
-        socket.close({ kind: 'handshakeFailed', detail: judged.detail });
+        failure = result;
+        socket.close({ kind: 'handshakeFailed', detail: result.detail });
       }
     },
     onClose(reason) {
@@ -90,7 +90,11 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
 }
 
 /** Validates the server's reply to our hello. */
-function judge(options: DialOptions, kind: number, body: Uint8Array): Acceptance | DialFailure {
+function checkReply(
+  options: DialOptions,
+  kind: number,
+  body: Uint8Array,
+): Acceptance | DialFailure {
   const { hello, membership } = options;
   if (kind !== FRAME_KIND.helloReply) {
     return { kind: 'protocolError', detail: `a frame of kind ${kind} before the handshake` };

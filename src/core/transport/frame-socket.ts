@@ -69,7 +69,7 @@ export class FrameSocket {
   #isPaused = false;
   #isPumping = false;
   #reason: CloseReason | undefined;
-  #farewell: Timer | undefined;
+  #closeTimer: Timer | undefined;
 
   constructor(socket: Socket, options: FrameSocketOptions) {
     this.#socket = socket;
@@ -208,7 +208,7 @@ export class FrameSocket {
     if (this.#reason !== undefined) return;
     this.flush();
     this.#reason = reason;
-    this.#farewell = this.#scheduler.after(CLOSE_TIMEOUT_MS, () => this.#socket.destroy());
+    this.#closeTimer = this.#scheduler.after(CLOSE_TIMEOUT_MS, () => this.#socket.destroy());
     this.#socket.end(() => this.#socket.destroy());
   }
 
@@ -258,7 +258,7 @@ export class FrameSocket {
   }
 
   #closed(): void {
-    this.#farewell?.cancel();
+    this.#closeTimer?.cancel();
     this.#count(-this.#countedBytes);
     this.#reason ??= { kind: 'disconnected', detail: undefined };
     const handlers = this.#handlers;

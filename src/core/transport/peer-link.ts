@@ -82,9 +82,9 @@ export class PeerLink {
   readonly #pid: Pid;
   #outbound: Outbound = { kind: 'idle' };
   #inbound: FrameSocket | undefined;
-  #isToldUp = false;
+  #isReportedUp = false;
   /** A connection loss during a cut, which is reported when the cut ends. */
-  #untoldLoss: CloseReason | undefined;
+  #unreportedLoss: CloseReason | undefined;
   #isClosed = false;
   #failureCount = 0;
 
@@ -94,7 +94,7 @@ export class PeerLink {
   }
 
   get isUp(): boolean {
-    return this.#isToldUp;
+    return this.#isReportedUp;
   }
 
   /** The negotiated protocol version, or 0 if the outbound connection is not open. */
@@ -140,11 +140,11 @@ export class PeerLink {
 
   /** Called when the cut ends. Reports any loss that the cut hid, and reconnects. */
   unblocked(): void {
-    const loss = this.#untoldLoss;
-    this.#untoldLoss = undefined;
-    if (loss !== undefined) this.#tellDown(loss);
+    const loss = this.#unreportedLoss;
+    this.#unreportedLoss = undefined;
+    if (loss !== undefined) this.#reportDown(loss);
     if (this.#outbound.kind !== 'open') this.connect();
-    else if (this.#inbound !== undefined) this.#tellUp();
+    else if (this.#inbound !== undefined) this.#reportUp();
   }
 
   /** Closes both connections. The loss is reported even while the link is cut. */
@@ -175,7 +175,7 @@ export class PeerLink {
         this.#inboundClosed(reason);
       },
     });
-    if (this.#outbound.kind === 'open') this.#tellUp();
+    if (this.#outbound.kind === 'open') this.#reportUp();
     else this.connect();
   }
 
@@ -231,7 +231,7 @@ export class PeerLink {
       },
       onClose: (reason) => this.#outboundClosed(reason),
     });
-    this.#tellUp();
+    this.#reportUp();
   }
 
   #outboundClosed(reason: CloseReason): void {
@@ -241,13 +241,13 @@ export class PeerLink {
     this.#outbound = { kind: 'idle' };
     this.#logLoss(reason);
     this.#dialLater();
-    this.#tellDown(reason);
+    this.#reportDown(reason);
   }
 
   #inboundClosed(reason: CloseReason): void {
     if (this.#isClosed) return;
     this.#logLoss(reason);
-    this.#tellDown(reason);
+    this.#reportDown(reason);
   }
 
   #dialFailed(failure: DialFailure): void {
@@ -282,20 +282,20 @@ export class PeerLink {
     this.#options.log.warn(`peer ${this.#pid}`, 'peer-link-dropped', fields);
   }
 
-  #tellUp(): void {
-    if (this.#isToldUp) return;
-    this.#isToldUp = true;
+  #reportUp(): void {
+    if (this.#isReportedUp) return;
+    this.#isReportedUp = true;
     this.#options.onUp(this.#pid);
   }
 
-  #tellDown(reason: CloseReason): void {
-    if (!this.#isToldUp) return;
+  #reportDown(reason: CloseReason): void {
+    if (!this.#isReportedUp) return;
     if (this.#options.isBlocked() && reason.kind !== 'reset') {
-      this.#untoldLoss = reason;
+      this.#unreportedLoss = reason;
       return;
     }
-    this.#untoldLoss = undefined;
-    this.#isToldUp = false;
+    this.#unreportedLoss = undefined;
+    this.#isReportedUp = false;
     this.#options.onDown(this.#pid, describeCloseReason(reason));
   }
 }

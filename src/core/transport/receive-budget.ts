@@ -20,7 +20,7 @@ export class ReceiveBudget {
   readonly #waiting = new Set<Reservation>();
 
   reserve(sizeBytes: number, granted: () => void): Reservation {
-    const isGranted = this.#waiting.size === 0 && this.#hasRoomFor(sizeBytes);
+    const isGranted = this.#waiting.size === 0 && this.#hasCapacityFor(sizeBytes);
     const reservation: Reservation = { sizeBytes, isGranted, granted };
     if (isGranted) this.#reservedBytes += sizeBytes;
     else this.#waiting.add(reservation);
@@ -31,7 +31,7 @@ export class ReceiveBudget {
     if (reservation.isGranted) this.#reservedBytes -= reservation.sizeBytes;
     else this.#waiting.delete(reservation);
     for (const next of this.#waiting) {
-      if (!this.#hasRoomFor(next.sizeBytes)) break;
+      if (!this.#hasCapacityFor(next.sizeBytes)) break;
       this.#waiting.delete(next);
       this.#reservedBytes += next.sizeBytes;
       next.isGranted = true;
@@ -39,7 +39,7 @@ export class ReceiveBudget {
     }
   }
 
-  #hasRoomFor(sizeBytes: number): boolean {
+  #hasCapacityFor(sizeBytes: number): boolean {
     return this.#reservedBytes + sizeBytes <= MAX_RECEIVING_BYTES;
   }
 }

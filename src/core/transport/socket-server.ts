@@ -31,7 +31,7 @@ import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { ConnectionLimits } from './connection-limits.js';
 import { FrameSocket } from './frame-socket.js';
-import { judgeHello } from './judge-hello.js';
+import { checkHello } from './check-hello.js';
 import { LogThrottle } from './log-throttle.js';
 import type { PeerLinks } from './peer-links.js';
 import { ReceiveBudget } from './receive-budget.js';
@@ -92,7 +92,7 @@ export class SocketServer {
   readonly #receiving = new ReceiveBudget();
   #pendingHandshakes = 0;
   #nextClientId = 1;
-  #isResting = false;
+  #isAcceptPaused = false;
   #isStopping = false;
   #path: string;
   /** Identifies the socket file that this server created, to detect that it was replaced. */
@@ -172,7 +172,7 @@ export class SocketServer {
     const { limits } = this.#options;
     const isFull =
       this.#pendingHandshakes >= limits.handshakes || this.#sockets.size >= limits.connections;
-    if (this.#isResting || isFull) {
+    if (this.#isAcceptPaused || isFull) {
       this.#tally.turnedAway++;
       // Without a listener, an error on this socket would be an uncaught exception.
       raw.on('error', () => undefined);
@@ -224,22 +224,22 @@ export class SocketServer {
       socket.close({ kind: 'protocolError', detail: hello.error.reason });
       return;
     }
-    const verdict = judgeHello(hello.value, {
+    const result = checkHello(hello.value, {
       pid: this.#options.pid,
       clusterId: this.#options.clusterId,
       isStopping: this.#isStopping,
-      isFull: hello.value.role === 'client' && !this.#hasRoomForClient(),
+      isFull: hello.value.role === 'client' && !this.#hasCapacityForClient(),
       lowestPeerVersion: this.#options.links.lowestVersion,
     });
-    if (verdict.kind === 'rejected') this.#rejectHello(socket, hello.value, verdict);
-    else this.#acceptHello(socket, hello.value, verdict.version);
+    if (result.kind === 'rejected') this.#rejectHello(socket, hello.value, result);
+    else this.#acceptHello(socket, hello.value, result.version);
   }
 
   /**
    * Whether another client can be admitted. If the node is full, this evicts an idle client, so
    * that idle connections cannot lock out others, such as an operator (R9).
    */
-  #hasRoomForClient(): boolean {
+  #hasCapacityForClient(): boolean {
     if (this.#clients.size < this.#options.limits.clients) return true;
     const idleMs = this.#options.idleClientMs ?? IDLE_CLIENT_MS;
     const sinceMs = this.#options.clock.nowMs() - idleMs;
@@ -312,10 +312,10 @@ export class SocketServer {
   readonly #acceptFailed = (error: Error): void => {
     this.#tally.acceptErrors++;
     this.#log.warn('accept', 'accept-failed', { error: error.message });
-    if (this.#isResting) return;
-    this.#isResting = true;
+    if (this.#isAcceptPaused) return;
+    this.#isAcceptPaused = true;
     this.#options.scheduler.after(ACCEPT_PAUSE_MS, () => {
-      this.#isResting = false;
+      this.#isAcceptPaused = false;
     });
   };
 }

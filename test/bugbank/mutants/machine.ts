@@ -176,7 +176,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
       );
       const identity = linuxProcesses.current();
       const dead = { ...identity, startTime: identity.startTime - 1 };
-      assert.equal(await linuxProcesses.look(dead), undefined);
+      assert.equal(await linuxProcesses.inspect(dead), undefined);
     },
   },
 ];

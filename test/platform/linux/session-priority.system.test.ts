@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { setModest } from '../../../src/core/platform/linux/session-priority.js';
+import { setLowPriority } from '../../../src/core/platform/linux/session-priority.js';
 import { until } from '../../support/until.js';
 
 let child: ChildProcess;
@@ -25,20 +25,20 @@ afterEach(() => {
 describe.runIf(existsSync('/proc/self/autogroup'))('the priority of a session', () => {
   it('is lowered, and raised again', async () => {
     const osPid = await start({ detached: true });
-    await until(() => setModest(osPid, true), 'the kernel takes it');
+    await until(() => setLowPriority(osPid, true), 'the kernel takes it');
     expect(niceOf(osPid)).toBeGreaterThan(0);
-    await until(() => setModest(osPid, false), 'the kernel takes it');
+    await until(() => setLowPriority(osPid, false), 'the kernel takes it');
     expect(niceOf(osPid)).toBe(0);
   });
 
   it('is left alone if it is that of a terminal, or of whoever started the process', async () => {
     const osPid = await start({ detached: false });
     const before = niceOf(osPid);
-    expect(setModest(osPid, true)).toBe(true);
+    expect(setLowPriority(osPid, true)).toBe(true);
     expect(niceOf(osPid)).toBe(before);
   });
 
   it('of a process that is gone is nothing to try again', () => {
-    expect(setModest(2 ** 30, true)).toBe(true);
+    expect(setLowPriority(2 ** 30, true)).toBe(true);
   });
 });

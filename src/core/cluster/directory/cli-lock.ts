@@ -82,7 +82,7 @@ async function acquire(
     const waitedMs = nowMs() - startedMs;
     const holder = readHolder(cluster);
     // A holder without a holder file was presumably killed before it could write one.
-    const isDead = holder === undefined || (await machine.processes.look(holder)) === undefined;
+    const isDead = holder === undefined || (await machine.processes.inspect(holder)) === undefined;
     if (isDead) expireLockOfDead(cluster);
     const waitMs = options.lockWaitMs ?? LOCK_WAIT_MS;
     const limitMs = isDead ? LOCK_STALE_MS + LOCK_UPDATE_MS : waitMs;

@@ -48,7 +48,7 @@ export async function findFailure(
   const runFile = readRunFile(cluster, pid);
   const process = runFile ?? spawned;
   // In a copy of a cluster directory, the files name the processes of the original.
-  if (process === undefined || (await machine.processes.look(process)) !== undefined)
+  if (process === undefined || (await machine.processes.inspect(process)) !== undefined)
     return undefined;
   const record = spawned?.osPid === process.osPid ? spawned : undefined;
   const lines = record === undefined ? [] : readOutput(cluster, record);

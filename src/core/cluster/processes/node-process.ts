@@ -96,7 +96,7 @@ async function findLive(
   { pid, runFile, kind }: FoundNode,
 ): Promise<LiveProcess | undefined> {
   const identity = { osPid, startTime, bootId };
-  const process = await machine.processes.look(identity);
+  const process = await machine.processes.inspect(identity);
   if (process?.nodePid !== pid) return undefined;
   return { kind: process.isStopped ? 'paused' : kind, osPid, identity, runFile };
 }
@@ -113,7 +113,7 @@ export async function signalProcess(
   identity: ProcessIdentity,
   signal: NodeJS.Signals,
 ): Promise<boolean> {
-  const living = await machine.processes.look(identity);
+  const living = await machine.processes.inspect(identity);
   if (living === undefined) return false;
   const { osPid } = identity;
   try {
@@ -143,7 +143,7 @@ export async function waitUntilStopped(
   timeoutMs: number,
 ): Promise<boolean> {
   await waitUntil(identity, (process) => process?.isStopped !== false, timeoutMs);
-  return (await machine.processes.look(identity))?.isStopped === true;
+  return (await machine.processes.inspect(identity))?.isStopped === true;
 }
 
 /** Returns true once the process runs again or is gone; false on timeout. */
@@ -160,7 +160,7 @@ async function waitUntil(
   timeoutMs: number,
 ): Promise<boolean> {
   const deadlineMs = nowMs() + timeoutMs;
-  while (!isTrue(await machine.processes.look(identity))) {
+  while (!isTrue(await machine.processes.inspect(identity))) {
     if (nowMs() >= deadlineMs) return false;
     await sleep(STATE_POLL_MS);
   }

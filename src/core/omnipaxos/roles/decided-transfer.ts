@@ -106,7 +106,7 @@ export function installChunk<T>(
 }
 
 /** Announces this server's decided index, without any entries. */
-export function sendNews<T>({ log, outbox }: ProtocolContext<T>, to: Pid): void {
+export function announceDecidedIdx<T>({ log, outbox }: ProtocolContext<T>, to: Pid): void {
   const { decidedIdx, decidedRound } = log;
   const decided = { firstIdx: decidedIdx, entries: [], decidedIdx, decidedRound };
   outbox.send(to, { kind: 'decidedEntries', ...decided });

@@ -239,7 +239,7 @@ export class LeaderElection {
    * `opensNextNow` is true, and otherwise on the next tick.
    */
   endRound(view: ElectionView): RoundResult & { readonly opensNextNow: boolean } {
-    const result = this.#judge(view);
+    const result = this.#evaluateRound(view);
     const goesOnHurrying = this.#hurriedTicks > 0 && result.kind === 'unchanged' && !this.#isHappy;
     if (!goesOnHurrying) this.#hurriedTicks = 0;
     this.#isRoundOpen = false;
@@ -283,7 +283,7 @@ export class LeaderElection {
     return promise.configurationId > this.#options.members.configurationId;
   }
 
-  #judge(view: ElectionView): RoundResult {
+  #evaluateRound(view: ElectionView): RoundResult {
     if (compareBallots(view.promise, this.#followed) > 0) {
       // Check this first: a server that has just promised a new leader must not run against it.
       this.#followed = view.promise;
@@ -294,11 +294,11 @@ export class LeaderElection {
     for (const { ballot } of this.#replies.values()) {
       if (ballot.n > 0) this.#followed = maxBallot(this.#followed, ballot);
     }
-    this.#isHappy = this.#judgeHappiness(view);
-    return this.#judgeTakeover(view);
+    this.#isHappy = this.#evaluateHappiness(view);
+    return this.#evaluateTakeover(view);
   }
 
-  #judgeHappiness(view: ElectionView): boolean {
+  #evaluateHappiness(view: ElectionView): boolean {
     const { electionTickTimeout, members } = this.#options;
     const replies = [...this.#replies.values()];
     if (!ballotsEqual(this.#followed, this.#ballot)) {
@@ -319,7 +319,7 @@ export class LeaderElection {
     );
   }
 
-  #judgeTakeover(view: ElectionView): RoundResult {
+  #evaluateTakeover(view: ElectionView): RoundResult {
     const { members, electionTickTimeout } = this.#options;
     // Enough servers for both quorums must have replied within one round (H15). A candidate that
     // reaches only one of the quorums could win repeatedly and never decide anything (E3).

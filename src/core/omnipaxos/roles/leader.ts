@@ -212,7 +212,7 @@ export class Leader<T> {
   }
 
   /** The bytes that may still be proposed before the limit on undecided entries is reached (R2). */
-  get roomBytes(): number {
+  get capacityBytes(): number {
     return Math.max(0, MAX_UNDECIDED_BYTES - this.#context.log.undecidedBytes);
   }
 

@@ -136,8 +136,8 @@ export class Learner<T> implements Part<T> {
     this.#ticks += 1;
     const waitedTicks = this.#ticks - (this.#waitsSinceTick ?? Number.NEGATIVE_INFINITY);
     const rounds = Math.floor(this.#unansweredCount / Math.max(1, this.#sources.length));
-    const patience = 2 ** Math.min(rounds, MAX_DOUBLINGS);
-    if (waitedTicks < patience * resendMessageTickTimeout) return;
+    const backoff = 2 ** Math.min(rounds, MAX_DOUBLINGS);
+    if (waitedTicks < backoff * resendMessageTickTimeout) return;
     const last = this.#sources.at(-1);
     if (last !== undefined && this.#unansweredCount > 0) this.#silent.add(last);
     const to = this.#nextSource();

@@ -53,8 +53,8 @@ export class Proposals<T> {
     // A leader without a quorum must not accept entries that it may never decide (H11).
     if (isAccepting && !this.#context.election.hasAcceptQuorum) return 'OMNIKV_NO_QUORUM';
     // Buffered and undecided entries count against the same limit (R2, L1).
-    const roomBytes = isAccepting ? leadership.roomBytes : MAX_BUFFERED_PROPOSAL_BYTES;
-    return this.#waitingBytes + sizeBytes <= roomBytes ? undefined : 'OMNIKV_OVERLOADED';
+    const capacityBytes = isAccepting ? leadership.capacityBytes : MAX_BUFFERED_PROPOSAL_BYTES;
+    return this.#waitingBytes + sizeBytes <= capacityBytes ? undefined : 'OMNIKV_OVERLOADED';
   }
 
   get canReplicateMore(): boolean {
@@ -87,7 +87,7 @@ export class Proposals<T> {
     const { leadership } = this.#destination();
     if (leadership?.takesEntries !== true) return false;
     if (this.refusal(sizes.reduce((sum, size) => sum + size, 0)) !== undefined) return false;
-    const waiting = this.#take({ paceBytes: Infinity, roomBytes: Infinity });
+    const waiting = this.#take({ paceBytes: Infinity, capacityBytes: Infinity });
     const batch = {
       entries: [...waiting.entries, ...entries],
       sizes: [...waiting.sizes, ...sizes],
@@ -132,7 +132,7 @@ export class Proposals<T> {
     if (forwardTo !== undefined) {
       const { entries } = this.#take({
         paceBytes: MAX_UNDECIDED_BYTES,
-        roomBytes: MAX_UNDECIDED_BYTES,
+        capacityBytes: MAX_UNDECIDED_BYTES,
       });
       this.#context.outbox.send(forwardTo, { kind: 'proposalForward', entries });
     } else if (leadership?.takesEntries === true && this.#context.election.hasAcceptQuorum) {
@@ -143,13 +143,16 @@ export class Proposals<T> {
 
   /**
    * Removes and returns the oldest entries. It stops once their size reaches `paceBytes`, and never
-   * exceeds `roomBytes`.
+   * exceeds `capacityBytes`.
    */
-  #take({ paceBytes, roomBytes }: Pick<Leader<T>, 'paceBytes' | 'roomBytes'>): MeasuredEntries<T> {
+  #take({
+    paceBytes,
+    capacityBytes,
+  }: Pick<Leader<T>, 'paceBytes' | 'capacityBytes'>): MeasuredEntries<T> {
     let count = 0;
     let bytes = 0;
     for (const sizeBytes of this.#sizes) {
-      if (bytes >= paceBytes || bytes + sizeBytes > roomBytes) break;
+      if (bytes >= paceBytes || bytes + sizeBytes > capacityBytes) break;
       bytes += sizeBytes;
       count++;
     }

@@ -50,7 +50,7 @@ export class Replication<T> {
   readonly #log: ReplicatedLog<T>;
   readonly #followers: Map<Pid, FollowerProgress>;
   /** An Accepted that takes longer than this shrinks the window (R10). */
-  readonly #patienceTicks: number;
+  readonly #targetTicks: number;
   #ticks = 0;
   /** The chunk that was last read during the current `sendAll()` call. */
   #lastChunk: Chunk<T> | undefined;
@@ -63,7 +63,7 @@ export class Replication<T> {
   }) {
     this.#ballot = options.ballot;
     this.#log = options.log;
-    this.#patienceTicks = Math.max(1, Math.floor(options.electionTickTimeout / 4));
+    this.#targetTicks = Math.max(1, Math.floor(options.electionTickTimeout / 4));
     // Use a map rather than an array, because pids may be sparse and large (A5).
     this.#followers = new Map(options.peers.map((pid) => [pid, startingAt(undefined, 0)]));
   }
@@ -150,10 +150,10 @@ export class Replication<T> {
    */
   #windowAfter(windowBytes: number, chunk: InflightChunk): number {
     const ageTicks = this.#ticks - chunk.sentAtTick;
-    if (ageTicks <= this.#patienceTicks) {
+    if (ageTicks <= this.#targetTicks) {
       return Math.min(MAX_INFLIGHT_BYTES, windowBytes + chunk.sizeBytes);
     }
-    const inTimeBytes = Math.floor((chunk.inflightBytes * this.#patienceTicks) / ageTicks);
+    const inTimeBytes = Math.floor((chunk.inflightBytes * this.#targetTicks) / ageTicks);
     return Math.max(MIN_INFLIGHT_BYTES, Math.min(windowBytes, inTimeBytes));
   }
 

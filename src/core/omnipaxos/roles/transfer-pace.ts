@@ -16,13 +16,13 @@ interface SentChunk {
 }
 
 export class TransferPace {
-  readonly #patienceTicks: number;
+  readonly #targetTicks: number;
   /** The last chunk sent to each server, if it was full. */
   readonly #sent = new Map<Pid, SentChunk>();
   #ticks = 0;
 
   constructor(electionTickTimeout: number) {
-    this.#patienceTicks = Math.max(1, Math.floor(electionTickTimeout / 4));
+    this.#targetTicks = Math.max(1, Math.floor(electionTickTimeout / 4));
   }
 
   tick(): void {
@@ -36,7 +36,7 @@ export class TransferPace {
   maxBytes(to: Pid, fromIdx: LogIndex): number {
     const last = this.#sent.get(to);
     if (last?.endIdx !== fromIdx) return MIN_TRANSFER_BYTES;
-    const factor = Math.min(2, this.#patienceTicks / (this.#ticks - last.atTick));
+    const factor = Math.min(2, this.#targetTicks / (this.#ticks - last.atTick));
     const bytes = Math.floor(factor * last.maxBytes);
     return Math.max(MIN_TRANSFER_BYTES, Math.min(bytes, MAX_TRANSFER_BYTES));
   }

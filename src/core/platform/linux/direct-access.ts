@@ -16,7 +16,7 @@ const REFUSALS: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 
  * Runs `access`, and returns undefined if the file system does not support direct I/O. Some file
  * systems report that at `open`, and others only at the first read.
  */
-export function ifTaken(access: () => number): number | undefined {
+export function ifSupported(access: () => number): number | undefined {
   try {
     return access();
   } catch (error) {
@@ -28,7 +28,7 @@ export function ifTaken(access: () => number): number | undefined {
 /** Opens an existing file for direct reads and writes. Returns undefined if that is unsupported. */
 export function openDirectly(path: string, flags = 0): number | undefined {
   if (O_DIRECT === undefined) return undefined;
-  return ifTaken(() => fs.openSync(path, fs.constants.O_RDWR | O_DIRECT | flags));
+  return ifSupported(() => fs.openSync(path, fs.constants.O_RDWR | O_DIRECT | flags));
 }
 
 export function alignUp(length: number): number {

@@ -14,7 +14,7 @@ import { FILL_BYTES } from '../../limits.js';
 import { alignedMemory } from '../node/aligned-memory.js';
 import { NodeFileHandle } from '../node/node-file-system.js';
 import type { DirectFiles, FileHandle, LogFile } from '../ports/index.js';
-import { alignUp, BLOCK_BYTES, ifTaken, openDirectly, O_DIRECT } from './direct-access.js';
+import { alignUp, BLOCK_BYTES, ifSupported, openDirectly, O_DIRECT } from './direct-access.js';
 
 type Done = (error: Error | undefined) => void;
 
@@ -172,7 +172,7 @@ export class NodeDirectFiles implements DirectFiles {
     const heldBytes = end % BLOCK_BYTES;
     let isHeld = false;
     try {
-      const count = ifTaken(() =>
+      const count = ifSupported(() =>
         fs.readSync(descriptor, stage.lastBlock, 0, BLOCK_BYTES, end - heldBytes),
       );
       // The first write rewrites these bytes, so a short read would lose data.

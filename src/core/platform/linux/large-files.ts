@@ -14,7 +14,7 @@ import { alignedMemory } from '../node/aligned-memory.js';
 import type { LargeFile, LargeFiles, ReadDone } from '../ports/index.js';
 import { readFully, type ReadOnce } from '../node/read-fully.js';
 import { writeFully } from '../node/write-fully.js';
-import { alignUp, BLOCK_BYTES, ifTaken, openDirectly } from './direct-access.js';
+import { alignUp, BLOCK_BYTES, ifSupported, openDirectly } from './direct-access.js';
 
 type Done = (error: Error | undefined) => void;
 
@@ -151,7 +151,7 @@ export class NodeLargeFiles implements LargeFiles {
       return undefined;
     }
     const file = new DirectLargeFile(descriptor, memory, () => this.#idle.push(memory));
-    const count = ifTaken(() => fs.readSync(descriptor, memory, 0, BLOCK_BYTES, 0));
+    const count = ifSupported(() => fs.readSync(descriptor, memory, 0, BLOCK_BYTES, 0));
     if (count !== undefined) return file;
     file.close();
     return undefined;

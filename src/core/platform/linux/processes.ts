@@ -33,8 +33,8 @@ export const linuxProcesses: ProcessTable = {
 
   spawned: identify,
 
-  look(identity) {
-    return Promise.resolve(lookAt(identity));
+  inspect(identity) {
+    return Promise.resolve(inspectNow(identity));
   },
 
   nodeOf(osPid) {
@@ -95,7 +95,7 @@ function identify(osPid: number): ProcessIdentity {
   return { osPid, startTime: readProcessStat(osPid)?.startTime ?? 0, bootId: readBootId() };
 }
 
-function lookAt(identity: ProcessIdentity): LivingProcess | undefined {
+function inspectNow(identity: ProcessIdentity): LivingProcess | undefined {
   if (!isOfThisBoot(identity)) return undefined;
   const stat = readProcessStat(identity.osPid);
   if (stat?.startTime !== identity.startTime || stat.state === 'X') return undefined;

@@ -11,22 +11,22 @@ import { writeFileSync } from 'node:fs';
 import { readProcessStat } from './processes.js';
 
 /** The lowest priority, which gets little more than otherwise idle CPU time. */
-const MODEST_NICE = 19;
+const LOWEST_PRIORITY_NICE = 19;
 
 /** Errors that a retry cannot fix: no autogroup support, no such process, or no permission. */
-const IN_VAIN = new Set(['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EROFS', 'EINVAL']);
+const PERMANENT_ERRORS = new Set(['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EROFS', 'EINVAL']);
 
 /**
  * Lowers or restores the priority of the process's session. Returns false if the caller should
  * retry soon, because the kernel allows one such change per 100 ms across all users.
  */
-export function setModest(osPid: number, isModest: boolean): boolean {
+export function setLowPriority(osPid: number, isLowPriority: boolean): boolean {
   try {
     // A node in the foreground shares its session with the terminal, which must not be slowed.
     if (readProcessStat(osPid)?.session !== osPid) return true;
-    writeFileSync(`/proc/${osPid}/autogroup`, isModest ? `${MODEST_NICE}` : '0');
+    writeFileSync(`/proc/${osPid}/autogroup`, isLowPriority ? `${LOWEST_PRIORITY_NICE}` : '0');
   } catch (error) {
-    return IN_VAIN.has((error as NodeJS.ErrnoException).code ?? '');
+    return PERMANENT_ERRORS.has((error as NodeJS.ErrnoException).code ?? '');
   }
   return true;
 }

@@ -8,7 +8,11 @@ import { join } from 'node:path';
 
 /** The errors of `listen` on a file system without sockets. */
 const REFUSALS: ReadonlySet<string | undefined> = new Set([
-  ...['EIO', 'ENOTSUP', 'EOPNOTSUPP', 'EPERM', 'EINVAL'],
+  'EIO',
+  'ENOTSUP',
+  'EOPNOTSUPP',
+  'EPERM',
+  'EINVAL',
 ]);
 
 /** Resolves to the error code if the file system does not support sockets, or else to undefined. */

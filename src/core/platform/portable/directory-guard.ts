@@ -27,12 +27,12 @@ import {
   removeDeadGuard,
   shortBases,
   type GuardFile,
-  type GuardMaker,
+  type GuardOwner,
 } from './guard-socket.js';
 
 /** The retries take about 250 ms in total, which is enough for an exiting holder to finish. */
 const ATTEMPTS = 10;
-const MAX_REST_MS = 50;
+const MAX_RETRY_DELAY_MS = 50;
 
 export interface NamedGuardOptions {
   /**
@@ -40,7 +40,7 @@ export interface NamedGuardOptions {
    * backlog of a suspended process is full. Omit this if a refusal always means that the process is
    * dead.
    */
-  readonly isRunning?: ((maker: GuardMaker) => Promise<boolean>) | undefined;
+  readonly isRunning?: ((owner: GuardOwner) => Promise<boolean>) | undefined;
 }
 
 export class NamedDirectoryGuard implements DirectoryGuard {
@@ -53,7 +53,7 @@ export class NamedDirectoryGuard implements DirectoryGuard {
   async acquire(directoryIdentity: string, directory?: string): Promise<HeldGuard> {
     const places = placesOf(directoryIdentity, directory);
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
-      const own = await show(places);
+      const own = await createGuard(places);
       try {
         if (!(await this.#seesAnother(places, own.name))) {
           await removeUnfinished(places);
@@ -64,7 +64,7 @@ export class NamedDirectoryGuard implements DirectoryGuard {
         throw systemError(error, 'the data directory cannot be guarded');
       }
       await own.release();
-      await sleep(Math.random() * MAX_REST_MS);
+      await sleep(Math.random() * MAX_RETRY_DELAY_MS);
     }
     throw new OmnikvError(
       'OMNIKV_DATA_IN_USE',
@@ -73,10 +73,10 @@ export class NamedDirectoryGuard implements DirectoryGuard {
   }
 
   /** Returns the processes that hold a live guard on this directory. */
-  async holders(directoryIdentity: string, directory: string): Promise<readonly GuardMaker[]> {
-    const living: GuardMaker[] = [];
+  async holders(directoryIdentity: string, directory: string): Promise<readonly GuardOwner[]> {
+    const living: GuardOwner[] = [];
     for (const file of placesOf(directoryIdentity, directory).flatMap(filesIn)) {
-      if (file.maker !== undefined && (await this.#lives(file))) living.push(file.maker);
+      if (file.owner !== undefined && (await this.#lives(file))) living.push(file.owner);
     }
     return living;
   }
@@ -85,7 +85,7 @@ export class NamedDirectoryGuard implements DirectoryGuard {
     let isSeen = false;
     for (const file of places.flatMap(filesIn)) {
       // Skip a guard that is still being created. Its process will check later, and see this one.
-      if (file.name === own || file.maker === undefined) continue;
+      if (file.name === own || file.owner === undefined) continue;
       if (await this.#lives(file)) isSeen = true;
       else removeDeadGuard(file);
     }
@@ -97,9 +97,9 @@ export class NamedDirectoryGuard implements DirectoryGuard {
     const { isRunning } = this.#options;
     // Without `isRunning`, a refusal is conclusive. It is also conclusive for this process's own
     // guards, as this process is not suspended, and for copies of a guard file.
-    if (isRunning === undefined || file.maker === undefined) return false;
-    if (file.maker.osPid === process.pid || !isOriginal(file)) return false;
-    return await isRunning(file.maker);
+    if (isRunning === undefined || file.owner === undefined) return false;
+    if (file.owner.osPid === process.pid || !isOriginal(file)) return false;
+    return await isRunning(file.owner);
   }
 }
 
@@ -120,12 +120,12 @@ function placesOf(directoryIdentity: string, directory: string | undefined): rea
   return directory === undefined ? short : [{ path: resolve(directory), isShort: false }, ...short];
 }
 
-interface ShownGuard extends HeldGuard {
+interface OwnGuard extends HeldGuard {
   readonly name: string;
 }
 
 /** Creates this process's guard socket in the first location that supports it. */
-async function show(places: readonly Place[], triesLeft = 3): Promise<ShownGuard> {
+async function createGuard(places: readonly Place[], triesLeft = 3): Promise<OwnGuard> {
   let failure: unknown;
   for (const { path, isShort } of places) {
     try {
@@ -140,7 +140,7 @@ async function show(places: readonly Place[], triesLeft = 3): Promise<ShownGuard
     } catch (error) {
       // The current holder removed the socket as a leftover while it was being created.
       const isLost = (error as NodeJS.ErrnoException).code === 'ENOENT' && existsSync(path);
-      if (isLost && triesLeft > 0) return await show(places, triesLeft - 1);
+      if (isLost && triesLeft > 0) return await createGuard(places, triesLeft - 1);
       failure ??= error;
     }
   }
@@ -153,7 +153,7 @@ async function show(places: readonly Place[], triesLeft = 3): Promise<ShownGuard
  */
 async function removeUnfinished(places: readonly Place[]): Promise<void> {
   for (const file of places.flatMap(filesIn)) {
-    if (file.maker === undefined && (await askGuard(file)) === 'refuses') removeDeadGuard(file);
+    if (file.owner === undefined && (await askGuard(file)) === 'refuses') removeDeadGuard(file);
   }
 }
 

@@ -30,10 +30,10 @@ export interface GuardFile {
   readonly directory: string;
   readonly name: string;
   /** The process that created the guard, or undefined while the socket has its temporary name. */
-  readonly maker: GuardMaker | undefined;
+  readonly owner: GuardOwner | undefined;
 }
 
-export interface GuardMaker {
+export interface GuardOwner {
   readonly osPid: number;
   readonly startTime: number;
   readonly inode: number;
@@ -61,7 +61,9 @@ export async function openGuardSocket(directory: string): Promise<GuardSocket> {
   // The socket carries no data, so connections are closed immediately.
   const server = createServer((socket) => socket.destroy());
   try {
-    await throughShortPath(directory, (way) => listen(server, join(way, `t-${random}`)));
+    await throughShortPath(directory, (shortPath) =>
+      listen(server, join(shortPath, `t-${random}`)),
+    );
     // Restrict the mode before the rename, so that no other user can connect to the guard (N1).
     chmodSync(path, 0o600);
     const { ino } = lstatSync(path);
@@ -94,10 +96,10 @@ function closable(server: Server, directory: string, name: string): GuardSocket 
 export function listGuardFiles(directory: string): readonly GuardFile[] {
   return namesIn(directory)
     .filter((name) => GUARD_FILE.test(name))
-    .map((name) => ({ directory, name, maker: makerOf(name) }));
+    .map((name) => ({ directory, name, owner: ownerOf(name) }));
 }
 
-function makerOf(name: string): GuardMaker | undefined {
+function ownerOf(name: string): GuardOwner | undefined {
   const [osPid, startTime, inode] = name
     .split('-')
     .slice(1, -1)
@@ -114,9 +116,9 @@ function makerOf(name: string): GuardMaker | undefined {
 export async function askGuard({ directory, name }: GuardFile): Promise<'lives' | 'refuses'> {
   return await throughShortPath(
     directory,
-    (way) =>
+    (shortPath) =>
       new Promise((resolve, reject) => {
-        const socket = connect(join(way, name));
+        const socket = connect(join(shortPath, name));
         const answer = (result: 'lives' | 'refuses'): void => {
           socket.destroy();
           resolve(result);
@@ -132,8 +134,8 @@ export async function askGuard({ directory, name }: GuardFile): Promise<'lives' 
 }
 
 /** Whether the file has the inode in its name. A copy of a guard file does not. */
-export function isOriginal({ directory, name, maker }: GuardFile): boolean {
-  return lstatSync(join(directory, name), { throwIfNoEntry: false })?.ino === maker?.inode;
+export function isOriginal({ directory, name, owner }: GuardFile): boolean {
+  return lstatSync(join(directory, name), { throwIfNoEntry: false })?.ino === owner?.inode;
 }
 
 /** Removes a dead guard's socket. A file with such a name that is not a socket is left alone. */
@@ -165,18 +167,18 @@ function listen(server: Server, path: string): Promise<void> {
  */
 async function throughShortPath<Result>(
   directory: string,
-  use: (way: string) => Promise<Result>,
+  use: (shortPath: string) => Promise<Result>,
 ): Promise<Result> {
   if (Buffer.byteLength(join(directory, LONGEST_NAME)) <= MAX_PORTABLE_SOCKET_PATH_BYTES) {
     return await use(directory);
   }
   const place = makeShortDirectory();
-  const way = join(place, 'd');
-  symlinkSync(directory, way);
+  const shortPath = join(place, 'd');
+  symlinkSync(directory, shortPath);
   try {
-    return await use(way);
+    return await use(shortPath);
   } finally {
-    unlinkSync(way);
+    unlinkSync(shortPath);
     rmdirSync(place);
   }
 }

@@ -15,11 +15,11 @@ export async function readNamedGuards(
   for (const path of directoriesIn(parent)) {
     const status = nodeFileSystem.status(path);
     if (status?.kind !== 'directory') continue;
-    const makers = await guard.holders(status.identity, path);
-    if (makers.length > 0) {
+    const owners = await guard.holders(status.identity, path);
+    if (owners.length > 0) {
       holders.set(
         status.identity,
-        makers.map(({ osPid }) => osPid),
+        owners.map(({ osPid }) => osPid),
       );
     }
   }

@@ -57,7 +57,7 @@ export class PortableProcesses implements ProcessTable {
     return { osPid: process.osPid, startTime: process.startTime, bootId: BOOT_ID };
   }
 
-  async look(identity: ProcessIdentity): Promise<LivingProcess | undefined> {
+  async inspect(identity: ProcessIdentity): Promise<LivingProcess | undefined> {
     if (identity.bootId !== BOOT_ID) return undefined;
     const row = await this.#rowOf(identity.osPid);
     if (row === undefined || row.state === 'Z') return undefined;

@@ -40,7 +40,7 @@ export interface ProcessTable {
   /** Returns the identity of a child process that was just started. */
   spawned(osPid: number): ProcessIdentity;
   /** Returns the process's state, or undefined if it has exited, even if its pid was reused. */
-  look(identity: ProcessIdentity): Promise<LivingProcess | undefined>;
+  inspect(identity: ProcessIdentity): Promise<LivingProcess | undefined>;
   /** Returns undefined if the process has exited or is not a node. */
   nodeOf(osPid: number): Promise<NodeCommand | undefined>;
   /** Lists the nodes of all clusters that are visible to this user. */

@@ -1,12 +1,12 @@
 /**
- * N6: the table of `judgeHello`, row by row, and its order.
+ * N6: the table of `checkHello`, row by row, and its order.
  */
 
 import { describe, expect, it } from 'vitest';
 
-import type { Host } from '../../src/core/transport/judge-hello.js';
+import type { Host } from '../../src/core/transport/check-hello.js';
 import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { judgeHello } from '../../src/core/transport/judge-hello.js';
+import { checkHello } from '../../src/core/transport/check-hello.js';
 import type { Hello } from '../../src/core/wire/index.js';
 import { CLUSTER, hello, OTHER_CLUSTER } from './fixtures.js';
 
@@ -49,12 +49,12 @@ const rows: readonly [string, Hello, Partial<Host>, string][] = [
 
 describe('who may connect', () => {
   it.each(rows)('N6: %s', (_, said, changes, expected) => {
-    const verdict = judgeHello(said, { ...host, ...changes });
-    expect(verdict.kind === 'accepted' ? verdict.kind : verdict.reason).toBe(expected);
+    const result = checkHello(said, { ...host, ...changes });
+    expect(result.kind === 'accepted' ? result.kind : result.reason).toBe(expected);
   });
 
   it('chooses the highest version that both speak', () => {
-    expect(judgeHello(hello(2, 1, { lowestVersion: 0, highestVersion: 200 }), host)).toEqual({
+    expect(checkHello(hello(2, 1, { lowestVersion: 0, highestVersion: 200 }), host)).toEqual({
       kind: 'accepted',
       version: PROTOCOL_VERSIONS.highest,
     });

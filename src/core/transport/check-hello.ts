@@ -27,9 +27,9 @@ export interface Host {
   readonly lowestPeerVersion: number;
 }
 
-export type HelloVerdict = { readonly kind: 'accepted'; readonly version: number } | Rejection;
+export type HelloResult = { readonly kind: 'accepted'; readonly version: number } | Rejection;
 
-export function judgeHello(hello: Hello, host: Host): HelloVerdict {
+export function checkHello(hello: Hello, host: Host): HelloResult {
   const { highest } = PROTOCOL_VERSIONS;
   const lowest = hello.role === 'peer' ? host.lowestPeerVersion : PROTOCOL_VERSIONS.lowest;
   const version = Math.min(hello.highestVersion, highest);

@@ -5,28 +5,28 @@
 
 import type { Scheduler, Timer } from '../platform/ports/index.js';
 
-export interface PatienceOptions {
+export interface StallTimerOptions {
   readonly scheduler: Scheduler;
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   /** Returns the bytes transferred so far, or undefined if no transfer is in progress. */
   readonly movedBytes: () => number | undefined;
   readonly stalled: () => void;
 }
 
-export class Patience {
-  readonly #options: PatienceOptions;
+export class StallTimer {
+  readonly #options: StallTimerOptions;
   #timer: Timer | undefined;
 
-  constructor(options: PatienceOptions) {
+  constructor(options: StallTimerOptions) {
     this.#options = options;
   }
 
   /** Starts watching the transfer. The timer stops by itself when no transfer is in progress. */
   begin(): void {
-    const { scheduler, patienceMs, movedBytes, stalled } = this.#options;
+    const { scheduler, timeoutMs, movedBytes, stalled } = this.#options;
     const before = movedBytes();
     if (this.#timer !== undefined || before === undefined) return;
-    this.#timer = scheduler.after(patienceMs, () => {
+    this.#timer = scheduler.after(timeoutMs, () => {
       // If this process was suspended, pending I/O must be handled before progress is checked.
       scheduler.defer(() => {
         if (this.#timer === undefined) return;
