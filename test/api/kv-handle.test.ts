@@ -104,7 +104,7 @@ describe('changes', () => {
       { ifversion: 3 },
       { ifAbsent: 1 },
       { ifAbsent: true, ifVersion: 3 },
-      { ttlMs: 1_000 },
+      { ttl: 1_000 },
       5_000,
       null,
     ];

@@ -279,6 +279,6 @@ export class Claim implements Renewable {
     }
     if (reply.kind !== 'tooManyTickets') return errorOfReply(reply, name);
     const message = `the cluster already has ${MAX_TICKETS} lock holders and waiters`;
-    return new OmnikvError('OMNIKV_OVERLOADED', message);
+    return new OmnikvError('OMNIKV_LOCK_LIMIT', message);
   }
 }
