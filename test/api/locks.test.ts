@@ -21,7 +21,8 @@ function opened() {
   };
 }
 
-const aborted = ({ signal }: Lock) => new Promise((resolve) => signal.addEventListener('abort', resolve));
+const aborted = ({ signal }: Lock) =>
+  new Promise((resolve) => signal.addEventListener('abort', resolve));
 
 describe('a lock', () => {
   it('passes through its waiters in order, with growing fences, without waiting for a tick', async () => {
@@ -29,10 +30,13 @@ describe('a lock', () => {
     const first = await until(kv.lock('a'));
     const turns: [number, number][] = [];
     for (let n = 0; n < 8; n++) {
-      void cluster.connect().lock('a').then((lock) => {
-        turns.push([n, lock.fence]);
-        return lock.release();
-      });
+      void cluster
+        .connect()
+        .lock('a')
+        .then((lock) => {
+          turns.push([n, lock.fence]);
+          return lock.release();
+        });
       await cluster.pass(20);
     }
     expect(turns).toEqual([]);
@@ -40,7 +44,9 @@ describe('a lock', () => {
     expect([first.isHeld, first.signal.aborted]).toEqual([false, true]);
     await cluster.settle();
     expect(turns.map(([n]) => n)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
-    turns.forEach(([, fence], at) => expect(fence).toBeGreaterThan(turns[at - 1]?.[1] ?? first.fence));
+    turns.forEach(([, fence], at) =>
+      expect(fence).toBeGreaterThan(turns[at - 1]?.[1] ?? first.fence),
+    );
     await cluster.pass(100);
     expect(cluster.timerCount).toBe(0);
   });
@@ -58,7 +64,9 @@ describe('a lock', () => {
     const { cluster, wire, kv, until } = opened();
     const lock = await until(kv.lock('a', SHORT));
     wire.rewrite = ({ body }, reply) =>
-      kindOf(body) === 'put' ? { kind: 'refused', code: 'OMNIKV_OVERLOADED', message: '', leader: 0 } : reply;
+      kindOf(body) === 'put'
+        ? { kind: 'refused', code: 'OMNIKV_OVERLOADED', message: '', leader: 0 }
+        : reply;
     for (let n = 0; n < 300; n++) track(kv.put('k', 1n));
     await cluster.pass(1_500);
     expect(lock.isHeld).toBe(true);
@@ -132,7 +140,9 @@ describe('a wait for a lock', () => {
     await until(other.lock('a'));
     expect(await until(kv.tryLock('a'))).toBeUndefined();
     for (const waitMs of [0, 300]) {
-      await expect(until(kv.lock('a', { waitMs }))).rejects.toMatchObject({ code: 'OMNIKV_LOCK_TIMEOUT' });
+      await expect(until(kv.lock('a', { waitMs }))).rejects.toMatchObject({
+        code: 'OMNIKV_LOCK_TIMEOUT',
+      });
     }
     const controller = new AbortController();
     const waits = [track(kv.lock('a', { signal: controller.signal }))];
@@ -148,7 +158,9 @@ describe('a wait for a lock', () => {
     const { cluster, wire, kv, until, tickets } = opened();
     const untilMs = cluster.nowMs + 800;
     wire.rewrite = ({ body }, reply) =>
-      kindOf(body) === 'acquire' && cluster.nowMs < untilMs ? { kind: 'unknown', message: '' } : reply;
+      kindOf(body) === 'acquire' && cluster.nowMs < untilMs
+        ? { kind: 'unknown', message: '' }
+        : reply;
     const lock = await until(kv.lock('a', SHORT));
     expect(wire.count('renew')).toBe(1);
     expect(tickets()).toMatchObject([{ id: lock.ticket }]);
@@ -156,8 +168,11 @@ describe('a wait for a lock', () => {
 
   it('releases the ticket of an acquire that is resolved after the wait has ended', async () => {
     const { cluster, wire, kv, until, tickets } = opened();
-    wire.rewrite = ({ body }, reply) => (kindOf(body) === 'acquire' ? { kind: 'unknown', message: '' } : reply);
-    await expect(until(kv.lock('a', { waitMs: 200 }))).rejects.toMatchObject({ code: 'OMNIKV_LOCK_TIMEOUT' });
+    wire.rewrite = ({ body }, reply) =>
+      kindOf(body) === 'acquire' ? { kind: 'unknown', message: '' } : reply;
+    await expect(until(kv.lock('a', { waitMs: 200 }))).rejects.toMatchObject({
+      code: 'OMNIKV_LOCK_TIMEOUT',
+    });
     expect(tickets()).toHaveLength(1);
     wire.rewrite = (_sent, reply) => reply;
     await cluster.pass(300);

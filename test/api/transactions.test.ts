@@ -8,7 +8,12 @@ import { VirtualCluster, Wire } from './virtual-cluster.js';
 function opened() {
   const cluster = new VirtualCluster();
   const wire = new Wire();
-  return { cluster, wire, kv: cluster.connect(wire), until: <T>(call: Promise<T>) => cluster.until(call) };
+  return {
+    cluster,
+    wire,
+    kv: cluster.connect(wire),
+    until: <T>(call: Promise<T>) => cluster.until(call),
+  };
 }
 
 describe('expiry', () => {
@@ -21,7 +26,11 @@ describe('expiry', () => {
     expect(await until(space.touch('b', 1_000))).toBe(true);
     expect(await until(space.touch('c', null))).toBe(true);
     await cluster.pass(600);
-    expect(await until(Promise.all(['a', 'b', 'c'].map((key) => space.ttl(key))))).toEqual([undefined, expect.any(Number), null]);
+    expect(await until(Promise.all(['a', 'b', 'c'].map((key) => space.ttl(key))))).toEqual([
+      undefined,
+      expect.any(Number),
+      null,
+    ]);
     expect(await until(space.touch('a', 1_000))).toBe(false);
   });
 
@@ -40,7 +49,9 @@ describe('single operations', () => {
   it('delete only the given version', async () => {
     const { kv, until } = opened();
     const { version } = await until(kv.put('a', 'x'));
-    await expect(until(kv.delete('a', { ifVersion: version - 1 }))).rejects.toMatchObject({ actual: { value: 'x', version } });
+    await expect(until(kv.delete('a', { ifVersion: version - 1 }))).rejects.toMatchObject({
+      actual: { value: 'x', version },
+    });
     expect(await until(kv.delete('a', { ifVersion: version }))).toBe(1);
   });
 
@@ -57,7 +68,10 @@ describe('single operations', () => {
     const keys = ['b', 'a'];
     const read = kv.space('s:').getMany(keys);
     keys.pop();
-    expect([...(await until(read))]).toEqual([['b', undefined], ['a', { key: 'a', value: 'x', version }]]);
+    expect([...(await until(read))]).toEqual([
+      ['b', undefined],
+      ['a', { key: 'a', value: 'x', version }],
+    ]);
   });
 });
 
@@ -66,7 +80,16 @@ describe('a transaction', () => {
     const { kv, until } = opened();
     const old = await until(kv.put('n', 5n));
     const bytes = Uint8Array.of(1);
-    const transaction = kv.transaction().ifVersion('n', old.version).ifValue('n', 5n).ifAbsent('b').put('b', bytes).decrement('n', 2n).increment('m').touch('m', 500).delete('none');
+    const transaction = kv
+      .transaction()
+      .ifVersion('n', old.version)
+      .ifValue('n', 5n)
+      .ifAbsent('b')
+      .put('b', bytes)
+      .decrement('n', 2n)
+      .increment('m')
+      .touch('m', 500)
+      .delete('none');
     bytes[0] = 9;
     const { version, results } = await until(transaction.commit());
     expect(results).toEqual([undefined, 3n, 1n, true, false]);
@@ -86,7 +109,9 @@ describe('a transaction', () => {
       step: { kind: 'check', index: 1, key: 'n' },
       actual: { value: 5n },
     });
-    await expect(until(kv.transaction().put('a', 1n).decrement('n', 6n).commit())).rejects.toMatchObject({
+    await expect(
+      until(kv.transaction().put('a', 1n).decrement('n', 6n).commit()),
+    ).rejects.toMatchObject({
       code: 'OMNIKV_UNDERFLOW',
       step: { kind: 'statement', index: 1, key: 'n' },
     });
@@ -135,9 +160,33 @@ it.each<[string, string, (kv: Kv) => Promise<unknown>]>([
   ['a string for a list of keys', 'USAGE', (kv) => kv.getMany('ab' as never)],
   ['an empty key in a list', 'INVALID_KEY', (kv) => kv.getMany(['a', ''])],
   ['too many keys', 'USAGE', (kv) => kv.getMany(Array<string>(1_025).fill('a'))],
-  ['a check without a version', 'USAGE', (kv) => kv.transaction().ifVersion('a', undefined as never).commit()],
-  ['a condition on a statement', 'USAGE', (kv) => kv.transaction().put('a', 1n, { ifAbsent: true } as never).commit()],
-  ['a promise for a lock', 'USAGE', (kv) => kv.transaction().ifHeld(Promise.resolve() as never).commit()],
+  [
+    'a check without a version',
+    'USAGE',
+    (kv) =>
+      kv
+        .transaction()
+        .ifVersion('a', undefined as never)
+        .commit(),
+  ],
+  [
+    'a condition on a statement',
+    'USAGE',
+    (kv) =>
+      kv
+        .transaction()
+        .put('a', 1n, { ifAbsent: true } as never)
+        .commit(),
+  ],
+  [
+    'a promise for a lock',
+    'USAGE',
+    (kv) =>
+      kv
+        .transaction()
+        .ifHeld(Promise.resolve() as never)
+        .commit(),
+  ],
   ['a key and a prefix', 'USAGE', (kv) => kv.watch({ key: 'a', prefix: 'a' }).next()],
   ['an oversized prefix', 'INVALID_KEY', (kv) => kv.watch({ prefix: 'a'.repeat(2_000) }).ready],
   ['an empty lock name', 'INVALID_KEY', (kv) => kv.lock('')],

@@ -1,12 +1,20 @@
 /** Real `Kv` handles on real replicas, in virtual time. */
 
 import type { Kv } from '../../src/core/api/index.js';
-import { openHandle, type ConnectionHandlers, type Connector } from '../../src/core/client/index.js';
+import {
+  openHandle,
+  type ConnectionHandlers,
+  type Connector,
+} from '../../src/core/client/index.js';
 import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
 import { unixEndpoint } from '../../src/core/endpoint.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import type { HistorySizes } from '../../src/core/replica/watch/change-history.js';
-import type { ClientRequest, ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
+import type {
+  ClientRequest,
+  ClientRequestBody,
+  ServerReplyBody,
+} from '../../src/core/wire/client-messages.js';
 import { encodeClientRequest, isReplicaRequest } from '../../src/core/wire/client-request-codec.js';
 import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
 import { ReplicaWorld } from '../support/replica-world.js';
@@ -84,7 +92,12 @@ export class VirtualCluster {
     const scheduler = { after, defer: (task: () => void) => time.defer(task) };
     const ports = { clock: time, scheduler, random: { fraction, bytes } };
     const nodes = new Map([1, 2, 3].map((pid) => [pid, () => unixEndpoint(`/nowhere/${pid}`)]));
-    const client = openHandle({ clusterId: '0'.repeat(32), nodes, ports, connector: this.#connector(wire) });
+    const client = openHandle({
+      clusterId: '0'.repeat(32),
+      nodes,
+      ports,
+      connector: this.#connector(wire),
+    });
     return new KvHandle(client, { ports });
   }
 
@@ -149,7 +162,11 @@ export class VirtualCluster {
         const reply = (id: number, body: ServerReplyBody) =>
           whenOpen(() => handlers.replied({ id, body: wire.rewrite(sent, body) }));
         whenOpen(() => {
-          const received = { ...request, isRelayable: request.isRelayable === true, commandBytes: undefined };
+          const received = {
+            ...request,
+            isRelayable: request.isRelayable === true,
+            commandBytes: undefined,
+          };
           if (isReplicaRequest(received)) world.node(pid).replica.submit({ reply }, received);
           else reply(request.id, { kind: 'pong' });
         });
@@ -181,7 +198,10 @@ export function track<T>(promise: Promise<T>): Outcome<T> {
 }
 
 /** Reads an iterator in the background. */
-export function follow<T>(items: AsyncIterable<T>): { readonly seen: T[]; readonly end: Outcome<void> } {
+export function follow<T>(items: AsyncIterable<T>): {
+  readonly seen: T[];
+  readonly end: Outcome<void>;
+} {
   const seen: T[] = [];
   const read = async () => {
     for await (const item of items) seen.push(item);

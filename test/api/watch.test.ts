@@ -48,7 +48,9 @@ describe('a watch', () => {
     const { version } = await until(kv.transaction().put('a', 1n).put('b', 1n).commit());
     const both = await until(Promise.all([watch.next(), watch.next()]));
     expect(both.map(({ value }) => value.next)).toEqual([version, version + 1]);
-    expect((await until(kv.watch({ key: 'b', since: version }).next())).value).toMatchObject({ key: 'b' });
+    expect((await until(kv.watch({ key: 'b', since: version }).next())).value).toMatchObject({
+      key: 'b',
+    });
   });
 
   it('has no gap and no repeat across crashes, silent nodes and a long outage', async () => {
@@ -77,7 +79,9 @@ describe('a watch', () => {
     await write();
     await cluster.pass(1_000);
     expect(end.isSettled).toBe(false);
-    expect(seen).toMatchObject(Array.from({ length: Number(count) }, (_, n) => ({ value: BigInt(n + 1) })));
+    expect(seen).toMatchObject(
+      Array.from({ length: Number(count) }, (_, n) => ({ value: BigInt(n + 1) })),
+    );
   });
 
   it('leaves a leader that is cut off, and finds the new one', async () => {
@@ -87,7 +91,9 @@ describe('a watch', () => {
     const old = cluster.leader;
     cluster.world.isolate(old);
     await cluster.pass(25_000);
-    const leader = cluster.world.nodes.find((node) => node.pid !== old && node.omniPaxos.status().isServing)!;
+    const leader = cluster.world.nodes.find(
+      (node) => node.pid !== old && node.omniPaxos.status().isServing,
+    )!;
     await until(writer.put('a', 1n));
     await cluster.settle();
     expect(seen).toHaveLength(1);
@@ -98,7 +104,8 @@ describe('a watch', () => {
     const { cluster, wire, kv, until } = opened();
     const { version } = await until(kv.put('a', 1n));
     const last = cluster.leader === 3 ? 2 : 3;
-    wire.rewrite = ({ pid, body }, reply) => (body.kind === 'watch' && pid !== last ? refused('OMNIKV_HISTORY_GONE') : reply);
+    wire.rewrite = ({ pid, body }, reply) =>
+      body.kind === 'watch' && pid !== last ? refused('OMNIKV_HISTORY_GONE') : reply;
     expect((await until(kv.watch({ since: version }).next())).value).toMatchObject({ key: 'a' });
   });
 
@@ -119,7 +126,11 @@ describe('a watch', () => {
     const returned = kv.watch({ signal });
     const ends = [returned, kv.watch({ signal }), kv.watch()].map((watch) => follow(watch).end);
     await cluster.pass(100);
-    for (const [at, stop] of [() => returned.return(), () => controller.abort(), () => kv.close()].entries()) {
+    for (const [at, stop] of [
+      () => returned.return(),
+      () => controller.abort(),
+      () => kv.close(),
+    ].entries()) {
       expect(ends[at]).toEqual({ isSettled: false });
       await stop();
       await cluster.settle();
@@ -151,15 +162,23 @@ describe('a watch', () => {
     const { end } = follow(kv.space('s:', { json: true }).watch());
     await until(kv.put('s:a', 1n));
     await cluster.pass(100);
-    expect(end.error).toMatchObject({ code: 'OMNIKV_INVALID_VALUE', message: expect.stringContaining('s:a') });
+    expect(end.error).toMatchObject({
+      code: 'OMNIKV_INVALID_VALUE',
+      message: expect.stringContaining('s:a'),
+    });
     expect(cluster.timerCount).toBe(0);
   });
 
   it('is one of 10,000 on a handle whose other calls need no tick', async () => {
     const { cluster, wire, kv } = opened();
-    const firsts = Array.from({ length: 10_000 }, (_, n) => track(kv.watch({ key: `k${n}` }).next()));
+    const firsts = Array.from({ length: 10_000 }, (_, n) =>
+      track(kv.watch({ key: `k${n}` }).next()),
+    );
     await cluster.pass(50);
-    expect([wire.count('watch'), wire.count('getMany')]).toEqual([10_000, expect.toSatisfy((n: number) => n <= 4)]);
+    expect([wire.count('watch'), wire.count('getMany')]).toEqual([
+      10_000,
+      expect.toSatisfy((n: number) => n <= 4),
+    ]);
     const write = track(kv.put('k9999', 1n));
     await cluster.settle();
     expect(write.value).toBeDefined();
@@ -180,7 +199,14 @@ describe('a watch from the state', () => {
         apply(view, event);
         if (count % 500 !== 0 || count > 4_000) continue;
         const n = count / 500;
-        await writer.transaction().increment('k0').increment('k999').delete(`k1${n}`).delete(`k9${n}`).put(`k0-${n}`, 1n).commit();
+        await writer
+          .transaction()
+          .increment('k0')
+          .increment('k999')
+          .delete(`k1${n}`)
+          .delete(`k9${n}`)
+          .put(`k0-${n}`, 1n)
+          .commit();
       }
     };
     await until(read());
@@ -200,7 +226,12 @@ describe('a watch from the state', () => {
     await until(fill(writer, 'k', 2_000));
     const { seen } = follow(watch);
     await cluster.pass(200);
-    expect(seen).toMatchObject([{ type: 'synced' }, { type: 'reset' }, { value: 2n }, { type: 'synced' }]);
+    expect(seen).toMatchObject([
+      { type: 'synced' },
+      { type: 'reset' },
+      { value: 2n },
+      { type: 'synced' },
+    ]);
   });
 
   it('only catches up if it is given a cursor', async () => {

@@ -1,0 +1,136 @@
+/** omnikv lock: runs a command while holding a lock. */
+
+import { string as stringArgument } from '@oclif/core/args';
+import { string } from '@oclif/core/flags';
+import { byDefault, countFlag, durationFlag, timeoutFlag } from '../../cli/base/flags.js';
+import { parseDuration } from '../../cli/base/units.js';
+import { runWhileHeld } from '../../cli/operations/locked-process.js';
+import { StoreCommand } from '../../cli/operations/store-command.js';
+import { quoteForMessage } from '../../cli/terminal/output.js';
+import { MIN_LOCK_TTL_MS } from '../../core/client/kv/call-check.js';
+import { KvHandle } from '../../core/client/kv/kv-handle.js';
+import type { Kv, Lock, LockOptions } from '../../core/client/kv/kv.js';
+import { DEFAULT_LOCK_TTL_MS } from '../../core/client/kv/locks.js';
+import { OmnikvError } from '../../core/errors.js';
+import { MAX_TICKETS } from '../../core/kv/model/format-constants.js';
+
+/** The statuses of a shell for a command that it cannot find, and for one that it cannot run. */
+const NOT_FOUND_STATUS = 127;
+const NOT_EXECUTABLE_STATUS = 126;
+
+export default class LockCommand extends StoreCommand {
+  static override summary = 'Run a command while holding a lock.';
+  static override usage = 'lock NAME [FLAGS] -- COMMAND...';
+  static override description =
+    'Waits for the lock, runs COMMAND with OMNIKV_LOCK_NAME and OMNIKV_LOCK_FENCE in its ' +
+    'environment, releases the lock, and exits with the status of COMMAND. Standard input, output ' +
+    'and signals are passed on; --json affects only errors of omnikv. If the lock is lost, COMMAND ' +
+    'gets SIGTERM, then SIGKILL after a tenth of the TTL, and the status is 69. If --wait passes, ' +
+    'the status is 124.';
+  static override examples = [
+    '<%= config.bin %> lock nightly -- echo only one at a time',
+    '<%= config.bin %> lock builds --limit 4 --wait 30s -- printenv OMNIKV_LOCK_FENCE',
+  ];
+  static override args = {
+    name: stringArgument({
+      description: 'the name of the lock',
+      required: true,
+      ignoreStdin: true,
+    }),
+    command: stringArgument({
+      description: 'the program and its arguments',
+      multiple: true,
+      ignoreStdin: true,
+    }),
+  };
+  static override flags = {
+    ttl: durationFlag({
+      description: 'how long the lock outlives this process if it dies',
+      ...byDefault(DEFAULT_LOCK_TTL_MS),
+    }),
+    wait: durationFlag({
+      description: 'give up after this time; 0 does not wait (default: no limit)',
+      parse: async (text) =>
+        await Promise.resolve(/^0(?:m?s)?$/.test(text) ? 0 : parseDuration(text)),
+    }),
+    limit: countFlag({
+      command: 'lock',
+      name: 'limit',
+      max: MAX_TICKETS,
+      typical: 1,
+      description: 'how many may hold the lock at once',
+    }),
+    label: string({ description: 'what `lock list` shows for this holder', helpValue: 'TEXT' }),
+    timeout: timeoutFlag(),
+  };
+
+  #isRunning = false;
+
+  /** While the command runs, Ctrl-C is for the command. */
+  protected override interrupt(): void {
+    if (!this.#isRunning) super.interrupt();
+  }
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(LockCommand);
+    const { name, command = [] } = args;
+    this.#checkUsage(command, flags.ttl);
+    const client = await this.openClient(flags);
+    const kv = new KvHandle(client, { deadlineMs: flags.timeout });
+    try {
+      const options = { ttlMs: flags.ttl, waitMs: flags.wait, label: flags.label };
+      const lock = await this.#acquire(kv, name, flags.limit, options);
+      this.#isRunning = true;
+      const running = runWhileHeld(lock, command, flags.ttl / 10);
+      this.interruption.end();
+      const end = await running;
+      if (end.kind === 'notStarted') {
+        const isMissing = end.error.code === 'ENOENT';
+        const reason = isMissing ? 'not found' : (end.error.code ?? end.error.message);
+        this.output.warn(`cannot run ${quoteForMessage(command[0]!)}: ${reason}`);
+        process.exitCode = isMissing ? NOT_FOUND_STATUS : NOT_EXECUTABLE_STATUS;
+      } else if (lock.isHeld) process.exitCode = end.status;
+      else {
+        const message = `lock ${quoteForMessage(name)} was lost while the command ran`;
+        throw new OmnikvError('OMNIKV_LOCK_LOST', message);
+      }
+    } finally {
+      await kv.close();
+    }
+  }
+
+  async #acquire(kv: Kv, name: string, limit: number, options: LockOptions): Promise<Lock> {
+    const { interruption } = this;
+    // A signal during the wait must release the ticket, or the queue would stall for a TTL.
+    interruption.begin();
+    try {
+      return await this.step(`waiting for lock ${quoteForMessage(name)}`, () =>
+        kv.semaphore(name, limit, { ...options, signal: interruption.signal }),
+      );
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      const interrupted = interruption.error('the wait for the lock was interrupted', [
+        'omnikv lock list',
+      ]);
+      // The handle's advice is written for programs.
+      throw interrupted ?? new OmnikvError(error.code, error.message, { cause: error.cause });
+    }
+  }
+
+  #checkUsage(command: readonly string[], ttlMs: number): void {
+    const suggestions = ['omnikv lock NAME --ttl 10s -- COMMAND', 'omnikv lock list'];
+    const fail = (message: string): never => {
+      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions });
+    };
+    const dashes = this.argv.indexOf('--');
+    // Without the dashes, a flag that is meant for the command could be taken for one of ours.
+    if (
+      dashes === -1 ||
+      this.argv.length - dashes - 1 < command.length ||
+      (command[0] ?? '') === ''
+    ) {
+      fail('lock takes a name, then --, then the command to run');
+    }
+    if (ttlMs < MIN_LOCK_TTL_MS) fail(`--ttl is at least ${MIN_LOCK_TTL_MS}ms`);
+  }
+}
