@@ -5,7 +5,7 @@
  * undefined where the history has no place for it.
  */
 
-import type { HistoryEntry } from '../../src/core/checker/index.js';
+import type { BasicEntry } from '../../src/core/checker/index.js';
 import type { Value } from '../../src/core/kv/index.js';
 import type { Prng } from '../../src/core/simulator/base/prng.js';
 import { COUNTER, text, u64, type GoodEntry } from './histories.js';
@@ -13,7 +13,7 @@ import { COUNTER, text, u64, type GoodEntry } from './histories.js';
 export type Breakage = (
   entries: readonly GoodEntry[],
   prng: Prng,
-) => readonly HistoryEntry[] | undefined;
+) => readonly BasicEntry[] | undefined;
 
 export const BREAKAGES: Readonly<Record<string, Breakage>> = {
   /** A get answers what nobody wrote. */
@@ -53,7 +53,7 @@ export const BREAKAGES: Readonly<Record<string, Breakage>> = {
 
   /** An increment takes effect twice: whoever comes after sees too much. */
   appliedTwice: (entries, prng) => {
-    const isOfCounter = ({ operation }: HistoryEntry): boolean => operation.key === COUNTER;
+    const isOfCounter = ({ operation }: BasicEntry): boolean => operation.key === COUNTER;
     const twice = pick(entries.filter(isCounted), prng);
     if (twice === undefined) return undefined;
     const { by } = twice.operation;
@@ -82,14 +82,14 @@ export const BREAKAGES: Readonly<Record<string, Breakage>> = {
     const endedAt = Math.max(...entries.map((entry) => entry.return ?? entry.call));
     const call = endedAt + 1;
     // Unique and acknowledged, then replaced by another one that is acknowledged too.
-    const write = (value: Value, at: number): HistoryEntry => ({
+    const write = (value: Value, at: number): BasicEntry => ({
       client: 99,
       call: at,
       return: at + 1,
       operation: { kind: 'put', key, value },
       result: { kind: 'stored' },
     });
-    const read: HistoryEntry = {
+    const read: BasicEntry = {
       client: 99,
       call: call + 4,
       return: call + 5,
@@ -100,8 +100,8 @@ export const BREAKAGES: Readonly<Record<string, Breakage>> = {
   },
 };
 
-type EntryOf<K extends HistoryEntry['operation']['kind']> = GoodEntry & {
-  readonly operation: Extract<HistoryEntry['operation'], { kind: K }>;
+type EntryOf<K extends BasicEntry['operation']['kind']> = GoodEntry & {
+  readonly operation: Extract<BasicEntry['operation'], { kind: K }>;
 };
 
 function isGet(entry: GoodEntry): entry is EntryOf<'get'> {
@@ -124,8 +124,8 @@ function pick<Item>(items: readonly Item[], prng: Prng): Item | undefined {
 
 function replace(
   entries: readonly GoodEntry[],
-  old: HistoryEntry,
-  change: Partial<HistoryEntry>,
-): readonly HistoryEntry[] {
+  old: BasicEntry,
+  change: Partial<BasicEntry>,
+): readonly BasicEntry[] {
   return entries.map((entry) => (entry === old ? { ...entry, ...change } : entry));
 }

@@ -5,9 +5,9 @@
 import { describe, expect, test } from 'vitest';
 import {
   checkHistory,
-  type HistoryEntry,
-  type HistoryOperation,
-  type HistoryResult,
+  type BasicEntry,
+  type BasicOperation,
+  type BasicResult,
 } from '../../src/core/checker/index.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { sweep } from '../support/sweep.js';
@@ -21,7 +21,7 @@ const GOOD_HISTORIES = sweep({ part: 50, ci: 200, whole: 1_000 });
 const BROKEN_HISTORIES = sweep({ part: 15, ci: 40, whole: 200 });
 const LARGE_HISTORIES = sweep({ part: 5, ci: 20, whole: 200 });
 
-function relax(entry: HistoryEntry): HistoryEntry[] {
+function relax(entry: BasicEntry): BasicEntry[] {
   const { operation, result } = entry;
   const kind = result?.kind;
   const isWithoutEffect =
@@ -33,7 +33,7 @@ function relax(entry: HistoryEntry): HistoryEntry[] {
 }
 
 /** Whether these, with all the others in doubt, can be ordered. */
-function canHappen(entries: readonly HistoryEntry[], window: readonly HistoryEntry[]): boolean {
+function canHappen(entries: readonly BasicEntry[], window: readonly BasicEntry[]): boolean {
   const rest = entries.filter((entry) => !window.includes(entry));
   return isOrderable([...window, ...rest.flatMap(relax)]);
 }
@@ -153,7 +153,7 @@ describe('unknown outcomes', () => {
 
   test('in great number do not make the search long', () => {
     const order = new Prng('storm').shuffle(Array.from({ length: 100 }, (_, at) => at));
-    const history: HistoryEntry[] = [];
+    const history: BasicEntry[] = [];
     for (let at = 0; at < 100; at++) {
       const value = u64(at);
       history.push(entry(at * 10, undefined, { kind: 'put', key: 'k', value }, undefined));
@@ -161,8 +161,8 @@ describe('unknown outcomes', () => {
     }
     for (let at = 0; at < 100; at++) {
       const call = at * 10 + 1_000;
-      const result: HistoryResult = { kind: 'value', value: u64(order[at]!) };
-      const sum: HistoryResult = { kind: 'value', value: u64(at + 1) };
+      const result: BasicResult = { kind: 'value', value: u64(order[at]!) };
+      const sum: BasicResult = { kind: 'value', value: u64(at + 1) };
       history.push(entry(call, call + 5, { kind: 'get', key: 'k' }, result));
       history.push(entry(call, call + 5, { kind: 'get', key: 'n' }, sum));
     }
@@ -183,7 +183,7 @@ describe('unknown outcomes', () => {
 
 describe('the smallest window', () => {
   test('of a lost update is the two operations that contradict each other', () => {
-    const history: HistoryEntry[] = [];
+    const history: BasicEntry[] = [];
     for (let at = 0; at < 500; at++) {
       const sum = BigInt(at < 400 ? at + 1 : at);
       const operation = { kind: 'increment', key: 'n', by: 1n } as const;
@@ -236,7 +236,7 @@ describe('limits', () => {
 });
 
 describe('answers that no store gives', () => {
-  test.each<[string, HistoryOperation, HistoryResult]>([
+  test.each<[string, BasicOperation, BasicResult]>([
     ['a put without condition fails one', put('k'), { kind: 'conditionFailed', actual: undefined }],
     ['a put answers a number', put('k'), { kind: 'number', value: 1n }],
     ['a get is stored', { kind: 'get', key: 'k' }, { kind: 'stored' }],
@@ -272,16 +272,16 @@ describe('answers that no store gives', () => {
   });
 });
 
-function put(key: string): HistoryOperation {
+function put(key: string): BasicOperation {
   return { kind: 'put', key, value: u64(1) };
 }
 
 function entry(
   call: number,
   end: number | undefined,
-  operation: HistoryOperation,
-  result: HistoryResult | undefined,
-): HistoryEntry {
+  operation: BasicOperation,
+  result: BasicResult | undefined,
+): BasicEntry {
   return { client: 1, call, return: end, operation, result };
 }
 

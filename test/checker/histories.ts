@@ -3,9 +3,9 @@
  */
 
 import type {
-  HistoryEntry,
-  HistoryOperation,
-  HistoryResult,
+  BasicEntry,
+  BasicOperation,
+  BasicResult,
 } from '../../src/core/checker/index.js';
 import type { Value } from '../../src/core/kv/index.js';
 import { type Prng } from '../../src/core/simulator/base/prng.js';
@@ -17,12 +17,12 @@ export const text = (value: string): Value => ({ kind: 'text', value });
 const SMALL_VALUES: readonly Value[] = [u64(1), u64(2), u64(3), text('a')];
 
 /** One key, up to 7 operations, times that touch, any answers: about half of them can be ordered. */
-export function anySmallHistory(prng: Prng): HistoryEntry[] {
+export function anySmallHistory(prng: Prng): BasicEntry[] {
   const count = prng.int(1, 7);
   const span = prng.pick([6, 12, 24]);
   const isHonest = prng.chance(0.7);
   let state: Value | undefined;
-  const entries: HistoryEntry[] = [];
+  const entries: BasicEntry[] = [];
   for (let at = 0; at < count; at++) {
     const operation = anyOperation(prng);
     const call = isHonest ? at * 2 + prng.int(0, 2) : prng.int(0, span);
@@ -43,12 +43,12 @@ export function anySmallHistory(prng: Prng): HistoryEntry[] {
 }
 
 /** Callers that count, and swap what they expect to reach; their leader has crashed, and nobody knows what it did. */
-export function barrierHistory(prng: Prng): HistoryEntry[] {
-  const changes = Array.from({ length: prng.int(2, 5) }, (_, client): HistoryEntry => {
+export function barrierHistory(prng: Prng): BasicEntry[] {
+  const changes = Array.from({ length: prng.int(2, 5) }, (_, client): BasicEntry => {
     const key = 'k';
     const expected = u64(prng.int(1, 4));
     const replacement = prng.pick([u64(9), text('a')]);
-    const operation = prng.pick<HistoryOperation>([
+    const operation = prng.pick<BasicOperation>([
       { kind: 'increment', key, by: BigInt(prng.int(1, 2)) },
       { kind: 'increment', key, by: 1n },
       { kind: 'compareAndSet', key, expected, replacement },
@@ -68,7 +68,7 @@ export function barrierHistory(prng: Prng): HistoryEntry[] {
   return [...changes, get];
 }
 
-function anyOperation(prng: Prng): HistoryOperation {
+function anyOperation(prng: Prng): BasicOperation {
   const key = 'k';
   const value = prng.pick(SMALL_VALUES);
   switch (prng.int(0, 6)) {
@@ -88,9 +88,9 @@ function anyOperation(prng: Prng): HistoryOperation {
   }
 }
 
-function anyResult(operation: HistoryOperation, prng: Prng): HistoryResult {
+function anyResult(operation: BasicOperation, prng: Prng): BasicResult {
   const value = SMALL_VALUES[prng.int(0, SMALL_VALUES.length)];
-  const failed: HistoryResult = {
+  const failed: BasicResult = {
     kind: 'conditionFailed',
     actual: prng.chance(0.3) ? undefined : { value },
   };
@@ -111,10 +111,10 @@ function anyResult(operation: HistoryOperation, prng: Prng): HistoryResult {
 }
 
 /** What the store answers in this state. */
-export function answerOf(operation: HistoryOperation, state: Value | undefined): HistoryResult {
+export function answerOf(operation: BasicOperation, state: Value | undefined): BasicResult {
   const held = { kind: 'conditionFailed', actual: { value: state } } as const;
   const number = state === undefined ? 0n : state.kind === 'u64' ? state.value : undefined;
-  const candidates: HistoryResult[] = [
+  const candidates: BasicResult[] = [
     { kind: 'value', value: state },
     { kind: 'stored' },
     held,
@@ -131,7 +131,7 @@ export function answerOf(operation: HistoryOperation, state: Value | undefined):
 }
 
 export function stateAfter(
-  operation: HistoryOperation,
+  operation: BasicOperation,
   state: Value | undefined,
 ): Value | undefined {
   return stepWithStore({ operation, result: undefined }, state)?.state;
@@ -149,7 +149,7 @@ export interface GoodHistoryOptions {
 export const COUNTER = 'counter';
 
 /** What happened, and when it took effect; undefined: never. */
-export interface GoodEntry extends HistoryEntry {
+export interface GoodEntry extends BasicEntry {
   readonly effectAt: number | undefined;
 }
 
@@ -190,7 +190,7 @@ function goodOperation(
   state: Value | undefined,
   at: number,
   prng: Prng,
-): HistoryOperation {
+): BasicOperation {
   const value = prng.chance(0.7) ? u64(1_000_000 * (at + 1)) : text(`v${at}`);
   const draw = prng.fraction();
   if (draw < 0.35) return { kind: 'get', key };

@@ -148,7 +148,7 @@ describe('what is no history', () => {
     ['nothing', '', 1, 'empty'],
     ['another file', 'hello\n', 1, 'not JSON'],
     ['another format', '{"format":"jepsen"}\n', 1, 'not a history'],
-    ['another version', '{"format":"omnikv-history","version":2}', 1, 'version 2'],
+    ['another version', '{"format":"omnikv-history","version":3}', 1, 'version 3'],
   ])('%s', (_, file, line, reason) => {
     const parsed = parseHistory(file);
     expect(parsed).toMatchObject({ ok: false, error: { line } });

@@ -2,7 +2,7 @@
  * Linearizability by trying everything, and the store itself as the model: slow and obvious.
  */
 
-import type { HistoryEntry, HistoryResult } from '../../src/core/checker/index.js';
+import type { BasicEntry, BasicResult } from '../../src/core/checker/index.js';
 import type { OperationReply, Value } from '../../src/core/kv/index.js';
 import type { KeyOperation as Operation } from '../../src/core/kv/operations/index.js';
 import { Store } from '../../src/core/kv/store.js';
@@ -10,7 +10,7 @@ import { isEqualValue } from '../../src/core/kv/model/value.js';
 import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
 
 /** For one key. Every order that the times allow is tried, with and without what is unknown. */
-export function isOrderable(entries: readonly HistoryEntry[], state?: Value): boolean {
+export function isOrderable(entries: readonly BasicEntry[], state?: Value): boolean {
   if (entries.every((entry) => entry.return === undefined)) return true;
   const firstReturn = Math.min(...entries.map((entry) => entry.return ?? Infinity));
   return entries.some((entry, at) => {
@@ -26,7 +26,7 @@ export function isOrderable(entries: readonly HistoryEntry[], state?: Value): bo
 
 /** Undefined where the store would have answered something else. */
 export function stepWithStore(
-  { operation, result }: Pick<HistoryEntry, 'operation' | 'result'>,
+  { operation, result }: Pick<BasicEntry, 'operation' | 'result'>,
   state: Value | undefined,
 ): { readonly state: Value | undefined } | undefined {
   const { key } = operation;
@@ -43,14 +43,14 @@ export function stepWithStore(
   return { state: store.get(key)?.value };
 }
 
-function asStored(operation: Exclude<HistoryEntry['operation'], { kind: 'get' }>): Operation {
+function asStored(operation: Exclude<BasicEntry['operation'], { kind: 'get' }>): Operation {
   if (operation.kind === 'delete') return { kind: 'delete', keys: [operation.key] };
   if (operation.kind !== 'put') return operation;
   const { key, value, ifAbsent } = operation;
   return { kind: 'put', key, value, condition: ifAbsent === true ? { kind: 'absent' } : undefined };
 }
 
-function isAnswer(reply: OperationReply, result: HistoryResult): boolean {
+function isAnswer(reply: OperationReply, result: BasicResult): boolean {
   switch (reply.kind) {
     case 'deleted':
       return result.kind === 'deleted' && result.wasPresent === reply.count > 0;

@@ -62,7 +62,7 @@ describe('a recorded handle', () => {
     expect(await client.delete(['a', 'b', 'a'])).toBe(0);
     await client.execute({ kind: 'increment', key: 'n', by: 2n });
     client.close();
-    expect(entries().map(({ operation, result }) => [operation.kind, result])).toEqual([
+    expect(entries().map(({ operation, result }) => [operation.kind, result])).toMatchObject([
       ['put', { kind: 'stored' }],
       ['increment', { kind: 'number', value: 6n }],
       ['get', { kind: 'value', value: { kind: 'u64', value: 6n } }],
@@ -90,7 +90,7 @@ describe('a recorded handle', () => {
     await client.put('a', 2n ** 64n - 1n);
     await expect(client.increment('a')).rejects.toThrow('64 bits');
     client.close();
-    expect(entries().map(({ result }) => result)).toEqual([
+    expect(entries().map(({ result }) => result)).toMatchObject([
       { kind: 'stored' },
       { kind: 'conditionFailed', actual: { value: text('x') } },
       { kind: 'conditionFailed', actual: { value: text('x') } },

@@ -104,7 +104,7 @@ describe('omnikv check', () => {
 
   it.each([
     ['', 1],
-    ['{"format":"omnikv-history","version":2}\n', 1],
+    ['{"format":"omnikv-history","version":3}\n', 1],
     ['key 5\n', 1],
     [`${HISTORY_HEADER}\n{"id":1,"return":5}\n`, 2],
     [`${HISTORY_HEADER}\n\nnull\n`, 3],

@@ -4,9 +4,11 @@
 
 import {
   formatHistoryEntry,
+  statementsOf,
   type HistoryEntry,
   type HistoryOperation,
   type HistoryResult,
+  type HistoryStatement,
   type Verdict,
 } from '../../core/checker/index.js';
 import type { Value } from '../../core/client/index.js';
@@ -14,6 +16,9 @@ import { OmnikvError } from '../../core/errors.js';
 import { printable } from '../../core/text.js';
 import { quoteForMessage, renderTable, type JsonObject } from '../terminal/output.js';
 import { isValue } from '../terminal/render-value.js';
+
+/** The table shows this many statements of a transaction; `--json` shows all. */
+const MAX_LISTED = 8;
 
 export function describeVerdict(verdict: Verdict, entries: readonly HistoryEntry[]): string[] {
   const { operations, keys, unknown } = countsOf(entries);
@@ -59,7 +64,7 @@ export function verdictToJson(verdict: Verdict, entries: readonly HistoryEntry[]
 function countsOf(entries: readonly HistoryEntry[]) {
   return {
     operations: entries.length,
-    keys: new Set(entries.map(({ operation }) => operation.key)).size,
+    keys: new Set(entries.flatMap(({ operation }) => statementsOf(operation).map(({ key }) => key))).size,
     unknown: entries.filter((entry) => entry.return === undefined).length,
   };
 }
@@ -81,7 +86,20 @@ function windowTable(window: readonly HistoryEntry[]): string[] {
 }
 
 /** `put 5 ifAbsent`: the key stands above the table. */
-function operationText({ kind, key: _, ...fields }: HistoryOperation): string {
+function operationText(operation: HistoryOperation): string {
+  if ('key' in operation) return statementText(operation);
+  const parts = statementsOf(operation).map(
+    (each) => `${printable(quoteForMessage(each.key, 20))}: ${statementText(each)}`,
+  );
+  return `${operation.kind} ${listText(parts)}`;
+}
+
+function listText(parts: readonly string[]): string {
+  const rest = parts.length - MAX_LISTED;
+  return `[${[...parts.slice(0, MAX_LISTED), ...(rest > 0 ? [`${rest} more`] : [])].join('; ')}]`;
+}
+
+function statementText({ kind, key: _, ...fields }: HistoryStatement): string {
   const words = Object.entries(fields).map(([name, field]: [string, unknown]) => {
     if (isValue(field)) return valueText(field);
     if (typeof field === 'bigint') return String(field);
@@ -90,9 +108,10 @@ function operationText({ kind, key: _, ...fields }: HistoryOperation): string {
   return [kind, ...words].join(' ');
 }
 
-function resultText({ return: end, result }: HistoryEntry): string {
+function resultText({ return: end, result, at }: HistoryEntry): string {
   if (end === undefined) return '→ unknown';
-  return result === undefined ? '→ done' : `→ ${outcomeText(result)}`;
+  const outcome = result === undefined ? 'done' : outcomeText(result);
+  return at === undefined ? `→ ${outcome}` : `→ ${outcome} at index ${at}`;
 }
 
 function outcomeText(result: HistoryResult): string {
@@ -101,7 +120,7 @@ function outcomeText(result: HistoryResult): string {
     case 'swapped':
       return 'ok';
     case 'value':
-      return valueText(result.value);
+      return result.version === undefined ? valueText(result.value) : `${valueText(result.value)} (version ${result.version})`;
     case 'deleted':
       return result.wasPresent ? 'deleted' : 'was not there';
     case 'number':
@@ -113,7 +132,15 @@ function outcomeText(result: HistoryResult): string {
     case 'notANumber':
       return 'not a number';
     case 'overflow':
-      return 'overflow';
+    case 'underflow':
+    case 'skipped':
+      return result.kind;
+    case 'touched':
+      return result.wasPresent ? 'ok' : 'was not there';
+    case 'results':
+      return listText(result.results.map((each) => (each === undefined ? 'ok' : outcomeText(each))));
+    case 'aborted':
+      return `aborted by statement ${result.statement}: ${outcomeText(result.result)}`;
   }
 }
 

@@ -1,12 +1,16 @@
 /**
- * The judge: is a history linearizable? One search a key, since linearizability is local.
+ * Decides whether a history is linearizable.
  *
- * `valid` and `invalid` are proven; what could not be proven within the limits is `undecided`. An
- * invalid key is reported although another one was not decided.
+ * Keys with only basic operations are searched one by one, which needs no log indices and is exact.
+ * A history with indices or other operations is also replayed in log order. `invalid` is always
+ * proven, and is reported even if another key was not decided.
  */
 
 import { assert } from '../assert.js';
-import type { CheckLimits, HistoryEntry, Verdict } from './data/history.js';
+import type { BasicEntry, CheckLimits, HistoryEntry, Verdict } from './data/history.js';
+import { addTo, statementsOf } from './data/statements.js';
+import { isBasicOperation } from './models/index.js';
+import { replayHistory } from './replay/replay-history.js';
 import { keyHistoryOf } from './key-history.js';
 import { searchOrder } from './order-search.js';
 import { smallestWindow } from './smallest-window.js';
@@ -21,18 +25,23 @@ const MAX_WINDOW_STEPS = 5_000_000;
 export function checkHistory(entries: readonly HistoryEntry[], limits: CheckLimits = {}): Verdict {
   const { maxSteps = DEFAULT_MAX_CHECK_STEPS, shouldStop } = limits;
   const budget = new StepBudget(maxSteps, shouldStop);
-  let undecided: string | undefined;
-  for (const [key, ofKey] of byKey(entries)) {
+  const searched = searchableKeys(entries);
+  let undecided: Verdict | undefined;
+  for (const [key, ofKey] of searched) {
     const verdict = checkKey(key, ofKey, budget, limits);
     if (verdict.kind === 'invalid') return verdict;
-    if (verdict.kind === 'undecided') undecided ??= verdict.reason;
+    if (verdict.kind === 'undecided') undecided ??= verdict;
   }
-  return undecided === undefined ? { kind: 'valid' } : { kind: 'undecided', reason: undecided };
+  if (entries.some((entry) => entry.at !== undefined || !isBasic(entry))) {
+    const verdict = replayHistory(entries, new StepBudget(maxSteps, shouldStop), searched);
+    if (verdict.kind !== 'valid') return verdict;
+  }
+  return undecided ?? { kind: 'valid' };
 }
 
 function checkKey(
   key: string,
-  entries: readonly HistoryEntry[],
+  entries: readonly BasicEntry[],
   budget: StepBudget,
   { maxSteps, shouldStop }: CheckLimits,
 ): Verdict {
@@ -61,14 +70,21 @@ function checkKey(
   }
 }
 
-function byKey(entries: readonly HistoryEntry[]): ReadonlyMap<string, readonly HistoryEntry[]> {
-  const keys = new Map<string, HistoryEntry[]>();
+/** The entries of each key that only operations of format version 1 have touched. */
+function searchableKeys(
+  entries: readonly HistoryEntry[],
+): ReadonlyMap<string, readonly BasicEntry[]> {
+  const keys = new Map<string, BasicEntry[]>();
+  const others = new Set<string>();
   for (const entry of entries) {
     assert(entry.return === undefined || entry.return >= entry.call, 'an answer follows its call');
-    const { key } = entry.operation;
-    const known = keys.get(key);
-    if (known === undefined) keys.set(key, [entry]);
-    else known.push(entry);
+    if (isBasic(entry)) addTo(keys, entry.operation.key, entry);
+    else for (const { key } of statementsOf(entry.operation)) others.add(key);
   }
+  for (const key of others) keys.delete(key);
   return keys;
+}
+
+function isBasic(entry: HistoryEntry): entry is BasicEntry {
+  return isBasicOperation(entry.operation);
 }

@@ -28,7 +28,10 @@ export class HistoryBook {
     assert(open !== undefined, `operation ${event.id} ended before it began`);
     assert(open.return === undefined, `operation ${event.id} ended twice`);
     if (event.kind === 'failed') this.#entries.delete(event.id);
-    else this.#entries.set(event.id, { ...open, return: event.return, result: event.result });
+    else {
+      const ended = { ...open, return: event.return, result: event.result };
+      this.#entries.set(event.id, event.at === undefined ? ended : { ...ended, at: event.at });
+    }
   }
 
   /** Undefined if it has not begun, or is known to have failed. */

@@ -6,7 +6,14 @@
 
 import { hexOf } from '../bytes.js';
 import type { Value } from '../kv/model/value.js';
-import type { HeldValue, HistoryOperation, HistoryResult } from './data/history.js';
+import type {
+  BasicOperation,
+  HeldValue,
+  HistoryOperation,
+  HistoryResult,
+  HistoryStatement,
+  StatementResult,
+} from './data/history.js';
 import {
   bigintOf,
   booleanOf,
@@ -14,90 +21,189 @@ import {
   refuse,
   textOf,
   valueOf,
-  type JsonFields,
+  wholeNumberOf,
 } from './data/json-fields.js';
+import { statementsOf } from './data/statements.js';
 import { MODELS, modelOf } from './models/index.js';
 
 type Json = Readonly<Record<string, unknown>>;
+type Reader = (json: unknown, what: string) => unknown;
 
-export function operationToJson(operation: HistoryOperation): Json {
-  return Object.fromEntries(
-    Object.entries(operation).map(([name, field]: [string, unknown]) => [name, toJson(field)]),
-  );
+interface Format {
+  readonly fields: Readonly<Record<string, Reader>>;
+  readonly results: readonly HistoryResult['kind'][];
 }
 
-/** Of a field: a value is an object that holds one. */
+const CONDITIONS = {
+  ifAbsent: optional(booleanOf),
+  ifPresent: optional(booleanOf),
+  ifVersion: optional(wholeNumberOf),
+  ifEqual: optional(valueOf),
+};
+
+const FORMATS: Readonly<Record<HistoryOperation['kind'], Format>> = {
+  put: {
+    fields: {
+      key: textOf,
+      value: valueOf,
+      ...CONDITIONS,
+      ttlMs: optional((json, what) => (json === 'keep' ? json : wholeNumberOf(json, what))),
+    },
+    results: ['stored', 'conditionFailed'],
+  },
+  get: { fields: { key: textOf }, results: ['value'] },
+  delete: { fields: { key: textOf, ...CONDITIONS }, results: ['deleted', 'conditionFailed'] },
+  increment: { fields: { key: textOf, by: bigintOf }, results: ['number', 'notANumber', 'overflow'] },
+  compareAndSet: {
+    fields: { key: textOf, expected: valueOf, replacement: valueOf },
+    results: ['swapped', 'conditionFailed'],
+  },
+  decrement: { fields: { key: textOf, by: bigintOf }, results: ['number', 'notANumber', 'underflow'] },
+  touch: {
+    fields: { key: textOf, ...CONDITIONS, ttlMs: optional(wholeNumberOf) },
+    results: ['touched', 'conditionFailed'],
+  },
+  check: { fields: { key: textOf, ...CONDITIONS }, results: ['conditionFailed'] },
+  getMany: { fields: { keys: listOf(textOf) }, results: ['results'] },
+  transaction: {
+    fields: {
+      statements: listOf((json, what) => readOperation(json, what, STATEMENT_KINDS, 2)),
+      onError: (json, what) =>
+        json === 'abort' || json === 'continue' ? json : refuse(`${what} is not abort or continue`),
+    },
+    results: ['results', 'aborted'],
+  },
+};
+
+const STATEMENT_KINDS: readonly string[] = Object.entries(FORMATS)
+  .filter(([, { fields }]) => 'key' in fields)
+  .map(([kind]) => kind);
+const FIELD_NAMES = [...new Set(Object.values(FORMATS).flatMap(({ fields }) => Object.keys(fields)))];
+
+export function operationToJson(operation: HistoryOperation): unknown {
+  return toJson(operation);
+}
+
 function toJson(field: unknown): unknown {
   if (typeof field === 'bigint') return String(field);
   // `instanceof` would miss a Buffer, which Jest's jsdom environment takes from another realm.
   if (ArrayBuffer.isView(field)) return hexOf(field as Uint8Array);
+  if (Array.isArray(field)) return field.map(toJson);
   if (typeof field !== 'object' || field === null) return field;
-  const { kind, value } = field as Value;
-  return { kind, value: toJson(value) };
+  return Object.fromEntries(Object.entries(field).map(([name, part]) => [name, toJson(part)]));
 }
 
 export function resultToJson(result: HistoryResult): Json {
   switch (result.kind) {
     case 'value':
-      return { kind: 'value', value: optionalToJson(result.value) };
+      return { kind: 'value', value: optionalToJson(result.value), version: result.version };
     case 'number':
       return { kind: 'number', value: String(result.value) };
-    case 'conditionFailed':
-      if (result.actual === undefined) return { kind: 'conditionFailed' };
-      return { kind: 'conditionFailed', actual: optionalToJson(result.actual.value) };
+    case 'conditionFailed': {
+      const { kind, actual } = result;
+      if (actual === undefined) return { kind };
+      return { kind, actual: optionalToJson(actual.value), version: actual.version };
+    }
+    case 'results':
+      return { ...result, results: result.results.map((each) => (each ? resultToJson(each) : null)) };
+    case 'aborted':
+      return { ...result, result: resultToJson(result.result) };
     default:
       return result;
   }
 }
 
-export function operationFromJson(json: unknown): HistoryOperation {
-  const kinds = Object.keys(MODELS);
-  const names = Object.values(MODELS).flatMap(({ fields }) => Object.keys(fields));
-  const all = fieldsOf(json, 'operation', ['kind', 'key', ...new Set(names)]);
-  const kind = textOf(all.kind, 'operation.kind');
-  const key = textOf(all.key, 'operation.key');
-  if (!isKind(kind)) {
-    return refuse(`operation.kind is ${JSON.stringify(kind)}; known: ${kinds.join(', ')}`);
+export function operationFromJson(json: unknown, version: number): HistoryOperation {
+  return readOperation(json, 'operation', Object.keys(version > 1 ? FORMATS : MODELS), version);
+}
+
+function readOperation(
+  json: unknown,
+  what: string,
+  kinds: readonly string[],
+  version: number,
+): HistoryOperation {
+  const kind = textOf(fieldsOf(json, what, ['kind', ...FIELD_NAMES]).kind, `${what}.kind`);
+  if (!kinds.includes(kind)) {
+    refuse(`${what}.kind is ${JSON.stringify(kind)}; known: ${kinds.join(', ')}`);
   }
-  const { fields } = MODELS[kind];
-  const given = fieldsOf(json, `a ${kind}`, ['kind', 'key', ...Object.keys(fields)]);
-  const read = Object.entries(fields)
-    .map(([name, of]) => [name, of(given[name], `operation.${name}`)] as const)
+  const { fields } = FORMATS[kind as HistoryOperation['kind']];
+  const names =
+    version > 1 ? Object.keys(fields) : ['key', ...MODELS[kind as BasicOperation['kind']].fields];
+  const given = fieldsOf(json, `a ${kind}`, ['kind', ...names]);
+  const read = names
+    .map((name) => [name, fields[name]!(given[name], `${what}.${name}`)] as const)
     .filter(([, value]) => value !== undefined);
-  // Each field was read as its model has it.
-  return { kind, key, ...Object.fromEntries(read) } as HistoryOperation;
+  // The table has a reader for each field of this kind.
+  return { kind, ...Object.fromEntries(read) } as HistoryOperation;
 }
 
-function isKind(kind: string): kind is HistoryOperation['kind'] {
-  return Object.hasOwn(MODELS, kind);
-}
-
-export function resultFromJson(json: unknown, operation: HistoryOperation): HistoryResult {
-  const fields = fieldsOf(json, 'result', ['kind', 'value', 'wasPresent', 'actual']);
-  const kind = textOf(fields.kind, 'result.kind');
-  const allowed = modelOf(operation).answers;
-  if (!(allowed as readonly string[]).includes(kind)) {
+export function resultFromJson(
+  json: unknown,
+  operation: HistoryOperation,
+  version: number,
+): HistoryResult {
+  const names = ['kind', 'value', 'wasPresent', 'actual'];
+  if (version > 1) names.push('version', 'results', 'statement', 'result');
+  const fields = fieldsOf(json, 'result', names);
+  const kind = textOf(fields.kind, 'result.kind') as HistoryResult['kind'];
+  const allowed: readonly string[] =
+    version > 1 ? FORMATS[operation.kind].results : modelOf(operation as BasicOperation).answers;
+  if (!allowed.includes(kind) && !(version > 1 && kind === 'skipped')) {
     refuse(
       `result.kind of a ${operation.kind} is ${JSON.stringify(kind)}; known: ${allowed.join(', ')}`,
     );
   }
-  switch (kind as HistoryResult['kind']) {
+  const held = (name: 'value' | 'actual'): HeldValue => {
+    const value = optionalFromJson(fields[name], `result.${name}`);
+    if (!('version' in fields)) return { value };
+    return { value, version: wholeNumberOf(fields.version, 'result.version') };
+  };
+  switch (kind) {
     case 'value':
-      return { kind: 'value', value: optionalFromJson(fields.value, 'result.value') };
+      return { kind, ...held('value') };
     case 'number':
-      return { kind: 'number', value: bigintOf(fields.value, 'result.value') };
+      return { kind, value: bigintOf(fields.value, 'result.value') };
     case 'deleted':
-      return { kind: 'deleted', wasPresent: booleanOf(fields.wasPresent, 'result.wasPresent') };
+    case 'touched':
+      return { kind, wasPresent: booleanOf(fields.wasPresent, 'result.wasPresent') };
     case 'conditionFailed':
-      return { kind: 'conditionFailed', actual: heldFromJson(fields) };
+      return { kind, actual: 'actual' in fields ? held('actual') : undefined };
+    case 'results': {
+      const statements = statementsOf(operation);
+      const list: unknown = fields.results;
+      if (!Array.isArray(list) || list.length !== statements.length) {
+        refuse(`result.results is not a list of ${statements.length} results`);
+      }
+      const results = statements.map((each, at) =>
+        list[at] === null ? undefined : statementResult(list[at], each),
+      );
+      return { kind, results };
+    }
+    case 'aborted': {
+      const statement = wholeNumberOf(fields.statement, 'result.statement');
+      const failed = statementsOf(operation)[statement] ?? refuse(`there is no statement ${statement}`);
+      return { kind, statement, result: statementResult(fields.result, failed) };
+    }
     default:
-      return { kind: kind as 'stored' | 'swapped' | 'notANumber' | 'overflow' };
+      return { kind };
   }
 }
 
-function heldFromJson(fields: JsonFields): HeldValue | undefined {
-  if (!('actual' in fields)) return undefined;
-  return { value: optionalFromJson(fields.actual, 'result.actual') };
+function statementResult(json: unknown, statement: HistoryStatement): StatementResult {
+  // The table allows no statement a result that nests.
+  return resultFromJson(json, statement, 2) as StatementResult;
+}
+
+function optional(read: Reader): Reader {
+  return (json, what) => (json === undefined ? undefined : read(json, what));
+}
+
+function listOf(read: Reader): Reader {
+  return (json, what) =>
+    Array.isArray(json)
+      ? json.map((item, at) => read(item, `${what}[${at}]`))
+      : refuse(`${what} is not a list`);
 }
 
 function optionalToJson(value: Value | undefined): unknown {

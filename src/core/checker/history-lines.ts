@@ -23,7 +23,7 @@ import {
 } from './data/json-fields.js';
 
 const FORMAT = 'omnikv-history';
-const VERSION = 1;
+const VERSION = 2;
 
 /** The first line of every history. */
 export const HISTORY_HEADER = JSON.stringify({ format: FORMAT, version: VERSION });
@@ -46,7 +46,7 @@ export function formatHistoryEvent(event: HistoryEvent): string {
       return JSON.stringify({ id, client, call, operation: operationToJson(operation) });
     }
     case 'ended':
-      return JSON.stringify({ id: event.id, return: event.return, ...resultField(event.result) });
+      return JSON.stringify({ id: event.id, return: event.return, at: event.at, ...resultField(event.result) });
     case 'failed':
       return JSON.stringify({ id: event.id, failed: true });
   }
@@ -59,6 +59,7 @@ export function formatHistoryEntry(entry: HistoryEntry): string {
     client,
     call,
     ...(entry.return === undefined ? {} : { return: entry.return }),
+    at: entry.at,
     operation: operationToJson(operation),
     ...resultField(result),
   });
@@ -78,7 +79,8 @@ export function parseHistory(text: string): ParsedHistory {
 export class HistoryParser {
   readonly #book = new HistoryBook();
   #line = 0;
-  #hasHeader = false;
+  /** 0 until the header was read. */
+  #version = 0;
   /** Whole operations have no id in the file; theirs are negative. */
   #wholeCount = 0;
 
@@ -88,7 +90,7 @@ export class HistoryParser {
     if (text.trim() === '') return undefined;
     try {
       const json = parseJson(text);
-      if (this.#hasHeader) this.#read(json);
+      if (this.#version > 0) this.#read(json);
       else this.#readHeader(json);
       return undefined;
     } catch (error) {
@@ -98,7 +100,7 @@ export class HistoryParser {
   }
 
   finish(): ParsedHistory {
-    if (this.#hasHeader) return { ok: true, entries: this.#book.entries() };
+    if (this.#version > 0) return { ok: true, entries: this.#book.entries() };
     return {
       ok: false,
       error: { line: 1, reason: `it is empty; the first line is ${HISTORY_HEADER}` },
@@ -111,13 +113,16 @@ export class HistoryParser {
       refuse(`this is not a history: its first line is not ${HISTORY_HEADER}`);
     }
     const { version } = fieldsOf(json, 'the header', ['format', 'version']);
-    if (version !== VERSION) refuse(`format version ${JSON.stringify(version)}; known: ${VERSION}`);
-    this.#hasHeader = true;
+    if (version !== 1 && version !== VERSION) {
+      refuse(`format version ${JSON.stringify(version)}; known: 1, ${VERSION}`);
+    }
+    this.#version = version;
   }
 
   #read(json: unknown): void {
     const all = ['id', 'client', 'call', 'return', 'operation', 'result', 'failed'];
-    const fields = fieldsOf(json, 'the line', all);
+    const fields = fieldsOf(json, 'the line', this.#version > 1 ? [...all, 'at'] : all);
+    if ('at' in fields && !('return' in fields)) refuse('"at" needs a "return"');
     if (!('id' in fields)) this.#readWhole(fields);
     else if ('operation' in fields) this.#readBeginning(fields);
     else this.#readEnd(fields);
@@ -160,7 +165,7 @@ export class HistoryParser {
       id,
       client: wholeNumberOf(fields.client, 'client'),
       call: timeOf(fields.call, 'call'),
-      operation: operationFromJson(fields.operation),
+      operation: operationFromJson(fields.operation, this.#version),
     });
   }
 
@@ -168,8 +173,9 @@ export class HistoryParser {
     const end = timeOf(fields.return, 'return');
     const { call, operation } = this.#book.get(id)!;
     if (end < call) refuse(`return ${end} lies before the call at ${call}`);
-    const result = 'result' in fields ? resultFromJson(fields.result, operation) : undefined;
-    this.#book.add({ kind: 'ended', id, return: end, result });
+    const result = 'result' in fields ? resultFromJson(fields.result, operation, this.#version) : undefined;
+    const at = 'at' in fields ? wholeNumberOf(fields.at, 'at') : undefined;
+    this.#book.add({ kind: 'ended', id, return: end, result, at });
   }
 }
 

@@ -29,8 +29,8 @@ export class HistoryRecorder {
   }
 
   /** It was executed. An unknown outcome is never told: the operation stays open. */
-  ended(id: number, result: HistoryResult | undefined): void {
-    this.#options.sink({ kind: 'ended', id, return: this.#stampUs(), result });
+  ended(id: number, result: HistoryResult | undefined, at?: number): void {
+    this.#options.sink({ kind: 'ended', id, return: this.#stampUs(), result, at });
   }
 
   /** It certainly had no effect. */

@@ -1,19 +1,24 @@
 /**
- * The door of the checker room: a history in, a verdict out. Knows types of the store, no consensus.
+ * The checker: a history in, a verdict out. It knows the store's types, but not its code.
  */
 
 export type {
+  BasicEntry,
+  BasicOperation,
+  BasicResult,
   CheckLimits,
   HeldValue,
   HistoryEntry,
   HistoryEvent,
   HistoryOperation,
   HistoryResult,
+  HistoryStatement,
   Verdict,
 } from './data/history.js';
 export { checkHistory } from './check-history.js';
 export { HistoryBook } from './history-book.js';
-export { historyOperationsOf, historyResultOf } from './store-history.js';
+export { statementsOf } from './data/statements.js';
+export { recordCall, type RecordedCall } from './store-history.js';
 export { HistoryRecorder, type HistoryRecorderOptions } from './history-recorder.js';
 export {
   formatHistoryEntry,

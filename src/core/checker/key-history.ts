@@ -5,13 +5,13 @@
  * operation that says nothing and changes nothing is left out.
  */
 
-import type { HistoryEntry, HistoryOperation } from './data/history.js';
+import type { BasicEntry, BasicOperation } from './data/history.js';
 import { hasEffect, modelOf, type Step } from './models/index.js';
 import type { State, ValueTable } from './data/value-table.js';
 
 /** It was executed between its call and its return. */
 export interface CertainOperation extends Step {
-  readonly entry: HistoryEntry;
+  readonly entry: BasicEntry;
   readonly call: number;
   readonly return: number;
   /** It changes no state in which it is legal. */
@@ -19,7 +19,7 @@ export interface CertainOperation extends Step {
 }
 
 export interface PossibleOperation extends Step {
-  readonly operation: HistoryOperation;
+  readonly operation: BasicOperation;
   readonly call: number;
   /** The state that it makes; undefined if that depends on the state before. */
   readonly written: State | undefined;
@@ -32,7 +32,7 @@ export interface KeyHistory {
   readonly possible: readonly PossibleOperation[];
 }
 
-export function keyHistoryOf(entries: readonly HistoryEntry[], values: ValueTable): KeyHistory {
+export function keyHistoryOf(entries: readonly BasicEntry[], values: ValueTable): KeyHistory {
   const certain: CertainOperation[] = [];
   const possible: PossibleOperation[] = [];
   for (const entry of entries) {
@@ -51,7 +51,7 @@ export function relaxed(
   return hasEffect(entry.operation, entry.result) ? possibleOperation(entry, values) : undefined;
 }
 
-function certainOperation(entry: HistoryEntry, values: ValueTable): CertainOperation | undefined {
+function certainOperation(entry: BasicEntry, values: ValueTable): CertainOperation | undefined {
   const { operation, result } = entry;
   if (entry.return === undefined) return undefined;
   if (result === undefined) {
@@ -64,7 +64,7 @@ function certainOperation(entry: HistoryEntry, values: ValueTable): CertainOpera
   return { ...step, entry, call: entry.call, return: entry.return, isObserver };
 }
 
-function possibleOperation(entry: HistoryEntry, values: ValueTable): PossibleOperation {
+function possibleOperation(entry: BasicEntry, values: ValueTable): PossibleOperation {
   const { operation, call } = entry;
   const model = modelOf(operation);
   const written = model.writes(operation, values);

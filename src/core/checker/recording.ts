@@ -2,24 +2,19 @@
  * A client handle that writes down what it was asked and what it was answered (docs/formats.md).
  *
  * The beginning of an operation is written before anything of it is sent; an unknown outcome has no
- * end. Left out: scans, reads of one node's own state (Q6), and repeats of an earlier request, whose
+ * end. Left out: scans, watches, locks, reads of one node's own state (Q6), and repeats of an earlier request, whose
  * effect may lie before their call.
  */
 
-import { isQuery } from '../client/callback-client.js';
-import { Client, type Request, type Sender } from '../client/client.js';
+import { Client, type Request, type ResponseTo, type Sender } from '../client/client.js';
 import type { Settle } from '../client/exchanges/exchange.js';
 import { EXIT, OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/operations/command.js';
-import type { Operation } from '../kv/operations/index.js';
 import { realClock } from '../platform/node/real-time.js';
 import type { Clock } from '../platform/ports/index.js';
 import { systemError } from '../system-error.js';
-import type { AnswerTo } from '../wire/requests.js';
-import type { HistoryOperation, HistoryResult } from './data/history.js';
 import { formatHistoryEvent, HISTORY_HEADER } from './history-lines.js';
 import { HistoryRecorder } from './history-recorder.js';
-import { historyOperationsOf, historyResultOf } from './store-history.js';
+import { recordCall } from './store-history.js';
 
 export interface RecordHistoryOptions {
   /**
@@ -57,25 +52,12 @@ export function startRecording(options: RecordHistoryOptions): (client: Client) 
 
 function recorded(sender: Sender, callers: Callers): Sender {
   return {
-    send: (typedRequest, options, typedSettle) => {
-      const request: Request = typedRequest;
-      const settle = typedSettle as Settle<unknown>;
-      if (request.kind === 'get' && request.consistency !== 'local') {
-        const read = { kind: 'get', key: request.key } as const;
-        sender.send(request, options, callers.begin([read], settle, resultOfRead));
-      } else if (
-        isQuery(request) ||
-        (options.isOneShot === true && options.requestId !== undefined)
-      ) {
-        sender.send(request, options, settle);
-      } else sender.send(request, options, callers.beginChange(request, settle));
+    send: (request, options, settle) => {
+      const isRepeat = options.isOneShot === true && options.requestId !== undefined;
+      sender.send(request, options, isRepeat ? settle : callers.begin(request, settle));
     },
     close: () => sender.close(),
   };
-}
-
-function resultOfRead({ found }: AnswerTo<'get'>): HistoryResult {
-  return { kind: 'value', value: found?.value };
 }
 
 /** Gives each call under way a number, the lowest that is free: callers, as a reader sees them. */
@@ -87,36 +69,24 @@ class Callers {
     this.#recorder = recorder;
   }
 
-  beginChange(operation: Operation, settle: Settle<OperationReply>): Settle<OperationReply> {
-    return this.begin(historyOperationsOf(operation), settle, (reply) => {
-      return historyResultOf(operation, reply);
-    });
-  }
-
   /** Settles as `settle` does, and writes it down first. */
-  begin<Answer>(
-    operations: readonly HistoryOperation[],
-    settle: Settle<Answer>,
-    resultOf: (answer: Answer) => HistoryResult | undefined,
-  ): Settle<Answer> {
+  begin<R extends Request>(request: R, settle: Settle<ResponseTo<R>>): Settle<ResponseTo<R>> {
     const free = this.#busy.indexOf(false);
     const caller = free >= 0 ? free : this.#busy.length;
+    const call = recordCall(this.#recorder, caller, request);
+    if (call === undefined) return settle;
     this.#busy[caller] = true;
-    const ids = operations.map((operation) => this.#recorder.began(caller, operation));
     return {
       resolve: (answer) => {
         this.#busy[caller] = false;
-        const write = () => {
-          for (const id of ids) this.#recorder.ended(id, resultOf(answer));
-        };
-        settleOnceWritten(write, settle, () => settle.resolve(answer));
+        settleOnceWritten(() => call.answered(answer), settle, () => settle.resolve(answer));
       },
       reject: (error) => {
         // After an unknown outcome, the number of the caller is never used again (C4).
         const isOver = isCertain(error);
         if (isOver) this.#busy[caller] = false;
         const write = () => {
-          if (isOver) for (const id of ids) this.#recorder.failed(id);
+          if (isOver) call.failed();
         };
         settleOnceWritten(write, settle, () => settle.reject(error));
       },

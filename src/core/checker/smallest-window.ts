@@ -6,7 +6,7 @@
  * impossible once more (QuickXplain, Junker 2004).
  */
 
-import type { HistoryEntry } from './data/history.js';
+import type { BasicEntry } from './data/history.js';
 import {
   relaxed,
   type CertainOperation,
@@ -29,7 +29,7 @@ export interface StuckHistory {
   readonly values: ValueTable;
 }
 
-export function smallestWindow(stuck: StuckHistory, budget: StepBudget): readonly HistoryEntry[] {
+export function smallestWindow(stuck: StuckHistory, budget: StepBudget): readonly BasicEntry[] {
   return new WindowSearch(stuck, budget).run();
 }
 
@@ -48,7 +48,7 @@ class WindowSearch {
     this.#inDoubt = new Map(certain.map((each) => [each, relaxed(each, stuck.values)]));
   }
 
-  run(): readonly HistoryEntry[] {
+  run(): readonly BasicEntry[] {
     const prefix = this.#impossiblePrefix();
     const last = prefix.at(-1)!;
     // The latest first: they are the ones that a reader looks for.

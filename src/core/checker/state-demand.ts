@@ -7,7 +7,7 @@
  * answer can tell them apart.
  */
 
-import type { HistoryOperation, HistoryResult } from './data/history.js';
+import type { BasicOperation, BasicResult } from './data/history.js';
 import type { CertainOperation, PossibleOperation } from './key-history.js';
 import { madeBy, modelOf, neededBy } from './models/index.js';
 import { NumberIslands, type Island } from './number-islands.js';
@@ -156,7 +156,7 @@ export class StateDemand {
   ): NumberIslands {
     const states = new Set<State>([ABSENT]);
     const increments: bigint[] = [];
-    const note = (operation: HistoryOperation, made: Demand['made']): void => {
+    const note = (operation: BasicOperation, made: Demand['made']): void => {
       if (typeof made === 'number') states.add(made);
       else if (made === 'anyNumber' && operation.kind === 'increment')
         increments.push(operation.by);
@@ -177,8 +177,8 @@ export class StateDemand {
 }
 
 function demandOf(
-  operation: HistoryOperation,
-  result: HistoryResult | undefined,
+  operation: BasicOperation,
+  result: BasicResult | undefined,
   values: ValueTable,
 ): Demand {
   const made = madeBy(operation, result, values);

@@ -1,70 +1,200 @@
-/**
- * From the store's own words to those of a history: what a client sent, what it was answered.
- */
+/** Translates a client's requests and responses into the operations and results of a history. */
 
-import { OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/operations/command.js';
-import type { Condition, Operation } from '../kv/operations/index.js';
-import type { HistoryOperation, HistoryResult } from './data/history.js';
+import type { Request, ResponseTo } from '../client/client.js';
+import type { VersionedValue } from '../kv/model/value.js';
+import { checkOperation, type Condition, type Statement, type Transaction } from '../kv/operations/index.js';
+import type { StatementReply } from '../kv/operations/replies.js';
+import type {
+  Conditions,
+  HeldValue,
+  HistoryOperation,
+  HistoryResult,
+  HistoryStatement,
+  StatementResult,
+} from './data/history.js';
+import type { HistoryRecorder } from './history-recorder.js';
 
-/** One operation a key: a delete of several keys is several, and says nothing of each. */
-export function historyOperationsOf(operation: Operation): readonly HistoryOperation[] {
-  switch (operation.kind) {
+type Response = ResponseTo<Request>;
+
+/** A call whose beginning is in the history. If its outcome is unknown, neither method is called. */
+export interface RecordedCall {
+  answered(response: Response): void;
+  /** The call certainly had no effect. */
+  failed(): void;
+}
+
+interface Ending {
+  readonly result: HistoryResult | undefined;
+  readonly at?: number | undefined;
+}
+
+/** Records the beginning of a request. Returns undefined for requests that histories leave out. */
+export function recordCall(
+  recorder: HistoryRecorder,
+  caller: number,
+  request: Request,
+): RecordedCall | undefined {
+  const ids = operationsOf(request).map((operation) => recorder.began(caller, operation));
+  if (ids.length === 0) return undefined;
+  const failed = (): void => {
+    for (const id of ids) recorder.failed(id);
+  };
+  return {
+    answered: (response) => {
+      const ending = endingOf(request, response);
+      if (ending === undefined) failed();
+      else for (const id of ids) recorder.ended(id, ending.result, ending.at);
+    },
+    failed,
+  };
+}
+
+function operationsOf(request: Request): readonly HistoryOperation[] {
+  switch (request.kind) {
+    case 'get':
+      return request.consistency === 'local' ? [] : [{ kind: 'get', key: request.key }];
+    case 'getMany': {
+      const { keys, consistency, omitsValues } = request;
+      const isRecorded = consistency !== 'local' && !omitsValues && keys.length > 0;
+      return isRecorded ? [{ kind: 'getMany', keys: [...keys] }] : [];
+    }
     case 'put':
-      return [
-        {
-          kind: 'put',
-          key: operation.key,
-          value: operation.value,
-          ...conditionOf(operation.condition),
-        },
-      ];
     case 'delete':
-      return [...new Set(operation.keys)].map((key) => ({ kind: 'delete', key }));
     case 'increment':
+    case 'decrement':
     case 'compareAndSet':
-      return [operation];
+    case 'touch':
+      // The client rejects an invalid operation, and the format may be unable to express it.
+      return checkOperation(request) === undefined ? statementsFor(request) : [];
+    case 'transaction': {
+      if (checkOperation(request) !== undefined) return [];
+      const statements = [...checksOf(request), ...request.statements.flatMap(statementsFor)];
+      return [{ kind: 'transaction', statements, onError: request.onError }];
+    }
     default:
-      throw notRecordable(operation.kind);
+      return [];
   }
 }
 
-/** Undefined if the reply says nothing of a single key. */
-export function historyResultOf(
-  operation: Operation,
-  reply: OperationReply,
-): HistoryResult | undefined {
+/** The checks of locks are left out, because locks are. */
+function checksOf({ checks }: Pick<Transaction, 'checks'>): HistoryStatement[] {
+  return checks.flatMap((check) =>
+    check.kind === 'key' ? [{ kind: 'check', key: check.key, ...conditionsOf(check.condition) }] : [],
+  );
+}
+
+/** A delete becomes one statement for each key. */
+function statementsFor(statement: Statement): readonly HistoryStatement[] {
+  switch (statement.kind) {
+    case 'put': {
+      const { kind, key, value, condition, ttlMs } = statement;
+      return [{ kind, key, value, ...conditionsOf(condition), ...(ttlMs !== undefined && { ttlMs }) }];
+    }
+    case 'touch': {
+      const { kind, key, condition, ttlMs } = statement;
+      return [{ kind, key, ...conditionsOf(condition), ...(ttlMs !== undefined && { ttlMs }) }];
+    }
+    case 'delete': {
+      const conditions = conditionsOf(statement.condition);
+      return [...new Set(statement.keys)].map((key) => ({ kind: 'delete', key, ...conditions }));
+    }
+    case 'read':
+      return [{ kind: 'get', key: statement.key }];
+    case 'increment':
+    case 'decrement':
+    case 'compareAndSet':
+      return [statement];
+  }
+}
+
+function conditionsOf(condition: Condition | undefined): Conditions {
+  switch (condition?.kind) {
+    case undefined:
+      return {};
+    case 'absent':
+      return { ifAbsent: true };
+    case 'present':
+      return { ifPresent: true };
+    case 'version':
+      return { ifVersion: condition.version };
+    case 'equal':
+      return { ifEqual: condition.value };
+  }
+}
+
+/** Undefined if the request had no effect and its response says nothing about a key. */
+function endingOf(request: Request, response: Response): Ending | undefined {
+  if (request.kind === 'transaction') return endingOfTransaction(request, response);
+  switch (response.kind) {
+    case 'value':
+      return { result: { kind: 'value', ...heldOf(response.found) }, at: response.appliedIdx };
+    case 'values': {
+      const results = response.found.map((found) => ({ kind: 'value', ...heldOf(found) }) as const);
+      return { result: { kind: 'results', results }, at: response.appliedIdx };
+    }
+    case 'quotaExceeded':
+      return undefined;
+    default: {
+      const reply = response as StatementReply;
+      const at = 'version' in reply ? reply.version : undefined;
+      return { result: resultOf(request as Statement, reply), at };
+    }
+  }
+}
+
+function endingOfTransaction({ checks, statements }: Transaction, reply: Response): Ending | undefined {
+  const aborted = (statement: number, result: StatementResult): Ending => {
+    return { result: { kind: 'aborted', statement, result } };
+  };
   switch (reply.kind) {
-    case 'stored':
-      return { kind: 'stored' };
+    case 'committed': {
+      const results = statements.flatMap((statement, at) =>
+        statementsFor(statement).map(() => resultOf(statement, reply.replies[at]!)),
+      );
+      const passed = checksOf({ checks }).map(() => undefined);
+      return { result: { kind: 'results', results: [...passed, ...results] }, at: reply.version };
+    }
+    case 'checkFailed':
+      if (checks[reply.at]?.kind !== 'key') return undefined;
+      return aborted(checksOf({ checks: checks.slice(0, reply.at) }).length, {
+        kind: 'conditionFailed',
+        actual: heldOf(reply.actual),
+      });
+    case 'aborted': {
+      const before = statements.slice(0, reply.at).flatMap(statementsFor).length;
+      return aborted(checksOf({ checks }).length + before, resultOf(statements[reply.at]!, reply.reply)!);
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** Undefined for a delete of several keys, whose reply says nothing about any one of them. */
+function resultOf(statement: Statement, reply: StatementReply): StatementResult | undefined {
+  switch (reply.kind) {
     case 'deleted':
-      if (operation.kind === 'delete' && operation.keys.length > 1) return undefined;
+      if (statement.kind === 'delete' && statement.keys.length > 1) return undefined;
       return { kind: 'deleted', wasPresent: reply.count > 0 };
+    case 'touched':
+      return { kind: 'touched', wasPresent: reply.exists };
     case 'number':
       return { kind: 'number', value: reply.value };
-    case 'swapped':
-      return { kind: 'swapped' };
+    case 'found':
+      return { kind: 'value', ...heldOf(reply.actual) };
     case 'conditionFailed':
-      return { kind: 'conditionFailed', actual: { value: reply.actual?.value } };
+      return { kind: 'conditionFailed', actual: heldOf(reply.actual) };
+    case 'replyTooLarge':
+    case 'quotaExceeded':
+      return { kind: 'skipped' };
+    case 'stored':
+    case 'swapped':
     case 'notANumber':
-      return { kind: 'notANumber' };
     case 'overflow':
-      return { kind: 'overflow' };
-    default:
-      throw notRecordable(reply.kind);
+    case 'underflow':
+      return { kind: reply.kind };
   }
 }
 
-function conditionOf(condition: Condition | undefined): {
-  readonly ifAbsent?: boolean;
-  readonly ifVersion?: number;
-} {
-  if (condition === undefined) return {};
-  if (condition.kind === 'version') return { ifVersion: condition.version };
-  if (condition.kind === 'absent') return { ifAbsent: true };
-  throw notRecordable(condition.kind);
-}
-
-function notRecordable(kind: string): OmnikvError {
-  return new OmnikvError('OMNIKV_USAGE', `a history of version 1 cannot record ${kind}`);
+function heldOf(found: VersionedValue | undefined): HeldValue {
+  return found === undefined ? { value: undefined } : { value: found.value, version: found.version };
 }

@@ -42,7 +42,7 @@ export class ValueTable {
 }
 
 /** Two values have the same name if they are equal in kind and content. */
-function nameOf(value: Value): string {
+export function nameOf(value: Value): string {
   switch (value.kind) {
     case 'u64':
       return `u${value.value}`;

@@ -2,12 +2,11 @@
  * The checker's compareAndSet: equal in kind and in content.
  */
 
-import { valueOf } from '../data/json-fields.js';
 import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
 
 export const compareAndSet: Model<OperationOf<'compareAndSet'>> = {
   answers: ['swapped', 'conditionFailed'],
-  fields: { expected: valueOf, replacement: valueOf },
+  fields: ['expected', 'replacement'],
   step: (operation, result, values) => {
     const expected = values.stateOf(operation.expected);
     const replacement = values.stateOf(operation.replacement);

@@ -7,7 +7,7 @@ import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
 
 export const deletion: Model<OperationOf<'delete'>> = {
   answers: ['deleted'],
-  fields: {},
+  fields: [],
   step: (_, result) => {
     if (result === undefined) return { apply: () => ABSENT, isBlind: true };
     if (result.kind !== 'deleted') return NEVER;

@@ -6,7 +6,7 @@ import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
 
 export const get: Model<OperationOf<'get'>> = {
   answers: ['value'],
-  fields: {},
+  fields: [],
   step: (_, result, values) => {
     if (result === undefined) return { apply: (state) => state, isBlind: false };
     if (result.kind !== 'value') return NEVER;

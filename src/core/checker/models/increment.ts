@@ -2,7 +2,6 @@
  * The checker's increment: a key without a value counts from 0.
  */
 
-import { bigintOf } from '../data/json-fields.js';
 import type { State } from '../data/value-table.js';
 import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
 
@@ -10,7 +9,7 @@ const MAX_NUMBER = 2n ** 64n - 1n;
 
 export const increment: Model<OperationOf<'increment'>> = {
   answers: ['number', 'notANumber', 'overflow'],
-  fields: { by: bigintOf },
+  fields: ['by'],
   step: ({ by }, result, values) => {
     const sumOf = (state: State): bigint | undefined => {
       const number = values.numberOf(state);

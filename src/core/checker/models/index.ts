@@ -2,7 +2,7 @@
  * What each operation does to one key and says of it, and what both prunings of the search ask.
  */
 
-import type { HistoryOperation } from '../data/history.js';
+import type { BasicOperation, HistoryOperation } from '../data/history.js';
 import { ABSENT, type State, type ValueTable } from '../data/value-table.js';
 import { compareAndSet } from './compare-and-set.js';
 import { deletion } from './delete.js';
@@ -14,7 +14,7 @@ import { put } from './put.js';
 export type { NeededStates, Step } from './model.js';
 export { ILLEGAL } from './model.js';
 
-export const MODELS: { readonly [K in HistoryOperation['kind']]: Model<OperationOf<K>> } = {
+export const MODELS: { readonly [K in BasicOperation['kind']]: Model<OperationOf<K>> } = {
   put,
   get,
   delete: deletion,
@@ -22,12 +22,20 @@ export const MODELS: { readonly [K in HistoryOperation['kind']]: Model<Operation
   compareAndSet,
 };
 
-export function modelOf({ kind }: HistoryOperation): Model<HistoryOperation> {
+export function modelOf({ kind }: BasicOperation): Model<BasicOperation> {
   return MODELS[kind];
 }
 
+export function isBasicOperation(operation: HistoryOperation): operation is BasicOperation {
+  if (!Object.hasOwn(MODELS, operation.kind)) return false;
+  const { fields } = modelOf(operation as BasicOperation);
+  return Object.entries(operation).every(
+    ([name, field]) => name === 'kind' || name === 'key' || field === undefined || fields.includes(name),
+  );
+}
+
 /** False if the answer says that nothing was changed. */
-export function hasEffect({ kind }: HistoryOperation, result: Result): boolean {
+export function hasEffect({ kind }: BasicOperation, result: Result): boolean {
   if (kind === 'get') return false;
   if (result === undefined) return true;
   if (result.kind === 'deleted') return result.wasPresent;
@@ -36,7 +44,7 @@ export function hasEffect({ kind }: HistoryOperation, result: Result): boolean {
 
 /** What a state must be for the operation to be legal. */
 export function neededBy(
-  operation: HistoryOperation,
+  operation: BasicOperation,
   result: Result,
   values: ValueTable,
 ): NeededStates {
@@ -62,7 +70,7 @@ export function neededBy(
 
 /** The state after it, if there is only one; `anyNumber` for an increment whose sum nobody saw. */
 export function madeBy(
-  operation: HistoryOperation,
+  operation: BasicOperation,
   result: Result,
   values: ValueTable,
 ): State | 'anyNumber' | undefined {

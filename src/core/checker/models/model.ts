@@ -5,12 +5,12 @@
  * legal or not, and leads to one state. A result that is not known makes every state legal.
  */
 
-import type { HistoryOperation, HistoryResult } from '../data/history.js';
+import type { BasicOperation, BasicResult } from '../data/history.js';
 import type { State, ValueTable } from '../data/value-table.js';
 
 export const ILLEGAL: State = -1;
 
-export type Result = HistoryResult | undefined;
+export type Result = BasicResult | undefined;
 
 /** What the search needs to know of an operation, prepared once. */
 export interface Step {
@@ -25,10 +25,10 @@ export const NEVER: Step = { apply: () => ILLEGAL, isBlind: false };
 /** Alternatives; none: every state will do. Undefined: a list of states cannot tell. */
 export type NeededStates = readonly State[] | undefined;
 
-export interface Model<O extends HistoryOperation> {
-  readonly answers: readonly HistoryResult['kind'][];
-  /** Its JSON beside `kind` and `key`; throws if it is something else. */
-  readonly fields: Readonly<Record<string, (json: unknown, what: string) => unknown>>;
+export interface Model<O extends BasicOperation> {
+  readonly answers: readonly BasicResult['kind'][];
+  /** The operation's fields in format version 1, besides `kind` and `key`. */
+  readonly fields: readonly string[];
   step(operation: O, result: Result, values: ValueTable): Step;
   /** What a state must be for the operation to change it, if it may have happened. */
   wants(operation: O, values: ValueTable): NeededStates;
@@ -38,14 +38,14 @@ export interface Model<O extends HistoryOperation> {
   condition(operation: O, values: ValueTable): readonly unknown[];
 }
 
-export type OperationOf<K extends HistoryOperation['kind']> = Extract<
-  HistoryOperation,
+export type OperationOf<K extends BasicOperation['kind']> = Extract<
+  BasicOperation,
   { readonly kind: K }
 >;
 
 /** Whether the answer could have been given in a state. */
 export function sightOf(
-  { actual }: Extract<HistoryResult, { kind: 'conditionFailed' }>,
+  { actual }: Extract<BasicResult, { kind: 'conditionFailed' }>,
   values: ValueTable,
 ): (state: State) => boolean {
   if (actual === undefined) return () => true;

@@ -2,13 +2,12 @@
  * The checker's put: a condition on the version is believed, for versions are not judged.
  */
 
-import { booleanOf, valueOf, wholeNumberOf } from '../data/json-fields.js';
 import { ABSENT } from '../data/value-table.js';
 import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
 
 export const put: Model<OperationOf<'put'>> = {
   answers: ['stored', 'conditionFailed'],
-  fields: { value: valueOf, ifAbsent: optional(booleanOf), ifVersion: optional(wholeNumberOf) },
+  fields: ['value', 'ifAbsent', 'ifVersion'],
   step: (operation, result, values) => {
     const written = values.stateOf(operation.value);
     const { ifAbsent = false, ifVersion } = operation;
@@ -37,7 +36,3 @@ export const put: Model<OperationOf<'put'>> = {
   writes: ({ value }, values) => values.stateOf(value),
   condition: ({ ifAbsent, ifVersion }) => [ifAbsent === true, ifVersion !== undefined],
 };
-
-function optional(read: (json: unknown, what: string) => unknown) {
-  return (json: unknown, what: string) => (json === undefined ? undefined : read(json, what));
-}

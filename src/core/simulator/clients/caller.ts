@@ -6,12 +6,7 @@
  */
 
 import { assert } from '../../assert.js';
-import {
-  historyOperationsOf,
-  historyResultOf,
-  type HistoryRecorder,
-  type HistoryResult,
-} from '../../checker/index.js';
+import { recordCall, type HistoryRecorder, type RecordedCall } from '../../checker/index.js';
 import type { CallbackClient } from '../../client/callback-client.js';
 import type { Settle } from '../../client/exchanges/exchange.js';
 import { errorIdOf, UnknownOutcomeError, type ErrorId, type OmnikvError } from '../../errors.js';
@@ -21,7 +16,7 @@ import { InvariantViolation } from '../invariants/invariant-violation.js';
 import type { Life } from '../base/life.js';
 import type { Prng } from '../base/prng.js';
 import { MAX_KEY_COUNT, type ClientPlan } from './client-plan.js';
-import { keyName, OperationMix, type ClientOperation } from './operation-mix.js';
+import { keyName, OperationMix, read, type ClientOperation, type ClientResponse } from './operation-mix.js';
 
 export interface CallerOptions {
   /** Names it in the history; no other caller of any client has it. */
@@ -36,7 +31,8 @@ export interface CallerOptions {
 
 interface Call {
   readonly operation: ClientOperation;
-  readonly historyIds: readonly number[];
+  /** Undefined for an operation that histories leave out. */
+  readonly recorded: RecordedCall | undefined;
   readonly isFinalRead: boolean;
   /** It repeats an earlier call, whose outcome is unknown. */
   readonly requestId?: string;
@@ -103,7 +99,7 @@ export class Caller {
     const finalKey = this.#finalReads[0];
     const doubtful = this.#doubtful;
     this.#doubtful = undefined;
-    if (finalKey !== undefined) this.#begin({ kind: 'get', key: finalKey }, { isFinalRead: true });
+    if (finalKey !== undefined) this.#begin(read(finalKey), { isFinalRead: true });
     else if (!this.#isTakingNew) return;
     else if (doubtful !== undefined) this.#make(doubtful);
     else this.#begin(this.#mix.next(), { isFinalRead: false });
@@ -111,9 +107,7 @@ export class Caller {
 
   #begin(operation: ClientOperation, { isFinalRead }: { readonly isFinalRead: boolean }): void {
     const { history, id } = this.#options;
-    const operations = operation.kind === 'get' ? [operation] : historyOperationsOf(operation);
-    const historyIds = operations.map((each) => history.began(id, each));
-    this.#make({ operation, historyIds, isFinalRead });
+    this.#make({ operation, recorded: recordCall(history, id, operation), isFinalRead });
   }
 
   #make(call: Call): void {
@@ -125,23 +119,12 @@ export class Caller {
       const message = `caller ${id} still waits for its ${operation.kind}`;
       throw new InvariantViolation(14, message);
     });
-    const reject = (error: OmnikvError): void => this.#failed(call, error);
-    if (operation.kind === 'get') {
-      const question = { ...operation, consistency: 'linearizable' } as const;
-      handle().ask(
-        question,
-        {},
-        {
-          resolve: ({ found }) => this.#answered(call, { kind: 'value', value: found?.value }),
-          reject,
-        },
-      );
-      return;
-    }
-    this.#change(call, operation, {
-      resolve: (reply) => this.#answered(call, historyResultOf(operation, reply)),
-      reject,
-    });
+    const settle: Settle<ClientResponse> = {
+      resolve: (response) => this.#answered(call, response),
+      reject: (error) => this.#failed(call, error),
+    };
+    if (operation.kind === 'get' || operation.kind === 'getMany') handle().send(operation, {}, settle);
+    else this.#change(call, operation, settle);
   }
 
   #change({ requestId }: Call, operation: Operation, settle: Settle<OperationReply>): void {
@@ -152,15 +135,15 @@ export class Caller {
     else client.change(operation, {}, settle);
   }
 
-  #answered(call: Call, result: HistoryResult | undefined): void {
-    for (const id of call.historyIds) this.#options.history.ended(id, result);
-    this.#mix.saw(call.operation, result);
+  #answered(call: Call, response: ClientResponse): void {
+    call.recorded?.answered(response);
+    this.#mix.saw(call.operation, response);
     if (call.isFinalRead) this.#finalReads.shift();
     this.#end(call);
   }
 
   #failed(call: Call, error: OmnikvError): void {
-    const { history, plan } = this.#options;
+    const { plan } = this.#options;
     for (let cause: unknown = error; cause instanceof Error; cause = cause.cause) {
       const code = errorIdOf(cause);
       const isBug = code !== undefined && OUR_BUGS.includes(code);
@@ -172,7 +155,7 @@ export class Caller {
       if (isRepeated) this.#doubtful = { ...call, requestId };
     } else {
       assert(call.requestId === undefined, `a repetition has failed: ${error.code}`);
-      for (const id of call.historyIds) history.failed(id);
+      call.recorded?.failed();
     }
     this.#end(call);
   }

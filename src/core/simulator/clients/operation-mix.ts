@@ -6,13 +6,15 @@
  */
 
 import { unreachable } from '../../assert.js';
-import type { HistoryResult } from '../../checker/index.js';
+import type { ResponseTo } from '../../client/client.js';
 import type { Value } from '../../kv/index.js';
-import type { KeyOperation } from '../../kv/operations/index.js';
+import type { KeyOperation, Operation } from '../../kv/operations/index.js';
+import type { RequestOf } from '../../wire/requests.js';
 import type { Prng } from '../base/prng.js';
 import type { Call, ClientPlan } from './client-plan.js';
 
-export type ClientOperation = KeyOperation | { readonly kind: 'get'; readonly key: string };
+export type ClientOperation = Operation | RequestOf<'get' | 'getMany'>;
+export type ClientResponse = ResponseTo<ClientOperation>;
 
 const COUNTER_INDEX = 0;
 const NUMBERS_PER_CLIENT = 10n ** 12n;
@@ -20,6 +22,10 @@ const NUMBER_DISTANCE = 10n ** 6n;
 
 export function keyName(index: number): string {
   return `k${index}`;
+}
+
+export function read(key: string): ClientOperation {
+  return { kind: 'get', key, consistency: 'linearizable' };
 }
 
 export class OperationMix {
@@ -42,7 +48,7 @@ export class OperationMix {
     if (index === COUNTER_INDEX && call !== 'get') return this.#increment(key);
     switch (call) {
       case 'get':
-        return { kind: 'get', key };
+        return read(key);
       case 'put':
         return { kind: 'put', key, value: this.#newValue(), condition: undefined };
       case 'putIfAbsent':
@@ -61,8 +67,8 @@ export class OperationMix {
   }
 
   /** The answer to the call that `next` gave last. */
-  saw(operation: ClientOperation, result: HistoryResult | undefined): void {
-    if (operation.kind === 'delete' || result === undefined) return;
+  saw(operation: ClientOperation, result: ClientResponse): void {
+    if (!('key' in operation)) return;
     const value = valueAfter(operation, result);
     if (value !== undefined) this.#lastSeen.set(operation.key, value);
   }
@@ -101,12 +107,12 @@ export class OperationMix {
 }
 
 function valueAfter(
-  operation: Exclude<ClientOperation, { kind: 'delete' }>,
-  result: HistoryResult,
+  operation: ClientOperation,
+  result: ClientResponse,
 ): Value | undefined {
   switch (result.kind) {
     case 'value':
-      return result.value;
+      return result.found?.value;
     case 'number':
       return { kind: 'u64', value: result.value };
     case 'conditionFailed':
