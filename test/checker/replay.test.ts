@@ -133,7 +133,7 @@ function recordRandomCalls(prng: Prng, count: number): string {
     const reply = machine.apply(appliedIdx, { kind: 'oneShot', nonce, floorIdx: appliedIdx, operation: request });
     tick();
     if (reply.kind !== 'executed') throw new Error(reply.kind);
-    return reply.reply as ClientResponse;
+    return reply.reply;
   };
   const pending: (() => void)[] = [];
   for (let begun = 0; begun < count || pending.length > 0; nowUs += prng.int(1, 500)) {

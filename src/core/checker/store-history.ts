@@ -3,7 +3,7 @@
 import type { Request, ResponseTo } from '../client/client.js';
 import type { VersionedValue } from '../kv/model/value.js';
 import { checkOperation, type Condition, type Statement, type Transaction } from '../kv/operations/index.js';
-import type { StatementReply } from '../kv/operations/replies.js';
+import type { OperationReply, StatementReply } from '../kv/operations/replies.js';
 import type {
   Conditions,
   HeldValue,
@@ -14,7 +14,7 @@ import type {
 } from './data/history.js';
 import type { HistoryRecorder } from './history-recorder.js';
 
-type Response = ResponseTo<Request>;
+type Response = ResponseTo<Request> | OperationReply;
 
 /** A call whose beginning is in the history. If its outcome is unknown, neither method is called. */
 export interface RecordedCall {

@@ -6,15 +6,15 @@
  */
 
 import { unreachable } from '../../assert.js';
-import type { ResponseTo } from '../../client/client.js';
+import type { OperationReply } from '../../kv/operations/command.js';
 import type { Value } from '../../kv/index.js';
 import type { KeyOperation, Operation } from '../../kv/operations/index.js';
-import type { RequestOf } from '../../wire/requests.js';
+import type { AnswerTo, RequestOf } from '../../wire/requests.js';
 import type { Prng } from '../base/prng.js';
 import type { Call, ClientPlan } from './client-plan.js';
 
 export type ClientOperation = Operation | RequestOf<'get' | 'getMany'>;
-export type ClientResponse = ResponseTo<ClientOperation>;
+export type ClientResponse = OperationReply | AnswerTo<'get' | 'getMany'>;
 
 const COUNTER_INDEX = 0;
 const NUMBERS_PER_CLIENT = 10n ** 12n;
