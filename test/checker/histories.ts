@@ -2,11 +2,7 @@
  * Made-up histories: small ones that are anything, larger ones that are linearizable by construction.
  */
 
-import type {
-  BasicEntry,
-  BasicOperation,
-  BasicResult,
-} from '../../src/core/checker/index.js';
+import type { BasicEntry, BasicOperation, BasicResult } from '../../src/core/checker/index.js';
 import type { Value } from '../../src/core/kv/index.js';
 import { type Prng } from '../../src/core/simulator/base/prng.js';
 import { stepWithStore } from './reference.js';
@@ -130,10 +126,7 @@ export function answerOf(operation: BasicOperation, state: Value | undefined): B
   return answer;
 }
 
-export function stateAfter(
-  operation: BasicOperation,
-  state: Value | undefined,
-): Value | undefined {
+export function stateAfter(operation: BasicOperation, state: Value | undefined): Value | undefined {
   return stepWithStore({ operation, result: undefined }, state)?.state;
 }
 

@@ -18,8 +18,12 @@ import {
 import { KvStateMachine } from '../../src/core/kv/index.js';
 import type { Condition, KeyOperation } from '../../src/core/kv/operations/index.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
-import type { ClientOperation, ClientResponse } from '../../src/core/simulator/clients/operation-mix.js';
+import type {
+  ClientOperation,
+  ClientResponse,
+} from '../../src/core/simulator/clients/operation-mix.js';
 import { readRoot } from '../style/sources.js';
+import { sweep } from '../support/sweep.js';
 import { text, u64 } from './histories.js';
 
 function parsed(lines: string): readonly HistoryEntry[] {
@@ -29,7 +33,12 @@ function parsed(lines: string): readonly HistoryEntry[] {
 }
 
 /** A call that takes 10 µs, or has an unknown outcome if it has no result. */
-function call(time: number, operation: HistoryOperation, result?: HistoryResult, at?: number): HistoryEntry {
+function call(
+  time: number,
+  operation: HistoryOperation,
+  result?: HistoryResult,
+  at?: number,
+): HistoryEntry {
   return { client: 0, call: time, return: result && time + 10, operation, result, at };
 }
 
@@ -61,8 +70,14 @@ describe('the replay', () => {
     ['a key that expires after its TTL', [expiring, get(95_000, 5)]],
     ['a key that expires late', [expiring, get(900_000, 5, 1, 1)]],
     ['an expiry after a shorter TTL was set', [expiring, touch(20, 1), get(1_000, 5)]],
-    ['a transaction of unknown outcome that is seen', [first, call(20, both(2)), getBoth(40, 5, found(2, 3), found(2, 3))]],
-    ['a transaction of unknown outcome that is not seen', [first, call(20, both(2)), getBoth(40, 5, found(1, 1), found(1, 1))]],
+    [
+      'a transaction of unknown outcome that is seen',
+      [first, call(20, both(2)), getBoth(40, 5, found(2, 3), found(2, 3))],
+    ],
+    [
+      'a transaction of unknown outcome that is not seen',
+      [first, call(20, both(2)), getBoth(40, 5, found(1, 1), found(1, 1))],
+    ],
     ['a read that overlaps a delete', [first, remove(20), get(25, 2, 1, 1), get(26, 3)]],
   ])('accepts %s', (_name, entries) => {
     expect(checkHistory(entries)).toEqual({ kind: 'valid' });
@@ -71,23 +86,41 @@ describe('the replay', () => {
   it.each<[string, HistoryEntry[]]>([
     ['a key that expires early', [expiring, get(94_000, 5)]],
     ['a key that expires in spite of a renewal', [expiring, touch(50_000, 100), get(120_000, 5)]],
-    ['a key that expires after a put removed its TTL', [expiring, call(20, put('a', 2), STORED, 3), get(200_000, 5)]],
+    [
+      'a key that expires after a put removed its TTL',
+      [expiring, call(20, put('a', 2), STORED, 3), get(200_000, 5)],
+    ],
     ['an expired key that returns', [expiring, get(100_000, 5), get(100_020, 5, 1, 1)]],
-    ['half of a transaction', [first, committed(20, 2, 3), getBoth(25, 4, found(2, 3), found(1, 1))]],
-    ['half of a transaction of unknown outcome', [first, call(20, both(2)), getBoth(40, 5, found(2, 3), found(1, 1))]],
-    ['a transaction that is executed twice', [call(0, both(2)), get(20, 3, 2, 2), get(40, 5, 2, 4)]],
-    ['a stale read, although its index fits its value', [first, committed(20, 2, 3), get(40, 2, 1, 1)]],
+    [
+      'half of a transaction',
+      [first, committed(20, 2, 3), getBoth(25, 4, found(2, 3), found(1, 1))],
+    ],
+    [
+      'half of a transaction of unknown outcome',
+      [first, call(20, both(2)), getBoth(40, 5, found(2, 3), found(1, 1))],
+    ],
+    [
+      'a transaction that is executed twice',
+      [call(0, both(2)), get(20, 3, 2, 2), get(40, 5, 2, 4)],
+    ],
+    [
+      'a stale read, although its index fits its value',
+      [first, committed(20, 2, 3), get(40, 2, 1, 1)],
+    ],
     ['two writes with one index', [first, call(5, put('c', 1), STORED, 1)]],
     ['a value that no operation wrote', [first, call(20, both(2)), get(40, 5, 7, 3)]],
     ['a delete without effect', [first, remove(20), get(40, 5, 1, 1)]],
     ['two deletes of one value', [first, remove(20), remove(21)]],
-    ['a write whose version does not match', [first, call(20, { kind: 'put', key: 'a', value: u64(2), ifVersion: 0 }, STORED, 3)]],
+    [
+      'a write whose version does not match',
+      [first, call(20, { kind: 'put', key: 'a', value: u64(2), ifVersion: 0 }, STORED, 3)],
+    ],
   ])('rejects %s', (_name, entries) => {
     expect(checkHistory(entries).kind).toBe('invalid');
   });
 
   it('accepts what the store answers to overlapping calls, also through a file', () => {
-    for (let seed = 1; seed <= 150; seed++) {
+    for (let seed = 1; seed <= sweep({ part: 20, whole: 300 }); seed++) {
       const entries = parsed(recordRandomCalls(new Prng(seed), 120));
       expect(checkHistory(entries), `seed ${seed}`).toEqual({ kind: 'valid' });
     }
@@ -95,7 +128,10 @@ describe('the replay', () => {
 
   it('takes a few steps for each operation, however many transactions overlap', () => {
     const count = 2_000;
-    const entries = Array.from({ length: count }, (_, at) => ({ ...committed(0, at, at), return: 10 + at }));
+    const entries = Array.from({ length: count }, (_, at) => ({
+      ...committed(0, at, at),
+      return: 10 + at,
+    }));
     expect(checkHistory(entries, { maxSteps: 5 * count })).toEqual({ kind: 'valid' });
   });
 });
@@ -104,7 +140,9 @@ describe('a history file', () => {
   it.each([1, 2])('of version %i is read, accepted and written again', (version) => {
     const entries = parsed(readRoot(`test/fixtures/history-${version}.ndjson`));
     expect(checkHistory(entries)).toEqual({ kind: 'valid' });
-    expect(parsed([HISTORY_HEADER, ...entries.map(formatHistoryEntry)].join('\n'))).toEqual(entries);
+    expect(parsed([HISTORY_HEADER, ...entries.map(formatHistoryEntry)].join('\n'))).toEqual(
+      entries,
+    );
   });
 
   it('of version 1 cannot contain what version 2 added', () => {
@@ -117,20 +155,36 @@ describe('a history file', () => {
 function recordRandomCalls(prng: Prng, count: number): string {
   const lines = [HISTORY_HEADER];
   let nowUs = 0;
-  const recorder = new HistoryRecorder({ nowUs: () => nowUs, sink: (event) => lines.push(formatHistoryEvent(event)) });
+  const recorder = new HistoryRecorder({
+    nowUs: () => nowUs,
+    sink: (event) => lines.push(formatHistoryEvent(event)),
+  });
   const machine = new KvStateMachine();
   machine.apply(0, { kind: 'configure', sessionLimit: 8, oneShotLimit: 1_024 });
   const execute = (request: ClientOperation): ClientResponse => {
-    const tick = () => machine.apply(machine.appliedIdx, { kind: 'clock', logMs: Math.floor(nowUs / 1_000), wallMs: 0 });
+    const tick = () =>
+      machine.apply(machine.appliedIdx, {
+        kind: 'clock',
+        logMs: Math.floor(nowUs / 1_000),
+        wallMs: 0,
+      });
     tick();
     const { appliedIdx } = machine;
-    if (request.kind === 'get') return { kind: 'value', found: machine.get(request.key), appliedIdx };
+    if (request.kind === 'get')
+      return { kind: 'value', found: machine.get(request.key), appliedIdx };
     if (request.kind === 'getMany') {
-      const values = request.keys.map((key) => machine.get(key)).map((each) => each && { ...each, ttlMs: undefined });
+      const values = request.keys
+        .map((key) => machine.get(key))
+        .map((each) => each && { ...each, ttlMs: undefined });
       return { kind: 'values', found: values, appliedIdx };
     }
     const nonce = Uint8Array.from({ length: 16 }, () => prng.int(0, 255));
-    const reply = machine.apply(appliedIdx, { kind: 'oneShot', nonce, floorIdx: appliedIdx, operation: request });
+    const reply = machine.apply(appliedIdx, {
+      kind: 'oneShot',
+      nonce,
+      floorIdx: appliedIdx,
+      operation: request,
+    });
     tick();
     if (reply.kind !== 'executed') throw new Error(reply.kind);
     return reply.reply;
@@ -165,9 +219,19 @@ function randomRequest(prng: Prng, machine: KvStateMachine): ClientOperation {
     const key = anyKey();
     const condition = prng.chance(0.4) ? conditionOn(key) : undefined;
     return prng.pick<KeyOperation>([
-      { kind: 'put', key, value: anyValue(), condition, ttlMs: prng.chance(0.2) ? 'keep' : anyTtl() },
+      {
+        kind: 'put',
+        key,
+        value: anyValue(),
+        condition,
+        ttlMs: prng.chance(0.2) ? 'keep' : anyTtl(),
+      },
       { kind: 'put', key, value: anyValue(), condition: undefined },
-      { kind: 'delete', keys: condition === undefined && prng.chance(0.5) ? [key, anyKey()] : [key], condition },
+      {
+        kind: 'delete',
+        keys: condition === undefined && prng.chance(0.5) ? [key, anyKey()] : [key],
+        condition,
+      },
       { kind: 'touch', key, ttlMs: anyTtl(), condition },
       { kind: prng.pick(['increment', 'decrement'] as const), key, by: 1n },
       { kind: 'compareAndSet', key, expected: anyValue(), replacement: anyValue() },

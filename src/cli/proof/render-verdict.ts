@@ -64,7 +64,8 @@ export function verdictToJson(verdict: Verdict, entries: readonly HistoryEntry[]
 function countsOf(entries: readonly HistoryEntry[]) {
   return {
     operations: entries.length,
-    keys: new Set(entries.flatMap(({ operation }) => statementsOf(operation).map(({ key }) => key))).size,
+    keys: new Set(entries.flatMap(({ operation }) => statementsOf(operation).map(({ key }) => key)))
+      .size,
     unknown: entries.filter((entry) => entry.return === undefined).length,
   };
 }
@@ -120,7 +121,9 @@ function outcomeText(result: HistoryResult): string {
     case 'swapped':
       return 'ok';
     case 'value':
-      return result.version === undefined ? valueText(result.value) : `${valueText(result.value)} (version ${result.version})`;
+      return result.version === undefined
+        ? valueText(result.value)
+        : `${valueText(result.value)} (version ${result.version})`;
     case 'deleted':
       return result.wasPresent ? 'deleted' : 'was not there';
     case 'number':
@@ -138,7 +141,9 @@ function outcomeText(result: HistoryResult): string {
     case 'touched':
       return result.wasPresent ? 'ok' : 'was not there';
     case 'results':
-      return listText(result.results.map((each) => (each === undefined ? 'ok' : outcomeText(each))));
+      return listText(
+        result.results.map((each) => (each === undefined ? 'ok' : outcomeText(each))),
+      );
     case 'aborted':
       return `aborted by statement ${result.statement}: ${outcomeText(result.result)}`;
   }

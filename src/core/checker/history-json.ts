@@ -53,12 +53,18 @@ const FORMATS: Readonly<Record<HistoryOperation['kind'], Format>> = {
   },
   get: { fields: { key: textOf }, results: ['value'] },
   delete: { fields: { key: textOf, ...CONDITIONS }, results: ['deleted', 'conditionFailed'] },
-  increment: { fields: { key: textOf, by: bigintOf }, results: ['number', 'notANumber', 'overflow'] },
+  increment: {
+    fields: { key: textOf, by: bigintOf },
+    results: ['number', 'notANumber', 'overflow'],
+  },
   compareAndSet: {
     fields: { key: textOf, expected: valueOf, replacement: valueOf },
     results: ['swapped', 'conditionFailed'],
   },
-  decrement: { fields: { key: textOf, by: bigintOf }, results: ['number', 'notANumber', 'underflow'] },
+  decrement: {
+    fields: { key: textOf, by: bigintOf },
+    results: ['number', 'notANumber', 'underflow'],
+  },
   touch: {
     fields: { key: textOf, ...CONDITIONS, ttlMs: optional(wholeNumberOf) },
     results: ['touched', 'conditionFailed'],
@@ -78,7 +84,9 @@ const FORMATS: Readonly<Record<HistoryOperation['kind'], Format>> = {
 const STATEMENT_KINDS: readonly string[] = Object.entries(FORMATS)
   .filter(([, { fields }]) => 'key' in fields)
   .map(([kind]) => kind);
-const FIELD_NAMES = [...new Set(Object.values(FORMATS).flatMap(({ fields }) => Object.keys(fields)))];
+const FIELD_NAMES = [
+  ...new Set(Object.values(FORMATS).flatMap(({ fields }) => Object.keys(fields))),
+];
 
 export function operationToJson(operation: HistoryOperation): unknown {
   return toJson(operation);
@@ -105,7 +113,10 @@ export function resultToJson(result: HistoryResult): Json {
       return { kind, actual: optionalToJson(actual.value), version: actual.version };
     }
     case 'results':
-      return { ...result, results: result.results.map((each) => (each ? resultToJson(each) : null)) };
+      return {
+        ...result,
+        results: result.results.map((each) => (each ? resultToJson(each) : null)),
+      };
     case 'aborted':
       return { ...result, result: resultToJson(result.result) };
     default:
@@ -182,7 +193,8 @@ export function resultFromJson(
     }
     case 'aborted': {
       const statement = wholeNumberOf(fields.statement, 'result.statement');
-      const failed = statementsOf(operation)[statement] ?? refuse(`there is no statement ${statement}`);
+      const failed =
+        statementsOf(operation)[statement] ?? refuse(`there is no statement ${statement}`);
       return { kind, statement, result: statementResult(fields.result, failed) };
     }
     default:

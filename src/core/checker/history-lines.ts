@@ -46,7 +46,12 @@ export function formatHistoryEvent(event: HistoryEvent): string {
       return JSON.stringify({ id, client, call, operation: operationToJson(operation) });
     }
     case 'ended':
-      return JSON.stringify({ id: event.id, return: event.return, at: event.at, ...resultField(event.result) });
+      return JSON.stringify({
+        id: event.id,
+        return: event.return,
+        at: event.at,
+        ...resultField(event.result),
+      });
     case 'failed':
       return JSON.stringify({ id: event.id, failed: true });
   }
@@ -173,7 +178,8 @@ export class HistoryParser {
     const end = timeOf(fields.return, 'return');
     const { call, operation } = this.#book.get(id)!;
     if (end < call) refuse(`return ${end} lies before the call at ${call}`);
-    const result = 'result' in fields ? resultFromJson(fields.result, operation, this.#version) : undefined;
+    const result =
+      'result' in fields ? resultFromJson(fields.result, operation, this.#version) : undefined;
     const at = 'at' in fields ? wholeNumberOf(fields.at, 'at') : undefined;
     this.#book.add({ kind: 'ended', id, return: end, result, at });
   }

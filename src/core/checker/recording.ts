@@ -79,7 +79,11 @@ class Callers {
     return {
       resolve: (answer) => {
         this.#busy[caller] = false;
-        settleOnceWritten(() => call.answered(answer), settle, () => settle.resolve(answer));
+        settleOnceWritten(
+          () => call.answered(answer),
+          settle,
+          () => settle.resolve(answer),
+        );
       },
       reject: (error) => {
         // After an unknown outcome, the number of the caller is never used again (C4).

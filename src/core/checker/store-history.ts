@@ -2,7 +2,12 @@
 
 import type { Request, ResponseTo } from '../client/client.js';
 import type { VersionedValue } from '../kv/model/value.js';
-import { checkOperation, type Condition, type Statement, type Transaction } from '../kv/operations/index.js';
+import {
+  checkOperation,
+  type Condition,
+  type Statement,
+  type Transaction,
+} from '../kv/operations/index.js';
 import type { OperationReply, StatementReply } from '../kv/operations/replies.js';
 import type {
   Conditions,
@@ -79,7 +84,9 @@ function operationsOf(request: Request): readonly HistoryOperation[] {
 /** The checks of locks are left out, because locks are. */
 function checksOf({ checks }: Pick<Transaction, 'checks'>): HistoryStatement[] {
   return checks.flatMap((check) =>
-    check.kind === 'key' ? [{ kind: 'check', key: check.key, ...conditionsOf(check.condition) }] : [],
+    check.kind === 'key'
+      ? [{ kind: 'check', key: check.key, ...conditionsOf(check.condition) }]
+      : [],
   );
 }
 
@@ -88,7 +95,9 @@ function statementsFor(statement: Statement): readonly HistoryStatement[] {
   switch (statement.kind) {
     case 'put': {
       const { kind, key, value, condition, ttlMs } = statement;
-      return [{ kind, key, value, ...conditionsOf(condition), ...(ttlMs !== undefined && { ttlMs }) }];
+      return [
+        { kind, key, value, ...conditionsOf(condition), ...(ttlMs !== undefined && { ttlMs }) },
+      ];
     }
     case 'touch': {
       const { kind, key, condition, ttlMs } = statement;
@@ -142,7 +151,10 @@ function endingOf(request: Request, response: Response): Ending | undefined {
   }
 }
 
-function endingOfTransaction({ checks, statements }: Transaction, reply: Response): Ending | undefined {
+function endingOfTransaction(
+  { checks, statements }: Transaction,
+  reply: Response,
+): Ending | undefined {
   const aborted = (statement: number, result: StatementResult): Ending => {
     return { result: { kind: 'aborted', statement, result } };
   };
@@ -162,7 +174,10 @@ function endingOfTransaction({ checks, statements }: Transaction, reply: Respons
       });
     case 'aborted': {
       const before = statements.slice(0, reply.at).flatMap(statementsFor).length;
-      return aborted(checksOf({ checks }).length + before, resultOf(statements[reply.at]!, reply.reply)!);
+      return aborted(
+        checksOf({ checks }).length + before,
+        resultOf(statements[reply.at]!, reply.reply)!,
+      );
     }
     default:
       return undefined;
@@ -196,5 +211,7 @@ function resultOf(statement: Statement, reply: StatementReply): StatementResult 
 }
 
 function heldOf(found: VersionedValue | undefined): HeldValue {
-  return found === undefined ? { value: undefined } : { value: found.value, version: found.version };
+  return found === undefined
+    ? { value: undefined }
+    : { value: found.value, version: found.version };
 }

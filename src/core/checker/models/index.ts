@@ -30,7 +30,8 @@ export function isBasicOperation(operation: HistoryOperation): operation is Basi
   if (!Object.hasOwn(MODELS, operation.kind)) return false;
   const { fields } = modelOf(operation as BasicOperation);
   return Object.entries(operation).every(
-    ([name, field]) => name === 'kind' || name === 'key' || field === undefined || fields.includes(name),
+    ([name, field]) =>
+      name === 'kind' || name === 'key' || field === undefined || fields.includes(name),
   );
 }
 

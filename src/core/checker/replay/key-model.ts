@@ -50,7 +50,11 @@ export function applyStep(state: KeyState, step: Step, context: StepContext): Ke
     return seen === undefined || isMet(conditions, seen) === true ? undefined : seen;
   }
   if (isMet(conditions, state) === false) return undefined;
-  if (result !== undefined && 'wasPresent' in result && result.wasPresent === (state === 'absent')) {
+  if (
+    result !== undefined &&
+    'wasPresent' in result &&
+    result.wasPresent === (state === 'absent')
+  ) {
     return undefined;
   }
   const expiryAfter = (ttlMs: number | 'keep' | undefined): number => {
@@ -132,7 +136,8 @@ function seenAs(state: KeyState, seen: HeldValue, { isTaken }: StepContext): Key
   if (state === 'absent') return value === undefined ? state : undefined;
   if (value === undefined || (state.value && !isSameValue(state.value, value))) return undefined;
   if (version !== undefined && version !== state.version) {
-    const isPossible = state.version === undefined && version >= state.minVersion && !isTaken(version);
+    const isPossible =
+      state.version === undefined && version >= state.minVersion && !isTaken(version);
     if (!isPossible) return undefined;
   }
   return { ...state, value, version: version ?? state.version };

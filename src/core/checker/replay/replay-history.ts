@@ -47,19 +47,32 @@ export function replayHistory(
 
   // An operation took effect after all earlier ones were called, and before any later one returned.
   const untils = ordered.map((entry) => entry.return ?? Infinity);
-  for (let at = untils.length - 2; at >= 0; at--) untils[at] = Math.min(untils[at]!, untils[at + 1]!);
+  for (let at = untils.length - 2; at >= 0; at--)
+    untils[at] = Math.min(untils[at]!, untils[at + 1]!);
   const accesses = new Map<string, Access[]>();
   let lastCalled = ordered[0];
   for (const [at, entry] of ordered.entries()) {
     if (entry.call > lastCalled!.call) lastCalled = entry;
     const from = lastCalled!.call;
     if ((entry.return ?? Infinity) < from) return conflict(entry, lastCalled!);
-    addAccesses(accesses, { entry, index: indexOf(entry), isCertain: true, from, until: untils[at]! });
+    addAccesses(accesses, {
+      entry,
+      index: indexOf(entry),
+      isCertain: true,
+      from,
+      until: untils[at]!,
+    });
   }
   for (const entry of entries) {
     if (indexOf(entry) !== undefined) continue;
     const until = entry.return ?? Infinity;
-    addAccesses(accesses, { entry, index: undefined, isCertain: isCertain(entry), from: entry.call, until });
+    addAccesses(accesses, {
+      entry,
+      index: undefined,
+      isCertain: isCertain(entry),
+      from: entry.call,
+      until,
+    });
   }
 
   let undecided: Verdict | undefined;
@@ -86,7 +99,12 @@ function inferIndices(
     for (const step of stepsOf(entry)) {
       const { statement, result } = step;
       const { key } = statement;
-      const seen = result?.kind === 'conditionFailed' ? result.actual : result?.kind === 'value' ? result : undefined;
+      const seen =
+        result?.kind === 'conditionFailed'
+          ? result.actual
+          : result?.kind === 'value'
+            ? result
+            : undefined;
       if (seen?.value !== undefined && seen.version !== undefined && !writes.has(seen.version)) {
         addTo(sightings, seen.version, { entry, key, value: seen.value });
       }
@@ -101,15 +119,18 @@ function inferIndices(
       const counting = value.kind === 'u64' ? (writers.get(writeName(key, 'number')) ?? []) : [];
       candidates = new Set(
         [...exact, ...counting].filter(
-          (each) => each.call <= entry.return! && !inferred.has(each) && candidates?.has(each) !== false,
+          (each) =>
+            each.call <= entry.return! && !inferred.has(each) && candidates?.has(each) !== false,
         ),
       );
-      if (candidates.size === 0) return { kind: 'invalid', key, window: [...new Set([all[0]!.entry, entry])] };
+      if (candidates.size === 0)
+        return { kind: 'invalid', key, window: [...new Set([all[0]!.entry, entry])] };
     }
     const [writer, another] = candidates!;
     // If a transaction continues after errors, one write says nothing about its other statements.
     const { operation } = writer!;
-    if (another !== undefined || ('onError' in operation && operation.onError === 'continue')) continue;
+    if (another !== undefined || ('onError' in operation && operation.onError === 'continue'))
+      continue;
     inferred.set(writer!, version);
     writes.set(version, writer!);
   }
@@ -136,7 +157,9 @@ function stepsOf({ operation, result }: HistoryEntry): readonly Step[] {
   // The failed statement may have seen changes that were discarded with the transaction.
   const sawChanges = statements
     .slice(0, result.statement)
-    .some((statement) => statement.key === failed.key && mayChange({ statement, result: undefined }));
+    .some(
+      (statement) => statement.key === failed.key && mayChange({ statement, result: undefined }),
+    );
   return sawChanges ? [] : [{ statement: failed, result: result.result }];
 }
 
@@ -153,5 +176,9 @@ function isRead({ operation }: HistoryEntry): boolean {
 }
 
 function conflict(entry: HistoryEntry, other: HistoryEntry): Verdict {
-  return { kind: 'invalid', key: statementsOf(entry.operation)[0]?.key ?? '', window: [other, entry] };
+  return {
+    kind: 'invalid',
+    key: statementsOf(entry.operation)[0]?.key ?? '',
+    window: [other, entry],
+  };
 }

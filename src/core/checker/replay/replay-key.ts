@@ -14,7 +14,14 @@ import type { Value } from '../../kv/model/value.js';
 import { nameOf, ValueTable } from '../data/value-table.js';
 import { operationToJson } from '../history-json.js';
 import type { StepBudget } from '../step-budget.js';
-import { applyStep, earliestExpiry, mayChange, writtenBy, type KeyState, type Step } from './key-model.js';
+import {
+  applyStep,
+  earliestExpiry,
+  mayChange,
+  writtenBy,
+  type KeyState,
+  type Step,
+} from './key-model.js';
 
 /** One return may lead to this many candidates before the key counts as undecided. */
 const MAX_CANDIDATES = 20_000;
@@ -93,7 +100,11 @@ class KeyReplay {
   readonly #valueIds = new Map<Value, number>();
   readonly #values = new ValueTable();
 
-  constructor(accesses: readonly Access[], isTaken: (version: number) => boolean, budget: StepBudget) {
+  constructor(
+    accesses: readonly Access[],
+    isTaken: (version: number) => boolean,
+    budget: StepBudget,
+  ) {
     this.#accesses = accesses;
     this.#isTaken = isTaken;
     this.#budget = budget;
@@ -111,7 +122,8 @@ class KeyReplay {
       unknown.count += 1;
       for (const { statement } of changes) {
         unknown.mayWrite ||= writtenBy(statement) !== undefined;
-        const ttlMs = 'ttlMs' in statement && statement.ttlMs !== 'keep' ? statement.ttlMs : undefined;
+        const ttlMs =
+          'ttlMs' in statement && statement.ttlMs !== 'keep' ? statement.ttlMs : undefined;
         const from = statement.kind === 'delete' ? access.from : earliestExpiry(access.from, ttlMs);
         unknown.removesFrom = Math.min(unknown.removesFrom, from);
       }

@@ -16,7 +16,13 @@ import { InvariantViolation } from '../invariants/invariant-violation.js';
 import type { Life } from '../base/life.js';
 import type { Prng } from '../base/prng.js';
 import { MAX_KEY_COUNT, type ClientPlan } from './client-plan.js';
-import { keyName, OperationMix, read, type ClientOperation, type ClientResponse } from './operation-mix.js';
+import {
+  keyName,
+  OperationMix,
+  read,
+  type ClientOperation,
+  type ClientResponse,
+} from './operation-mix.js';
 
 export interface CallerOptions {
   /** Names it in the history; no other caller of any client has it. */
@@ -123,7 +129,8 @@ export class Caller {
       resolve: (response) => this.#answered(call, response),
       reject: (error) => this.#failed(call, error),
     };
-    if (operation.kind === 'get' || operation.kind === 'getMany') handle().send(operation, {}, settle);
+    if (operation.kind === 'get' || operation.kind === 'getMany')
+      handle().send(operation, {}, settle);
     else this.#change(call, operation, settle);
   }
 

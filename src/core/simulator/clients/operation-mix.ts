@@ -106,10 +106,7 @@ export class OperationMix {
   }
 }
 
-function valueAfter(
-  operation: ClientOperation,
-  result: ClientResponse,
-): Value | undefined {
+function valueAfter(operation: ClientOperation, result: ClientResponse): Value | undefined {
   switch (result.kind) {
     case 'value':
       return result.found?.value;
