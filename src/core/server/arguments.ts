@@ -1,8 +1,8 @@
 /**
  * The command line of the node process: `--dir CLUSTER --node PID [--recover] [--ipc]`.
  *
- * For the commands that spawn nodes, not for people, so it never guesses. `--place DEV:INODE` helps
- * commands to find the process later; the node ignores it.
+ * Other commands build this command line, not people, so it has no defaults. The node ignores
+ * `--place DEV:INODE`, which only helps commands to find the process later.
  */
 
 import { parseArgs } from 'node:util';
@@ -14,9 +14,9 @@ export interface ServerArguments {
   /** The cluster directory. */
   readonly directory: string;
   readonly pid: number;
-  /** Started by `recover`. It only shows in the node's log (A3). */
+  /** Whether `recover` started the node. This is only logged, as recovery is automatic (A3). */
   readonly isRecovery: boolean;
-  /** The node ends when the process at the other end of the channel does (S4). */
+  /** Whether the node has an IPC channel to its parent, and stops when that closes (S4). */
   readonly hasParentChannel: boolean;
 }
 

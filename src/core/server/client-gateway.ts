@@ -1,8 +1,8 @@
 /**
- * The clients' side of a node: requests in, answers out, one write per client and turn.
+ * Receives clients' requests and sends the responses, with one socket write per client and turn.
  *
- * Hands reads and writes to the replica, answers ping and status itself. It knows nothing
- * of consensus. Every request gets exactly one answer; the connection counts on it.
+ * Reads and writes go to the replica; requests such as ping and status are answered here. Every
+ * request gets exactly one response, which the connection relies on to count requests in flight.
  */
 
 import { unreachable } from '../assert.js';
@@ -23,11 +23,11 @@ export interface ClientGatewayOptions {
   readonly replica: Pick<Replica, 'submit' | 'handOver'>;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
-  /** The JSON of `NodeStatus`. */
+  /** Returns the `NodeStatus` as JSON. */
   readonly describeStatus: () => string;
   readonly reloadFaults: () => void;
   readonly requestDigest: (atIdx: number) => void;
-  /** Gives the refusal; undefined if the members were proposed. */
+  /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
 }
 
@@ -36,7 +36,7 @@ type AnswerOfRead = Extract<
   { readonly kind: 'value' | 'values' | 'items' | 'changes' | 'tickets' }
 >;
 
-/** Smaller answers are sent even if all clients together have much left to read (R9). */
+/** Smaller responses are sent even if the total of all clients' unread responses is high (R9). */
 const LARGE_ANSWER_BYTES = 16 * 1024;
 
 const ANSWERS_WAIT: ServerReplyBody = {
@@ -48,7 +48,7 @@ const ANSWERS_WAIT: ServerReplyBody = {
 
 export class ClientGateway {
   readonly #options: ClientGatewayOptions;
-  /** Connections with answers of this turn; one may be there twice. */
+  /** The connections with responses queued in this turn. One may be listed several times. */
   #answered: ClientGatewayConnection[] = [];
 
   constructor(options: ClientGatewayOptions) {
@@ -69,7 +69,7 @@ export class ClientGateway {
     });
   }
 
-  /** At the end of a turn. */
+  /** Writes the queued responses. Called at the end of a turn. */
   flush(): void {
     if (this.#answered.length === 0) return;
     const answered = this.#answered;
@@ -136,18 +136,18 @@ export class ClientGateway {
     }
   }
 
-  /** An answer of the replica: it leaves at the end of its turn. */
+  /** Queues a response of the replica until the end of the turn. */
   #send(connection: ClientGatewayConnection, id: number, body: ServerReplyBody): void {
     if (connection.isClosed) return;
-    // A client that asks for much is told to come again, before unread answers cost it its
-    // connection (R4, R9).
+    // Reject the reads of a client that is not keeping up, before its unread responses fill the
+    // buffer and its connection is closed (R4, R9).
     if (isAnswerOfRead(body)) {
       const isTooMuch = connection.areAllClogged && sizeOf(body) > LARGE_ANSWER_BYTES;
       if (isTooMuch || connection.isClogged) body = ANSWERS_WAIT;
     }
     if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
     connection.queue({ id, body });
-    // Answers of one turn mostly go to one connection, one after the other.
+    // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
   }
 }
@@ -163,7 +163,7 @@ function isAnswerOfRead(body: ServerReplyBody): body is AnswerOfRead {
   );
 }
 
-/** The size of the values in an answer. */
+/** The size of the values in a response. */
 function sizeOf(body: AnswerOfRead): number {
   if (body.kind === 'changes') return body.changes.length;
   if (body.kind === 'tickets')

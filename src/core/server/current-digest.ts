@@ -1,9 +1,10 @@
 /**
- * The digest of the state for a status answer, if it can be made without holding up clients (R8).
+ * Computes the digest of the state for `status`, if that is possible without delaying clients (R8).
  *
- * It takes about 2 µs a key, and as much for every 200 bytes of value. `top`, `verify` and the dashboard
- * ask for it again and again. So a busy node computes it for a small state only, never twice for the
- * same one, and for a thousandth of its time at most: writes wait for a quorum.
+ * A digest takes about 2 µs per key and per 200 bytes of value, and `top`, `verify` and the
+ * dashboard request it repeatedly. A blocked node delays the writes that need it for their quorum.
+ * So a busy node computes it only for a small state, never twice for the same state, and in at most
+ * a thousandth of its time.
  */
 
 import type { KvStateMachine } from '../kv/kv-state-machine.js';
@@ -15,7 +16,7 @@ type State = Pick<
   'appliedIdx' | 'digest' | 'isLoading' | 'keyCount' | 'valueLength'
 >;
 
-/** After a digest at work, so many times as long is left to clients. */
+/** After a digest, a busy node waits this many times its duration before computing the next. */
 const REST = 999;
 
 export class CurrentDigest {
@@ -29,7 +30,7 @@ export class CurrentDigest {
     this.#clock = clock;
   }
 
-  /** Undefined if the state is too large or not loaded yet, or the last digest was a moment ago. */
+  /** Undefined if the state is too large or still loading, or the last digest is too recent. */
   read(isAtRest: boolean): string | undefined {
     if (this.#stateMachine.isLoading) return undefined;
     const { appliedIdx, keyCount, valueLength } = this.#stateMachine;

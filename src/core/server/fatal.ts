@@ -1,8 +1,8 @@
 /**
- * The one place that decides how the process ends when something is wrong (D17).
+ * Ends the process after a fatal error (D17).
  *
- * No caller may catch what comes here and go on. The reason is left in `run/nodeN.failure.json`
- * and in the log, as far as that is possible; then the process exits with the status of the error.
+ * No caller may continue after such an error. The reason is written to `run/nodeN.failure.json` and
+ * to the log if possible, and the process then exits with the error's status.
  */
 
 import { realpathSync } from 'node:fs';
@@ -13,16 +13,16 @@ import { systemError } from '../system-error.js';
 import type { FailureFile } from '../config/run-file.js';
 import { withOwnerAdvice } from '../platform/node/ownership.js';
 
-/** Errors of system calls carry these names; see errno(3). */
+/** Matches the error codes of system calls; see errno(3). */
 const ERRNO = /^E[A-Z0-9]+$/;
 
 export interface FatalSinks {
-  /** Best effort: nothing here may keep the process from ending. */
+  /** Records the failure. This is best effort, and must not keep the process from exiting. */
   readonly report: (failure: FailureFile, error: unknown) => void;
   readonly exit: (status: number) => never;
 }
 
-/** What an error means to the command that started the node. */
+/** Converts an error to the report for the command that started the node. */
 export function toFailure(error: unknown): FailureFile {
   const { code, message, exit, suggestions } = withOwnerAdvice(toOmnikvError(error));
   return {
@@ -33,7 +33,7 @@ export function toFailure(error: unknown): FailureFile {
   };
 }
 
-/** A node uses paths relative to its cluster directory, and the user may be anywhere. */
+/** Makes the node's relative paths absolute, because the user may be in another directory. */
 function withFullPaths(text: string): string {
   return text.replaceAll(/(?<![\w/.-])(?:data|logs|run)(?=\/node\d)/g, (folder) => {
     try {
@@ -60,7 +60,7 @@ export class FatalHandler {
     this.#sinks = sinks;
   }
 
-  /** Does not return. The first error is the reason; later ones are only its consequences. */
+  /** Exits the process. Only the first error is reported, as later ones are its consequences. */
   readonly end = (error: unknown): never => {
     const what = toFailure(error);
     if (!this.#isEnding) {
@@ -68,7 +68,7 @@ export class FatalHandler {
       try {
         this.#sinks.report(what, error);
       } catch {
-        // The process ends even if its last words cannot be written (D17).
+        // The process must exit even if the report cannot be written (D17).
       }
     }
     return this.#sinks.exit(what.exit === EXIT.done ? EXIT.failed : what.exit);

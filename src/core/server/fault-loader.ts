@@ -1,10 +1,10 @@
 /**
- * Brings the faults of `run/links.json` to the node's links: at start, and whenever a command says so.
+ * Applies the injected faults in `run/links.json` to this node's links, at startup and on request.
  *
- * The file holds the faults of the whole cluster, each with an end in wall-clock time. The links
- * take their own, with the time that is left. A counter says when connections are to be reset; what
- * it counted before the start is history. A file that cannot be read is logged and changes nothing:
- * the fault laboratory must never end a node.
+ * The file lists the faults of the whole cluster, with their end in wall-clock time; the links get
+ * the remaining time. A connection is reset when its counter in the file increases, so resets from
+ * before the node started are ignored. An unreadable file is logged and changes nothing, because
+ * fault injection must never stop a node.
  */
 
 import { readLinksFile, type LinksFile } from '../config/links-file.js';
@@ -13,18 +13,18 @@ import type { PeerLinks } from '../transport/peer-links.js';
 
 export interface FaultLoaderOptions {
   readonly pid: number;
-  /** Of `run/links.json`. */
+  /** The path of `run/links.json`. */
   readonly path: string;
   readonly fileSystem: FileSystem;
   readonly links: Pick<PeerLinks, 'setFaults' | 'reset'>;
   readonly logger: Logger;
-  /** The wall clock, which the commands share. */
+  /** Returns the wall-clock time, which this node shares with the commands that write the file. */
   readonly epochMs: () => number;
 }
 
 export class FaultLoader {
   readonly #options: FaultLoaderOptions;
-  /** By peer; undefined before the first reading. */
+  /** The last reset counter for each peer, or undefined before the file was first read. */
   #resetCounts: ReadonlyMap<number, number> | undefined;
 
   constructor(options: FaultLoaderOptions) {
@@ -54,7 +54,7 @@ export class FaultLoader {
       const shaped = sent.filter(({ fault }) => !fault.isCut);
       logger.info(isFirst ? 'link-faults-found' : 'link-faults', {
         faults: own.map(nameOf),
-        // Null: until it is healed.
+        // Null means that the fault lasts until it is healed.
         cutForMs: Object.fromEntries(cuts.map((at) => [nameOf(at), at.remainingMs ?? null])),
         shaped: Object.fromEntries(
           shaped.map((at) => [nameOf(at), { forMs: at.remainingMs ?? null, fault: at.fault }]),

@@ -1,8 +1,9 @@
 /**
- * A node that joins lets the others on its machine go first while it starts and learns (S13).
+ * Lowers the CPU priority of a joining node while it starts and catches up, so that it does not
+ * slow down the serving nodes on the same machine (S13).
  *
- * It ends when the node has learned, and soon in any case: with too little of the processors it would never reach the
- * end of a log that grows.
+ * The priority is restored when the node has caught up, or after a short time in any case. With too
+ * little CPU time it would never reach the end of a growing log.
  */
 
 import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../limits.js';
@@ -27,7 +28,7 @@ export class LowPriorityStart {
     this.#endAfter(LOW_PRIORITY_MS);
   }
 
-  /** Does nothing if it is over, or never began. */
+  /** Restores the priority. Does nothing if it is not lowered. */
   end(): void {
     if (this.#timer === undefined) return;
     this.#timer.cancel();

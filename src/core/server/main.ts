@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /**
- * The node process. Spawned by the cluster commands, or by hand:
- * `node dist/core/server/main.bundle.cjs --dir CLUSTER --node PID [--recover] [--ipc]`.
+ * The node process, which the cluster commands spawn. It can also be run by hand: `node
+ * dist/core/server/main.bundle.cjs --dir CLUSTER --node PID [--recover] [--ipc]`.
  *
- * It loads no command line framework. Every way to end is here or in fatal.ts: a signal, the end of
- * the parent's channel, or an error, which ends it at once (D17).
+ * It loads no command-line framework. All exits are in this file or in fatal.ts: a signal, the
+ * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
 import { readClusterConfig } from '../config/cluster-config.js';
@@ -42,7 +42,7 @@ async function run(): Promise<void> {
   const isRelative = fileSystem.status('.')?.identity === fileSystem.status(directory)?.identity;
   const layout = new ClusterLayout({ directory, fileSystem, isRelative });
   requireOwner(layout, [pid]);
-  // A node in the foreground does not outlive the command that shows it (S4).
+  // A foreground node must not outlive the command that started it (S4).
   if (args.hasParentChannel) {
     process.on('disconnect', () => {
       if (!isStopping) stop('parent gone');
@@ -71,7 +71,7 @@ async function run(): Promise<void> {
   logger.info('started', { socket: layout.socketPath(pid) });
 }
 
-/** With fewer open files it could serve hardly any clients (R9). */
+/** Throws if the limit on open files is so low that hardly any client could connect (R9). */
 function checkOpenFileLimit(): void {
   const limit = machine.openFileLimit();
   if (limit >= MIN_OPEN_FILES) return;
@@ -79,11 +79,11 @@ function checkOpenFileLimit(): void {
   throw new OmnikvError('OMNIKV_PROCESS_LIMIT', message);
 }
 
-/** While the node starts, a kill can hurt nothing (S2), so a signal ends it at once (S1). */
+/** During startup a signal exits at once, which is safe because a kill loses nothing (S1, S2). */
 let stop = (_reason: string): void => process.exit(EXIT.done);
 let isStopping = false;
 
-/** The first signal ends the node in good order, the second at once (S1). */
+/** Makes the first signal stop the node gracefully, and the second exit immediately (S1). */
 function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
   stop = (reason) => {
     stop = () => process.exit(EXIT.failed);
@@ -104,9 +104,10 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
 
 // A node inherits nothing from the process that starts it (S10).
 machine.closeInheritedFiles();
-// Before the first asynchronous call starts the threads that write the log (S14).
+// This must precede the first asynchronous call, which starts the threads that write the log. They
+// must keep their priority (S14).
 machine.lowerOtherThreads();
-// Before any file is created: nobody else may read or write the data (D1).
+// Set this before any file is created, so that other users cannot access the data (D1).
 process.umask(0o077);
 process.on('SIGTERM', () => stop('SIGTERM'));
 process.on('SIGINT', () => stop('SIGINT'));

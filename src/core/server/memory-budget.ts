@@ -11,7 +11,10 @@ const YOUNG_HEAP_BYTES = 24 * MiB;
 /** What a busy node needs without any data: code, requests, the tail of the log, idempotency keys. */
 const BASE_HEAP_BYTES = 32 * MiB;
 const BASE_PROCESS_BYTES = 128 * MiB;
-/** A large node does not need half of its memory for garbage and for the old values of a snapshot. */
+/**
+ * A large node uses this share less the headroom below, which is more than half. Garbage and the
+ * old values that a snapshot retains do not need the other half.
+ */
 const LARGE_SHARE = 0.8;
 const LARGE_HEADROOM_BYTES = 256 * MiB;
 

@@ -1,5 +1,6 @@
 /**
- * The node's data, opened as `init` made it and never made anew here (P10, D3).
+ * Opens the data directory that `init` created. It is never created here, because a node that has
+ * lost its data must not restart with an empty log (P10, D3).
  */
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
@@ -26,7 +27,7 @@ export interface OpenNodeStorageOptions {
   readonly logger: Logger;
 }
 
-/** Holds the data-directory guard from here to `close` (D29). */
+/** Opens the storage, which holds the directory lock until it is closed (D29). */
 export async function openNodeStorage(
   options: OpenNodeStorageOptions,
 ): Promise<PersistentStorage<Uint8Array>> {
@@ -57,7 +58,10 @@ export async function openNodeStorage(
   return storage;
 }
 
-/** `kind` is that of a network disk; undefined for a local one (D37). */
+/**
+ * Rejects a network file system of type `kind`, on which the directory lock cannot exclude other
+ * machines. `kind` is undefined for a local disk (D37).
+ */
 function refuseNetworkDisk(path: string, pid: number, kind: string | undefined): void {
   if (kind === undefined) return;
   throw new OmnikvError('OMNIKV_NETWORK_DISK', `${path} lies on a network disk (${kind})`, {

@@ -1,8 +1,8 @@
 /**
- * The peers' side of a node: messages of the protocol to frames and back.
+ * Converts between protocol messages and the frames on peer links.
  *
- * Messages of one turn leave in one write per peer. A body that cannot be decoded closes its
- * connection (N5), and the replica never sees it.
+ * The messages of one turn are sent with one write per peer. A frame that cannot be decoded closes
+ * its connection, and never reaches the replica (N5).
  */
 
 import type { Message } from '../omnipaxos/model/messages.js';
@@ -29,7 +29,7 @@ type Links = Pick<
   'send' | 'queue' | 'flush' | 'rejectFrame' | 'versionOf' | 'waitingBytes'
 >;
 
-/** Written at once: the followers' disks should start before the leader's own (P5). */
+/** Sends immediately, so that the followers start their disk writes before the leader does (P5). */
 export function sendToPeers(links: Links, messages: readonly Message<Uint8Array>[]): void {
   const written = new WrittenEntries();
   for (const message of messages) {
@@ -39,8 +39,9 @@ export function sendToPeers(links: Links, messages: readonly Message<Uint8Array>
 }
 
 /**
- * An older peer would close the connection over a kind that it does not know (N5). One that lacks entries which are
- * gone here gets them from elsewhere, or catches up when it is upgraded.
+ * Whether the peer's version knows this kind of message. It would close the connection over an
+ * unknown one (N5). An older peer that needs compacted entries must get them from another node, or
+ * catch up after its upgrade.
  */
 function isUnderstood(links: Links, { to, body }: Message<Uint8Array>): boolean {
   if (body.kind === 'handOver') return links.versionOf(to) >= HAND_OVER_VERSION;
@@ -58,16 +59,16 @@ export function receiveFromPeer(
 }
 
 /**
- * A relayed response below this size always leaves, because a rejection would be just as long (R3).
- * The relaying node treats the rejection of a write as an unknown outcome, so its client asks again.
+ * A relayed response below this size is always sent, because a rejection would be as long (R3). The
+ * relaying node treats the rejection of a write as an unknown outcome, so its client retries.
  */
 const SMALL_ANSWER_BYTES = 4 * 1024;
-/** Relayed requests must never break the link that carries the protocol (R3). */
+/** Relaying may use this part of the send buffer, so it cannot crowd out the protocol (R3). */
 const RELAY_SHARE_BYTES = MAX_PEER_SEND_BUFFER_BYTES / 4;
 
-/** Written together with everything else that leaves in this turn (X7). */
+/** Queues a relay or snapshot message, to be written with the rest of this turn's output (X7). */
 export function sendRelay(links: Links, to: number, message: SideMessage): void {
-  // An older peer would close the connection over it (N5). Another one is asked after a moment.
+  // Drop what an older peer would close the connection over (N5). A timeout then tries another.
   if (message.kind === 'chunkRequest' && links.versionOf(to) < SNAPSHOT_VERSION) return;
   if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
     return;
@@ -75,7 +76,7 @@ export function sendRelay(links: Links, to: number, message: SideMessage): void 
   const isHeldUp = frame.length > SMALL_ANSWER_BYTES && links.waitingBytes(to) > RELAY_SHARE_BYTES;
   const isAnswer = message.kind === 'reply';
   links.send(to, isAnswer && isHeldUp ? encodeRelay(askAgain(message.reply.id)) : frame);
-  // The next chunk waits until the kernel has taken this one.
+  // Flush now, because the next chunk is not read until the kernel has accepted this one.
   if (message.kind === 'chunk') links.flush();
 }
 
@@ -83,7 +84,7 @@ export function canRelayTo(links: Links, to: number): boolean {
   return links.versionOf(to) >= RELAY_VERSION && links.waitingBytes(to) <= RELAY_SHARE_BYTES;
 }
 
-/** Heartbeats stand behind what waits in a link: never more than two parts of a snapshot (X9). */
+/** Keeps at most two chunks queued in a link, because heartbeats must wait behind them (X9). */
 export function canSendChunkTo(links: Links, to: number): boolean {
   return links.waitingBytes(to) < SNAPSHOT_CHUNK_BYTES;
 }

@@ -1,8 +1,8 @@
 /**
- * What a node writes into `run/`: its own run file (S5), and its last words.
+ * Writes a node's files in `run/`: its run file (S5) and the report of a fatal error.
  *
- * Written whole or not at all, by rename; nothing here needs to survive a power cut. The run file
- * exists only while the node holds its data directory.
+ * Each file is replaced atomically by a rename. None is synced, as none has to survive a power cut.
+ * The run file is valid only while the node holds its data directory.
  */
 
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,10 +26,7 @@ export class RunDirectory {
     this.#write(this.#layout.runFile(this.#pid), this.#written);
   }
 
-  /**
-   * Writes the run file again if it has gone or says something else, and returns whether it did
-   * (S12).
-   */
+  /** Rewrites the run file if it is missing or was changed. Returns true if it did (S12). */
   restoreRunFile(): boolean {
     const path = this.#layout.runFile(this.#pid);
     if (this.#written === undefined || isWritten(path, this.#written)) return false;
@@ -45,12 +42,12 @@ export class RunDirectory {
     this.#write(this.#layout.failureFile(this.#pid), encodeRunDirectoryFile(failure));
   }
 
-  /** Of an earlier start. */
+  /** Removes the failure report of an earlier run. */
   removeFailure(): void {
     rmSync(this.#layout.failureFile(this.#pid), { force: true });
   }
 
-  /** Names the directory of the sockets, if it is not this one (N2). */
+  /** Records where the sockets are, when they cannot be in `run/` (N2). */
   writeSocketPointer(pointer: SocketPointer): void {
     this.#write(this.#layout.socketPointerFile, encodeSocketPointer(pointer));
   }
@@ -63,7 +60,7 @@ export class RunDirectory {
   }
 }
 
-/** But not its parents: a cluster that was removed or moved away must not be made again. */
+/** Does not create parents, because a cluster that was removed or moved must not reappear. */
 function makeDirectory(path: string): void {
   try {
     mkdirSync(path, { mode: 0o700 });

@@ -1,13 +1,13 @@
 /**
- * Keeps the node where commands look for it (S12).
+ * Restores the files through which commands find the node (S12).
  *
  * Files in `run/` can vanish while a node runs: a user removes them, a job cleans /tmp, or a login
- * ends. Twice a second the watchdog recreates what is missing: the run file, the socket, and the file
- * that names the socket directory. If a command has moved the sockets, it follows that file.
+ * ends. Twice a second the watchdog recreates what is missing: the run file, the socket, and the
+ * file that names the socket directory. If a command has moved the sockets, it follows that file.
  *
  * Data cannot be recreated. If the data directory is gone or was replaced, the node exits, because
- * it would otherwise acknowledge writes that are lost. A node with a relative layout is not affected
- * when the whole cluster directory moves.
+ * it would otherwise acknowledge writes that are lost. A node with a relative layout is not
+ * affected when the whole cluster directory moves.
  */
 
 import { stat } from 'node:fs/promises';
@@ -39,9 +39,11 @@ export class RunFileWatchdog {
   readonly #clusterIdentity: string | undefined;
   readonly #dataIdentity: string | undefined;
   #socketDirectory: string;
-  /** What was missing at the last check. It gets a second chance, as a rename takes a moment. */
+  /**
+   * What was missing at the last check. Only a second miss counts, as a rename may be under way.
+   */
   #missed: { readonly data: boolean; readonly socket: boolean } = { data: false, socket: false };
-  /** Logged once, not at each check. */
+  /** The last problem that was logged, so that it is not repeated at every check. */
   #lastProblem = '';
   #timer: Timer | undefined;
   #isStopped = false;
@@ -55,7 +57,7 @@ export class RunFileWatchdog {
     this.#socketDirectory = layout.socketDirectory;
   }
 
-  /** Where a node listens now: its socket may have been moved. */
+  /** The current address of a node, whose socket may have been moved. */
   endpointOf(pid: number): Endpoint {
     return unixEndpoint(join(this.#socketDirectory, socketName(pid)));
   }
@@ -67,23 +69,23 @@ export class RunFileWatchdog {
     });
   }
 
-  /** From now on nothing is made again. The server itself waits for a socket that is being made. */
+  /** Stops the checks. The socket server itself waits for a socket that is being recreated. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
   }
 
-  /** Never rejects: what cannot be made now is tried again. */
+  /** Runs one check. Never rejects: a repair that fails is retried at the next check. */
   async check(): Promise<void> {
     const { layout, logger } = this.#options;
-    // If the disk hangs, these calls wait on a thread and not in the event loop (R8). The
-    // synchronous ones below then find everything in memory.
+    // If the disk hangs, these calls block a pool thread and not the event loop (R8). They also
+    // warm the kernel's cache for the synchronous calls below.
     const paths = [`${this.#dataPath}/IDENTITY`, layout.socketPointerFile, layout.clusterFile];
     await Promise.allSettled(paths.map((path) => stat(path)));
     if (this.#isStopped) return;
     try {
       this.#checkData();
-      // Moved or removed as a whole: nothing is made again under its old name.
+      // The cluster directory was moved or removed, so do not recreate files under its old path.
       if (layout.identity !== this.#clusterIdentity) return;
       if (this.#options.runDirectory.restoreRunFile()) logger.warn('run-file-restored');
       await this.#checkSocket();
@@ -133,8 +135,8 @@ export class RunFileWatchdog {
   }
 
   /**
-   * The directory where commands look for sockets. The file that names it is written again if it
-   * has gone.
+   * Returns the directory where commands look for sockets. Rewrites the file that names it if that
+   * is missing.
    */
   #findSocketDirectory(): string {
     const { layout, runDirectory } = this.#options;

@@ -1,9 +1,10 @@
 /**
- * The composition root: builds one node from its parts and takes it apart again.
+ * The composition root, which builds one node from its parts and shuts it down.
  *
- * Order matters. Up: data directory (with its guard), membership, protocol, socket, run file; nothing
- * leaves before the data is checked. Down: sockets, run file, storage, guard (D20), so that an old
- * node and its successor never overlap (N3).
+ * The order matters. Startup goes from the data directory and its lock to membership, protocol,
+ * socket and run file, so nothing is sent before the data is validated. Shutdown closes the
+ * sockets, removes the run file, closes the storage and releases the lock last (D20), so that a
+ * stopping node never overlaps with its replacement (N3).
  */
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
@@ -50,7 +51,7 @@ import { versionOfLevel } from '../wire/handshake-codec.js';
 
 export interface ServerNodeOptions {
   readonly layout: ClusterLayout;
-  /** 32 hex digits. */
+  /** The cluster id, as 32 hexadecimal digits. */
   readonly clusterId: string;
   readonly config: NodeConfig;
   readonly runDirectory: RunDirectory;
@@ -74,7 +75,7 @@ export class ServerNode {
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #loopDelay = new LoopDelay();
   readonly #startedAtMs = nodeClock.nowMs();
-  /** Its data was made for a cluster that ran already. */
+  /** Whether this node was added to a running cluster, as opposed to being an initial member. */
   readonly #hasJoined: boolean;
   readonly #recovered: RecoveredStatus | null;
   /** The feature level for which the links were last checked. */
@@ -82,7 +83,7 @@ export class ServerNode {
   #isStopping = false;
   #isContinued = false;
 
-  /** Opens the data and holds it; nothing is sent and nothing listens before `start`. */
+  /** Opens and locks the data. The node neither sends nor listens until `start` is called. */
   static async open(options: ServerNodeOptions): Promise<ServerNode> {
     const { layout, config, logger, clusterId } = options;
     const storage = await openNodeStorage({ layout, config, clusterId, logger });
@@ -145,7 +146,7 @@ export class ServerNode {
 
   async start(): Promise<void> {
     this.#replica.start();
-    // Before anybody can connect: a faulty network does not heal because a node has started (N11).
+    // Load the faults before listening, so that a restart does not bypass an injected fault (N11).
     this.#faults.reload();
     await this.#socketServer.listen();
     if (this.#isStopping) return;
@@ -156,25 +157,24 @@ export class ServerNode {
     this.#watchdog.start();
   }
 
-  /** The process was told to go on (SIGCONT), as after each pause. */
+  /** Notes that the process received SIGCONT, which ends a pause. */
   continued(): void {
     this.#isContinued = true;
   }
 
-  /** For whoever asks later why nobody could write: a pause closes no connection. */
+  /** Logs a pause, which closes no connection and would leave no other trace of an outage. */
   #logPause(lateMs: number): void {
-    // A busy machine alone makes ticks late, too.
+    // Require SIGCONT, because an overloaded machine also makes ticks late.
     const wasPaused = this.#isContinued && lateMs >= this.#options.config.tickMs;
     this.#isContinued = false;
     if (wasPaused) this.#options.logger.info('resumed', { pausedForMs: Math.round(lateMs) });
   }
 
-  /** Stops in good order (S1, D20). Rejects if the last write to the disk fails. */
+  /** Stops gracefully (S1, D20). Rejects if the last write to the disk fails. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#watchdog.stop();
-    // Clients and followers go on with the successor, and nothing is refused before there is one
-    // (E8).
+    // Hand over before rejecting requests, so that clients can continue with the new leader (E8).
     await new Promise<void>((resolve) => this.#replica.leave(resolve));
     this.#socketServer.stopAccepting();
     this.#replica.refuseNew();
@@ -186,7 +186,7 @@ export class ServerNode {
     await this.#storage.close();
   }
 
-  /** Gives requests under way a moment to be decided. The others end as unknown. */
+  /** Waits briefly for pending requests to be decided. The rest will be answered as unknown. */
   #drained(): Promise<void> {
     const untilMs = nodeClock.nowMs() + SHUTDOWN_DRAIN_MS;
     return new Promise((resolve) => {
@@ -282,7 +282,7 @@ export class ServerNode {
   #buildSocketServer(): SocketServer {
     const { config, layout, clusterId, logger } = this.#options;
     const { pid, peers } = config.omniPaxos;
-    // Members may be added while it runs.
+    // Allow for more peers than are configured, because members may be added at run time.
     const peerCount = Math.max(peers.length, MAX_INIT_NODES);
     return new SocketServer({
       path: layout.socketPath(pid),
@@ -305,7 +305,7 @@ export class ServerNode {
     });
   }
 
-  /** An older program stops at a stop sign for ever, so all who are linked must know them (M6). */
+  /** Rejects the change if a connected peer is too old, as it could never pass a stop sign (M6). */
   #reconfigure(change: Reconfiguration): Refusal | undefined {
     const { pid } = this.#options.config.omniPaxos;
     const peers = [...change.members, ...(this.#replica.configuration?.members ?? [])];
@@ -319,7 +319,10 @@ export class ServerNode {
     return { code: 'OMNIKV_UNSUPPORTED_FORMAT', message, leader: pid };
   }
 
-  /** Peers that are too old to decode a stop sign (M6), or the entries of the feature level (O6), are rejected. */
+  /**
+   * The lowest protocol version that a peer must have to decode this log: its stop signs (M6) and
+   * the entries of its feature level (O6).
+   */
   get #lowestPeerVersion(): number {
     const { sinceIdx = 0 } = this.#replica.configuration ?? {};
     const forMembers = sinceIdx > 0 ? MEMBERS_VERSION : PROTOCOL_VERSIONS.lowest;
@@ -331,12 +334,18 @@ export class ServerNode {
     this.#links.resetBelow(this.#lowestPeerVersion);
   }
 
-  /** All that the nodes of a new cluster were told must agree; who joined was told by the log (M12). */
+  /**
+   * The configured membership, which the initial members compare in their handshake. Undefined for
+   * a node that joined later, because it learned the membership from the log (M12).
+   */
   get #firstMembership(): Membership | undefined {
     return this.#hasJoined ? undefined : this.#options.config.omniPaxos.membership;
   }
 
-  /** With the members. While it learns it may know none but old ones, so with those whom its file names, too. */
+  /**
+   * Connects to all members. A learner may know only old ones, so it also dials its configured
+   * peers.
+   */
   #keepLinks(): void {
     const { pid, peers } = this.#options.config.omniPaxos;
     const members = this.#replica.configuration?.members ?? [];

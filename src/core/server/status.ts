@@ -1,6 +1,4 @@
-/**
- * What a node says about itself (`status`): for people and commands, off the hot path.
- */
+/** Builds a node's response to `status`. This code is not on the hot path. */
 
 import { formatBallot } from '../omnipaxos/model/ballot.js';
 import type { ElectionStatus, OmniPaxosStatus } from '../omnipaxos/omnipaxos.js';
@@ -9,7 +7,7 @@ import type { HeartbeatStatus, LinkStatus } from '../wire/node-status.js';
 
 type Links = Pick<PeerLinks, 'isUp' | 'faultTo'>;
 
-/** The part of a `NodeStatus` that the protocol and the links tell. */
+/** Returns the fields of `NodeStatus` that come from the protocol and the links. */
 export function describeProtocol(protocol: OmniPaxosStatus, links: Links) {
   const { election } = protocol;
   return {

@@ -1,6 +1,4 @@
-/**
- * The version of the program, from the one place that states it.
- */
+/** Reads the program's version from package.json. */
 
 import { readFileSync } from 'node:fs';
 
