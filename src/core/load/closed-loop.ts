@@ -1,9 +1,9 @@
 /**
- * A closed loop: each of N callers sends its next call when the last one was answered.
+ * A closed-loop load generator: each of N callers sends its next call when the last is answered.
  *
- * Measured are the calls that were acknowledged. A call that failed for certain is an error, one
- * whose outcome is unknown is counted apart (C4); neither adds a latency. Before the clock runs
- * each caller makes one call, so that connecting and registering sessions is not measured.
+ * Only acknowledged calls contribute a latency. Definite failures and unknown outcomes are counted
+ * separately (C4). Each caller makes one call before the measurement starts, so that connecting and
+ * registering sessions are not measured.
  */
 
 import type { ClientPorts } from '../client/index.js';
@@ -16,10 +16,10 @@ import {
 } from './recorded-workload.js';
 import { Workload, type LoadClient, type WorkloadOptions } from './workload.js';
 
-/** Errors of this process: its files, not the cluster. No later call would be any better. */
+/** Local errors, such as running out of files, which abort the run because they would recur. */
 const ENDS_THE_RUN: readonly string[] = ['OMNIKV_IO', 'OMNIKV_PROCESS_LIMIT'];
 
-/** After an error, so that a cluster that refuses at once is not asked a million times. */
+/** The pause after an error, which keeps an unavailable cluster from being flooded with calls. */
 const PAUSE_AFTER_ERROR_MS = 10;
 
 interface LoopOptions {
@@ -32,7 +32,7 @@ export interface ClosedLoopOptions extends WorkloadOptions, LoopOptions {}
 export interface RecordedLoopOptions extends RecordedWorkloadOptions, LoopOptions {}
 
 export interface LoadReport {
-  /** Calls that were acknowledged within the measured time. */
+  /** The number of calls that were acknowledged during the measurement. */
   readonly operationCount: number;
   readonly elapsedMs: number;
   readonly opsPerSecond: number;
@@ -42,7 +42,7 @@ export interface LoadReport {
   readonly maxMs: number;
   readonly errors: number;
   readonly unknown: number;
-  /** The first error, for people who ask why. */
+  /** The first error, to explain the error counts. */
   readonly firstError: OmnikvError | undefined;
 }
 
@@ -57,7 +57,7 @@ export async function runClosedLoop(
   return await new ClosedLoop(call, options, ports).run();
 }
 
-/** Calls that are worth recording, and a last read of every key: `client` writes the history. */
+/** Runs a load whose history can be checked, then reads every key. `client` records the history. */
 export async function runRecordedLoop(
   client: RecordedLoadClient,
   options: RecordedLoopOptions,
@@ -131,7 +131,7 @@ class ClosedLoop {
     }
   }
 
-  /** A call that failed, or whose outcome is unknown. */
+  /** Counts a call that failed or has an unknown outcome. Rethrows errors that abort the run. */
   #count(error: unknown): void {
     if (!(error instanceof OmnikvError) || ENDS_THE_RUN.includes(error.code)) throw error;
     if (error instanceof UnknownOutcomeError) this.#unknown += 1;

@@ -1,6 +1,4 @@
-/**
- * The door of the load room: made-up work for a cluster, and what it took.
- */
+/** The entry point of the load module, which generates synthetic load and measures its latency. */
 
 export {
   runClosedLoop,

@@ -1,8 +1,8 @@
 /**
- * Latencies in buckets, so that a million of them cost a few kilobytes.
+ * A latency histogram, whose size is a few kilobytes regardless of the number of samples.
  *
- * Up to 128 µs each microsecond has a bucket; above, each power of two has 64, so that what a
- * percentile says is at most 1/64 too large and never too small. Nothing is sampled or dropped.
+ * Up to 128 µs there is one bucket per microsecond. Above that, each power of two has 64 buckets,
+ * so a percentile is at most 1/64 too high and never too low. Every sample is counted.
  */
 
 import { assert } from '../assert.js';
@@ -35,7 +35,7 @@ export class LatencyRecorder {
     if (durationMs > this.#maxMs) this.#maxMs = durationMs;
   }
 
-  /** The latency that `fraction` of all stayed within; 0 if nothing was recorded. */
+  /** The latency that `fraction` of the samples did not exceed, or 0 if there are none. */
   percentileMs(fraction: number): number {
     assert(fraction > 0 && fraction <= 1, `a percentile of ${fraction}`);
     const wanted = Math.ceil(this.#count * fraction);

@@ -1,9 +1,9 @@
 /**
- * A load whose history can be judged: few keys, so that callers meet; no value is written twice, so
- * that an answer tells which write it saw; reads between the changes.
+ * A workload for the linearizability checker. It uses few keys, so that callers conflict. It never
+ * writes a value twice, so that a read identifies the write that it saw.
  *
- * The keys belong to one run: a history begins with keys that have no value. An unknown outcome or
- * a refusal is the caller's to count; a condition that failed is an answer like any other.
+ * Each run has its own keys, because a history must begin with keys that have no value. The caller
+ * counts rejections and unknown outcomes. A failed condition is a normal response.
  */
 
 import type { Client, Value } from '../client/index.js';
@@ -14,10 +14,10 @@ import type { Random } from '../platform/ports/index.js';
 import { increment, type LoadOperation } from './workload.js';
 
 export interface RecordedWorkloadOptions {
-  /** `mixed` is everything: puts, gets, incrs, cas and deletes. The others are mixed with gets. */
+  /** `mixed` uses put, get, incr, cas and delete. The other modes mix reads with one write type. */
   readonly operation: LoadOperation;
   readonly keyCount: number;
-  /** Of puts; 8 stores numbers. */
+  /** The size of written values. A size of 8 writes numbers. */
   readonly valueSizeBytes: number;
 }
 
@@ -25,7 +25,7 @@ export type RecordedLoadClient = Pick<Client, 'send'>;
 
 type Call = 'put' | 'get' | 'incr' | 'cas' | 'del';
 
-/** Cumulative. */
+/** The calls of each mode, with their cumulative probabilities. */
 const MIXES: Readonly<Record<LoadOperation, readonly (readonly [number, Call])[]>> = {
   put: [
     [0.25, 'get'],
@@ -55,7 +55,7 @@ export class RecordedWorkload {
   readonly #options: RecordedWorkloadOptions;
   readonly #random: Random;
   readonly #runName: string;
-  /** What a caller saw last, by key: what a cas expects. */
+  /** The last value seen for each key, which the next cas expects. */
   readonly #lastSeen = new Map<string, Value>();
   #valueCount = 0;
 
@@ -68,7 +68,7 @@ export class RecordedWorkload {
   async call(client: RecordedLoadClient): Promise<void> {
     const call = this.#drawCall();
     const index = Math.floor(this.#random.fraction() * this.#options.keyCount);
-    // Counters have their own keys: their sums prove more if nobody overwrites them.
+    // Counters have their own keys, because a put would hide a lost or duplicated increment.
     const key =
       call === 'incr' || (call === 'get' && this.#isCounterRead())
         ? this.#counter(index)
@@ -95,8 +95,8 @@ export class RecordedWorkload {
   }
 
   /**
-   * After the load: what was acknowledged last must be there. A read that fails is tried again.
-   * Gives the number of keys that could not be read.
+   * Reads every key after the load, with retries, so that the history reveals lost writes. Returns
+   * the number of keys that could not be read.
    */
   async readAll(client: RecordedLoadClient): Promise<number> {
     let unreadCount = 0;

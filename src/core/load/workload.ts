@@ -1,8 +1,8 @@
 /**
- * What a load consists of: which key, which value, which call.
+ * Chooses the key, value and operation of each call of a load.
  *
- * Keys are uniform over `keyCount`. Numbers are counted in a key space of their own, so that an
- * earlier load that stored text under a key does not make every incr fail. Randomness is a port.
+ * Keys are drawn uniformly from `keyCount`. Counters have their own keys, so that strings or bytes
+ * from an earlier load do not make every incr fail. The source of randomness is injected.
  */
 
 import { expectReply, type Client, type Value } from '../client/index.js';
@@ -15,11 +15,11 @@ type SingleOperation = Exclude<LoadOperation, 'mixed'>;
 export interface WorkloadOptions {
   readonly operation: LoadOperation;
   readonly keyCount: number;
-  /** 8 stores numbers; any other size stores that many bytes. */
+  /** The size of written values. A size of 8 writes numbers, and any other size writes bytes. */
   readonly valueSizeBytes: number;
 }
 
-/** What a load needs of a client: a test brings less than the real one. */
+/** The part of the client that a load uses, so that tests can pass a stub. */
 export type LoadClient = Pick<Client, 'send'>;
 
 export async function increment(client: LoadClient, key: string): Promise<void> {
@@ -35,7 +35,7 @@ export class Workload {
     this.#random = random;
   }
 
-  /** True if the keys must exist before measuring: a get of nothing measures nothing. */
+  /** Whether the keys must be written first, as reading missing keys would distort the result. */
   get needsKeys(): boolean {
     return this.#options.operation === 'get' || this.#options.operation === 'mixed';
   }
