@@ -1,9 +1,9 @@
 /**
- * A fingerprint of the whole state, to compare nodes that have applied the same prefix.
+ * A fingerprint of the whole state, to compare nodes that have applied the same log prefix.
  *
- * Canonical: every part is fed in a fixed order with its kind and length, so that two states have
- * one text exactly when they are equal. Its 64 bits protect against accidents, not against an
- * adversary.
+ * The input is canonical: every part is hashed in a fixed order with its kind and length, so two
+ * states produce the same input exactly when they are equal. The 64-bit hash detects accidental
+ * differences, but does not resist an adversary.
  */
 
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -29,7 +29,7 @@ export class Digest {
     return this.bytes(this.#encoder.encode(text));
   }
 
-  /** A nonce or another string of 8-bit characters. */
+  /** Adds a nonce or another string of 8-bit characters. */
   binary(text: string): this {
     this.number(text.length);
     for (let at = 0; at < text.length; at++) this.#word(text.charCodeAt(at));
@@ -89,7 +89,7 @@ export class Digest {
       case 'overflow':
         return;
       default: {
-        // The replies above keep the digests that older nodes compute.
+        // Newer replies are hashed by their encoding. The cases above must keep their old digests.
         const writer = new ByteWriter(new Uint8Array(64));
         operationReply.write(writer, reply);
         this.bytes(writer.finish());

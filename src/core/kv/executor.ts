@@ -72,7 +72,9 @@ export class Executor {
     return !this.#fits(overlay);
   }
 
-  /** Above the quota this is 0, so that whatever does not grow the state still passes. */
+  /**
+   * The quota that is left. Never negative, so operations that do not grow the state still pass.
+   */
   get #freeBytes(): number {
     if (this.#quotaBytes === undefined) return Infinity;
     return Math.max(0, this.#quotaBytes - this.usedBytes);

@@ -1,8 +1,8 @@
 /**
- * The whole state at one moment, given out in parts while the store goes on.
+ * A point-in-time view of the whole state, which is read in parts while the store keeps changing.
  *
- * All of it is taken in one call: sessions that were copied later would know requests that the rows
- * do not have, and requests would count as answered that were never executed.
+ * Everything is frozen in one call. If the sessions were copied later than the rows, they would
+ * hold replies to requests whose effects the rows lack, and those writes would be lost.
  */
 
 import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
@@ -15,7 +15,7 @@ import { ticketBytes } from './locks.js';
 import type { OneShot } from './one-shots.js';
 import type { Session } from './sessions.js';
 
-/** Everything that is not one of many. */
+/** The scalar fields of the state, which form the first part of a snapshot. */
 export interface StateHead {
   readonly kind: 'head';
   readonly sessionLimit: number;
@@ -24,9 +24,11 @@ export interface StateHead {
   readonly fallenIdx: number;
   readonly rowCount: number;
   readonly firstFreeRow: number;
-  /** That of the last stop sign that counted; undefined if the members never changed. */
+  /**
+   * The configuration from the last effective stop sign; undefined if the members never changed.
+   */
   readonly configuration: Configuration | undefined;
-  /** It is absent at feature level 1, whose snapshots keep the bytes that older nodes read (O10). */
+  /** Absent at feature level 1, whose snapshots must stay readable by older nodes (O10). */
   readonly coordination?: Coordination | undefined;
 }
 
@@ -39,7 +41,10 @@ export interface Coordination {
   readonly quotaBytes: number | undefined;
 }
 
-/** In this order: the head, then sessions, one-shots, tickets and rows, each in as many parts as it takes. */
+/**
+ * A piece of a snapshot. The order is: head, sessions, replies by idempotency key (`oneShots`),
+ * tickets and rows. Each kind but the head may take several parts.
+ */
 export type StatePart =
   | StateHead
   | { readonly kind: 'sessions'; readonly sessions: readonly Session[] }
@@ -49,7 +54,7 @@ export type StatePart =
 
 export interface FrozenParts {
   readonly head: StateHead;
-  /** Copies: the table changes its sessions in place. */
+  /** Copies of the sessions, because the table modifies its own in place. */
   readonly sessions: readonly Session[];
   readonly oneShots: readonly OneShot[];
   readonly tickets: readonly Ticket[];
@@ -57,7 +62,7 @@ export interface FrozenParts {
 }
 
 export class FrozenState {
-  /** The entries below are in it. */
+  /** The state reflects all entries below this index. */
   readonly snapshotIdx: number;
   readonly #rows: FrozenRows;
   readonly #parts: Iterator<StatePart, undefined>;
@@ -68,23 +73,23 @@ export class FrozenState {
     this.#parts = partsOf(parts);
   }
 
-  /** What is held in memory for it alone, besides the tables. */
+  /** The memory for old versions of rows that have changed since the freeze. */
   get keptBytes(): number {
     return this.#rows.keptBytes;
   }
 
-  /** Takes a millisecond or two. Undefined behind the last part. */
+  /** Returns the next part, or undefined after the last. Takes a millisecond or two. */
   next(): StatePart | undefined {
     return this.#parts.next().value;
   }
 
-  /** Nobody reads it any more. */
+  /** Releases the view, so that the store stops preserving old rows for it. */
   thaw(): void {
     this.#rows.thaw();
   }
 }
 
-/** Smaller parts that hold the same, each with at most so many sessions, one-shots or rows. */
+/** Splits a part into equivalent smaller ones, each with at most `count` items. */
 export function* splitPart(part: StatePart, count: number): Generator<StatePart, undefined> {
   switch (part.kind) {
     case 'head':

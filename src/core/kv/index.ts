@@ -1,6 +1,4 @@
-/**
- * The door of the state machine room: commands in, answers out. Knows no consensus and no bytes.
- */
+/** The entry point of the state machine module, which applies commands and knows no consensus. */
 
 export type { Command, CommandReply, OperationReply } from './operations/command.js';
 export type { VersionedValue } from './model/value.js';

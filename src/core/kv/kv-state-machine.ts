@@ -1,9 +1,9 @@
 /**
- * The replicated state machine of the store: log entries in, answers out.
+ * The replicated state machine, which applies log entries and returns their replies.
  *
- * It depends on the log alone. The same entries give the same answers and the same state on every
- * node, whatever the clock, the batches or restarts. `appliedIdx` is an exclusive length, as all
- * indices are; entry 0 sets the limits. A command is judged here and nowhere else (C2).
+ * It depends on the log alone: the same entries produce the same replies and state on every node,
+ * regardless of clocks, batching or restarts. `appliedIdx` is exclusive, like all indices. Entry 0
+ * sets the table limits. Only this class decides whether a command is new, stale or expired (C2).
  */
 
 import { assert, unreachable } from '../assert.js';
@@ -49,7 +49,9 @@ export class KvStateMachine {
   #tables: Tables | undefined;
   #appliedIdx = 0;
   #isLoading = false;
-  /** That of the last stop sign that counted; undefined if the members never changed. */
+  /**
+   * The configuration from the last effective stop sign; undefined if the members never changed.
+   */
   #configuration: Configuration | undefined;
 
   /** `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state. */
@@ -67,12 +69,12 @@ export class KvStateMachine {
     return this.#store.size;
   }
 
-  /** Of all texts and bytes, in characters and bytes; long keys count, too. */
+  /** The size of all string and binary values in bytes, plus that of long keys in characters. */
   get valueLength(): number {
     return this.#store.rows.besideLength;
   }
 
-  /** About what the keys and values take in a snapshot. */
+  /** The approximate size of the keys and values in a snapshot. */
   get contentBytes(): number {
     const freeRowCount = this.#store.rows.rowCount - this.keyCount;
     const freeRowBytes = this.#level === BASE_LEVEL ? RECORD_BYTES : SPARSE_ROW_BYTES;
@@ -135,7 +137,7 @@ export class KvStateMachine {
     this.#observer = this.#store.observer = observer;
   }
 
-  /** Applies the entry at `index`, which is the next one, and answers it. */
+  /** Applies the entry at `index`, which must be the next one, and returns its reply. */
   apply(index: number, command: Command): CommandReply {
     assert(index === this.#appliedIdx, 'entries are applied in log order');
     const reply = this.#applyCommand(index, command);
@@ -143,7 +145,7 @@ export class KvStateMachine {
     return reply;
   }
 
-  /** Fetches into the cache what the next commands will touch. Changes nothing. */
+  /** Prefetches the keys of the next commands into the CPU cache. Does not change the state. */
   readAhead(commands: readonly Command[]): void {
     if (!this.#store.isLarge) return;
     const keys: string[] = [];
@@ -156,7 +158,7 @@ export class KvStateMachine {
     this.#store.readAhead(keys);
   }
 
-  /** What the key holds at `appliedIdx`. */
+  /** The key's value and version at `appliedIdx`. */
   get(key: string): VersionedValue | undefined {
     return this.#store.get(key);
   }
@@ -180,14 +182,14 @@ export class KvStateMachine {
     return !this.#isLoading && this.#executor.exceedsQuota(operation, this.#appliedIdx);
   }
 
-  /** Items in the order of their keys' UTF-8 bytes, within the limits of one answer. */
+  /** Returns items in the order of their keys' UTF-8 bytes, within the limits of one response. */
   scan(bounds: ScanBounds): ScanResult {
     return this.#store.scan(bounds);
   }
 
   /** The stored reply of a repeated command. Undefined does not mean that the command is new. */
   findReply(command: Command): CommandReply | undefined {
-    // What a table says is true once the state is there that it belongs to (P8).
+    // While loading, a stored reply must not be given before its effect is in the state (P8).
     if (this.#isLoading) return undefined;
     if (command.kind === 'request') {
       return this.#tables?.sessions.findReply(command.sessionId, command.sequence);
@@ -197,7 +199,9 @@ export class KvStateMachine {
       : undefined;
   }
 
-  /** Sorts at most this many keys into the order that a scan needs. False when all are sorted. */
+  /**
+   * Sorts at most this many keys into the order that scans need. Returns false if all are sorted.
+   */
   sortKeys(atMost: number): boolean {
     // One sort of the complete state is much faster than sorting it while it arrives.
     return this.#isLoading || this.#store.sortKeys(atMost);
@@ -216,7 +220,10 @@ export class KvStateMachine {
     return digest.hex();
   }
 
-  /** The state of now, to be read part by part while entries are applied. Changes cost more until it is thawed. */
+  /**
+   * Returns a view of the current state that can be read while further entries are applied. Writes
+   * cost more until it is thawed.
+   */
   freeze(): FrozenState {
     const tables = this.#tables;
     assert(tables !== undefined && !this.#isLoading, 'there is a state that can be frozen');
@@ -242,14 +249,14 @@ export class KvStateMachine {
   }
 
   /**
-   * True from the first part of another state to the last one. `appliedIdx` keeps its old value
-   * meanwhile, and nothing may be read.
+   * Whether a snapshot is partly loaded. `appliedIdx` keeps its old value meanwhile, and the state
+   * must not be read.
    */
   get isLoading(): boolean {
     return this.#isLoading;
   }
 
-  /** Takes in the next part of another state. The first one, its head, drops the state of now. */
+  /** Loads the next part of a snapshot. The first part, its head, discards the current state. */
   load(part: StatePart): void {
     if (part.kind === 'head') {
       const { sessionLimit, oneShotLimit, fallenIdx } = part;
@@ -280,7 +287,7 @@ export class KvStateMachine {
     }
   }
 
-  /** The other state is complete, and holds all entries below `appliedIdx`. */
+  /** Finishes loading a snapshot that reflects all entries below `appliedIdx`. */
   endLoading(appliedIdx: number): void {
     assert(this.#isLoading, 'a state was loaded');
     this.#isLoading = false;
@@ -311,7 +318,8 @@ export class KvStateMachine {
     assert(tables !== undefined, 'entry 0 sets the limits, before any other');
     switch (command.kind) {
       case 'stopSign': {
-        // One that a later leader adopted, after its configuration had ended, does nothing (H23).
+        // Ignore a stop sign for a configuration that has ended. A later leader may adopt one
+        // (H23).
         const inForce = this.#configuration?.configurationId ?? command.ends;
         if (command.ends === inForce) this.#configuration = command.next;
         return CONFIGURED;
@@ -349,8 +357,7 @@ export class KvStateMachine {
   }
 
   /**
-   * Two leaders may each have proposed the limits. The first entry counts, a later one changes
-   * nothing.
+   * Sets the table limits. Two leaders may each have proposed them, so only the first entry counts.
    */
   #configure(limits: {
     readonly sessionLimit: number;

@@ -17,7 +17,7 @@ import { ExpiryQueue } from './table/expiry-queue.js';
 interface LiveTicket extends Ticket {
   expiry: Expiry;
   fence: number | undefined;
-  /** Its item in the expiry queue. Slots differ between nodes, so they decide nothing. */
+  /** The ticket's item in the expiry queue. Slots differ between nodes, so must affect nothing. */
   readonly slot: number;
 }
 
@@ -28,7 +28,7 @@ interface Queue {
 }
 
 export class Locks {
-  /** In order of id. */
+  /** The tickets, in order of id. */
   readonly #byId = new Map<number, LiveTicket>();
   readonly #queues = new Map<string, Queue>();
   readonly #bySlot: (LiveTicket | undefined)[] = [];
@@ -60,7 +60,7 @@ export class Locks {
     return stateOfTicket(this.#byId.get(id));
   }
 
-  /** `freeBytes` is what the quota leaves. */
+  /** Adds a ticket to the lock's queue. `freeBytes` is the remaining quota. */
   acquire(operation: Acquire, index: number, freeBytes: number): ReplyTo<Acquire> {
     const { name, limit, ttlMs, label, waits } = operation;
     const queue = this.#queues.get(name);

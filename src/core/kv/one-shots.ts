@@ -1,11 +1,12 @@
 /**
- * The one-shot table: at most once for each nonce, without a session (K6).
+ * Deduplicates requests by idempotency key, so that they execute at most once without a session.
+ * The formats call such a request a `oneShot`, and its key a nonce (K6).
  *
- * The table is bounded in entries and in bytes of stored replies, and drops the oldest first. It
- * remembers the highest index that it has dropped. A request names its floor: the applied index
- * that a server gave before the request was *first* sent, so its first copy cannot be in the log
- * before that. If nothing at or above the floor has been dropped, an unknown nonce was never
- * executed. Otherwise nobody can tell, so the request expires and is not executed (K7).
+ * The table is bounded in entries and in bytes of stored replies, and evicts the oldest first. It
+ * remembers the highest log index that it has evicted. Each request carries a floor: an applied
+ * index that a server reported before the request was first sent, so no copy of it is in the log
+ * below that. If nothing at or above the floor was evicted, an unknown nonce was never executed.
+ * Otherwise it may have been, so the request is reported as expired and not executed (K7).
  */
 
 import { assert } from '../assert.js';
@@ -26,12 +27,12 @@ const EXPIRED: OneShotVerdict = { kind: 'answered', reply: { kind: 'requestExpir
 
 export class OneShotTable {
   readonly #limit: number;
-  /** In the order of execution, and so of their indices. */
+  /** The stored replies, in log order. */
   readonly #byNonce = new Map<string, OneShot>();
-  /** One for all drops: a new one would walk over the places of thousands that were dropped before. */
+  /** One iterator serves all evictions, as a new one would skip thousands of deleted Map slots. */
   #oldestFirst: Iterator<OneShot, undefined> | undefined;
   #replyBytes = 0;
-  /** The highest index of a one-shot that was dropped; -1 if none was. */
+  /** The highest log index of an evicted request, or -1 if none was evicted. */
   #fallenIdx: number;
 
   constructor(limit: number, fallenIdx = -1) {
@@ -52,7 +53,10 @@ export class OneShotTable {
     return this.#fallenIdx;
   }
 
-  /** No server can have named a floor above the entry itself. It would make a copy look new. */
+  /**
+   * Decides whether to execute the request. A floor above the entry's own index counts as expired:
+   * no server can have reported it, and it would make a duplicate look new.
+   */
   judge(nonce: string, floorIdx: number, index: number): OneShotVerdict {
     const known = this.#byNonce.get(nonce);
     if (known !== undefined) return { kind: 'answered', reply: known.reply };
@@ -76,12 +80,12 @@ export class OneShotTable {
     return this.#byNonce.get(nonce)?.reply;
   }
 
-  /** Canonical: by index. */
+  /** The stored requests in log order, which is the same on all nodes. */
   oneShots(): Iterable<OneShot> {
     return this.#byNonce.values();
   }
 
-  /** What another table held, oldest first. */
+  /** Adds requests from a snapshot, oldest first. */
   load(oneShots: readonly OneShot[]): void {
     for (const oneShot of oneShots) {
       this.#byNonce.set(oneShot.nonce, oneShot);

@@ -1,10 +1,11 @@
 /**
- * The session table: at most once for each (session, sequence), as long as the session lives (K1, C2, C3).
+ * The session table, which executes each (session, sequence) at most once while the session exists
+ * (K1, C2).
  *
- * Part of the replicated state, so every rule here depends on the log alone (C3). A session's id is
- * the index of its registration. When the table is full, the session goes whose last *executed*
- * request (or registration) is the oldest in the log. A duplicate executes nothing, so it cannot
- * change that order.
+ * The table is replicated state, so every rule here depends on the log alone (C3). A session's id
+ * is the log index of its registration. When the table is full, it evicts the session whose last
+ * executed request or registration is the oldest. A duplicate executes nothing, so it does not
+ * affect that order.
  */
 
 import { assert } from '../assert.js';
@@ -13,12 +14,12 @@ import { replySizeBytes, type CommandReply } from './operations/replies.js';
 
 export interface Session {
   readonly id: number;
-  /** The nonce of the registration, as `nonceKey` writes it. */
+  /** The nonce of the registration, as returned by `nonceKey`. */
   readonly nonce: string;
-  /** 0 before the first request. */
+  /** The sequence number of the last executed request, or 0 before the first. */
   lastSequence: number;
   lastReply: CommandReply | undefined;
-  /** The index of the entry that executed its last request, or else registered it. */
+  /** The log index of the session's last executed request, or else of its registration. */
   lastCommittedIdx: number;
 }
 
@@ -32,7 +33,7 @@ const EXPIRED: CommandReply = { kind: 'sessionExpired' };
 
 export class SessionTable {
   readonly #limit: number;
-  /** In the order of registration, which is the order of ids. */
+  /** The sessions in order of registration, which is also the order of their ids. */
   readonly #byId = new Map<number, Session>();
   readonly #byNonce = new Map<string, Session>();
   #replyBytes = 0;
@@ -59,7 +60,7 @@ export class SessionTable {
     return this.#replyBytes;
   }
 
-  /** A repeated registration finds the session that the first one made (K1). */
+  /** Creates a session. A repeated registration returns the session that the first created (K1). */
   register(nonce: string, index: number): CommandReply {
     const known = this.#byNonce.get(nonce);
     if (known !== undefined) return { kind: 'registered', sessionId: known.id };
@@ -77,15 +78,16 @@ export class SessionTable {
   }
 
   /**
-   * Judged at apply and nowhere else (C2):
+   * Decides what to do with a request. Only apply may call this, because before that the state may
+   * lack earlier entries of the session (C2).
    *
-   * | session | sequence    | verdict          |
+   * | session | sequence    | result           |
    * |---------|-------------|------------------|
-   * | none    | any         | sessionExpired   |
-   * | lives   | last + 1    | execute          |
-   * | lives   | last, > 0   | the stored reply |
-   * | lives   | below last  | stale            |
-   * | lives   | beyond      | gap              |
+   * | unknown | any         | sessionExpired   |
+   * | exists  | last + 1    | execute          |
+   * | exists  | last, > 0   | the stored reply |
+   * | exists  | below last  | stale            |
+   * | exists  | higher      | gap              |
    */
   judge(sessionId: number, sequence: number): SessionVerdict {
     const session = this.#byId.get(sessionId);
@@ -108,20 +110,20 @@ export class SessionTable {
   }
 
   /**
-   * The stored reply, if this request is the session's last. Undefined does not mean that it is
-   * new.
+   * Returns the stored reply if this is the session's last request. Undefined does not mean that
+   * the request is new.
    */
   findReply(sessionId: number, sequence: number): CommandReply | undefined {
     const session = this.#byId.get(sessionId);
     return session?.lastSequence === sequence ? session.lastReply : undefined;
   }
 
-  /** Canonical: by id. */
+  /** The sessions in order of id, which is the same on all nodes. */
   sessions(): Iterable<Session> {
     return this.#byId.values();
   }
 
-  /** What another table held, by id. They are this table's from now on. */
+  /** Adds sessions from a snapshot, in order of id. The table takes ownership of the objects. */
   load(sessions: readonly Session[]): void {
     for (const session of sessions) {
       this.#replyBytes += replyMemoryBytes(session.lastReply);

@@ -20,12 +20,12 @@ import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-consta
 import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
 import { ExpiryQueue } from './table/expiry-queue.js';
 
-/** With fewer keys than this, the whole store is in the processor's cache. */
+/** With fewer keys than this, the whole store fits the CPU cache. */
 const LARGE_SIZE = 32_768;
 
-/** Stands for the value in a scan of keys only. */
+/** The placeholder for the value in a keys-only scan. */
 const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
-/** What an item takes in an answer besides its key and value, rounded up. */
+/** An upper bound for an item's size in a response, without its key and value. */
 const ITEM_OVERHEAD_BYTES = 32;
 
 export class Store implements KeySpace {
@@ -47,7 +47,7 @@ export class Store implements KeySpace {
     return this.size * KEY_OVERHEAD_BYTES + this.#rows.keyBytes + this.#rows.values.sizeBytes;
   }
 
-  /** Whether look-ups have to wait for memory. */
+  /** Whether lookups are likely to miss the CPU cache. */
   get isLarge(): boolean {
     return this.size >= LARGE_SIZE;
   }
@@ -132,12 +132,12 @@ export class Store implements KeySpace {
     return this.#keys.addedCount;
   }
 
-  /** Sorts noted keys into the order; false when none is left. Changes no answer. */
+  /** Sorts some new keys ahead of a scan. Returns false if none is left. Affects no result. */
   sortKeys(atMost: number): boolean {
     return this.#keys.sortIn(atMost);
   }
 
-  /** Canonical: by key. */
+  /** Yields all items in key order, which is the same on all nodes. */
   *entries(): Generator<StoredItem, void> {
     for (const row of this.#keys.ascending({ from: '', to: undefined })) {
       yield { key: this.#rows.keyOf(row)!, ...this.#rows.get(row) };
@@ -153,13 +153,13 @@ export class Store implements KeySpace {
     return this.#rows;
   }
 
-  /** Before the first `load`: what the other store's rows are like. */
+  /** Prepares for loading a snapshot with these rows. Call this before the first `load`. */
   expect({ rowCount, firstFreeRow }: Pick<StateHead, 'rowCount' | 'firstFreeRow'>): void {
     this.#table.reserve(rowCount);
     this.#rows.setFirstFree(firstFreeRow);
   }
 
-  /** Adds the rows of another store, part by part, in their order. */
+  /** Adds one part of a snapshot's rows. Parts must be loaded in order. */
   load(part: RowsPart): void {
     const rows = this.#rows;
     rows.load(part);
@@ -195,7 +195,7 @@ function afterPrefix(prefix: string): string | undefined {
   while (points.length > 0) {
     const last = points.pop()!;
     if (last === 0x10ffff) continue;
-    // Between U+D7FF and U+E000 lie the surrogates, which never occur in a key.
+    // Skip the surrogates between U+D7FF and U+E000, which are not code points of any key.
     points.push(last === 0xd7ff ? 0xe000 : last + 1);
     return String.fromCodePoint(...points);
   }

@@ -14,7 +14,7 @@ interface Change {
 
 export class Overlay implements KeySpace {
   readonly #base: KeySpace;
-  /** A Map keeps the order of first change. That order decides rows, and so digests (O12). */
+  /** A Map keeps the order of first change, which determines row numbers and digests (O12). */
   readonly #changes = new Map<string, Change>();
 
   constructor(base: KeySpace) {
@@ -76,7 +76,7 @@ export class Overlay implements KeySpace {
   }
 }
 
-/** The store keeps the sum of this over all keys. A number is part of the overhead. */
+/** What one key counts under the quota; the store tracks the sum. Numbers fit the overhead. */
 function usageOf(key: string, { value }: VersionedValue): number {
   const valueBytes = value.kind === 'u64' ? 0 : valueSizeBytes(value);
   return KEY_OVERHEAD_BYTES + utf8SizeBytes(key)! + valueBytes;

@@ -29,7 +29,7 @@ export const CHANGE_CODE = { put: 1, delete: 2, expiry: 3 } as const;
 
 const changeKind = oneOf(CHANGE_CODE, 'change kind');
 
-/** Decodes the changes of one response. A node sends them as it has stored them. */
+/** Decodes the changes of one response, which uses the same encoding as a node's history. */
 export function decodeChanges(bytes: Uint8Array): Decoded<readonly KeyChange[]> {
   return decodeAll(bytes, (reader) => {
     const changes: KeyChange[] = [];

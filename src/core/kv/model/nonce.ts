@@ -1,6 +1,4 @@
-/**
- * A nonce as a map key: 16 random bytes as one short string, one character a byte.
- */
+/** Converts a 16-byte nonce to a Map key: a string with one character per byte. */
 
 export const NONCE_BYTES = 16;
 
@@ -8,7 +6,7 @@ export function nonceKey(nonce: Uint8Array): string {
   return String.fromCharCode(...nonce);
 }
 
-/** The nonce of a map key. */
+/** The inverse of `nonceKey`. */
 export function nonceBytes(key: string): Uint8Array {
   const bytes = new Uint8Array(NONCE_BYTES);
   for (let i = 0; i < NONCE_BYTES; i++) bytes[i] = key.charCodeAt(i);

@@ -3,12 +3,12 @@ import type { VersionedValue } from './value.js';
 /** Keys are ordered by their UTF-8 bytes. */
 export interface ScanBounds {
   readonly prefix: string;
-  /** First key, inclusive; undefined: from the start. */
+  /** The lower bound, inclusive. If undefined, the scan starts at the first key. */
   readonly from: string | undefined;
-  /** Last key, exclusive; undefined: to the end. */
+  /** The upper bound, exclusive. If undefined, the scan runs to the last key. */
   readonly to: string | undefined;
   readonly limit: number;
-  /** From the last key down; `from` and `to` keep their meaning. */
+  /** Whether to scan in descending order. `from` remains the lower bound, and `to` the upper. */
   readonly isReverse: boolean;
   readonly isKeysOnly: boolean;
 }
@@ -19,6 +19,6 @@ export interface StoredItem extends VersionedValue {
 
 export interface ScanResult {
   readonly items: readonly StoredItem[];
-  /** True if the scan ended at a limit: continue from the last key. */
+  /** True if the scan stopped at a limit. The next scan can continue after the last item. */
   readonly hasMore: boolean;
 }

@@ -1,7 +1,7 @@
 import type { Value } from './value.js';
 
 /**
- * Hears of every change of the state while an entry is being applied, which is how watches and lock
+ * Is notified of every change while an entry is being applied, which is how watches and lock
  * waiters learn of it. An observer must not read or change the state from within these calls, and
  * must copy a binary value that it keeps. One entry reports each key at most once.
  */

@@ -1,8 +1,7 @@
 /**
- * What a key and a value may be (R5), checked by the client before it sends, and wherever one is
- * encoded.
+ * Validates keys and values (R5). The client checks them before sending, and so does every encoder.
  *
- * These checks name what is wrong and repair nothing: no value is ever cut, trimmed or replaced.
+ * A check reports what is wrong and repairs nothing: no value is truncated, trimmed or replaced.
  */
 
 import { OmnikvError, type ErrorId } from '../../errors.js';
@@ -21,10 +20,10 @@ export interface Violation {
   readonly message: string;
 }
 
-/** What a frame needs besides keys and values, rounded up. */
+/** An upper bound for the size of a frame without its keys and values. */
 const FRAME_OVERHEAD_BYTES = 4_096;
 
-/** For encoders, which cannot go on after a violation. */
+/** Throws the violation as an error, if there is one. */
 export function refuse(violation: Violation | undefined): void {
   if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
 }
@@ -51,7 +50,7 @@ export function checkU64(value: bigint): Violation | undefined {
   return isU64(value) ? undefined : invalidValue(`${value} is not between 0 and ${MAX_U64}`);
 }
 
-/** Two values in one operation: each of the largest size fits a frame, both together do not. */
+/** Checks two values of one operation. One of the largest size fits a frame, but two do not. */
 export function checkPair(first: Value, second: Value): Violation | undefined {
   const violation = checkValue(first) ?? checkValue(second);
   if (violation !== undefined) return violation;
@@ -72,7 +71,7 @@ export function checkKeys(keys: readonly string[]): Violation | undefined {
   return undefined;
 }
 
-/** A bound may be one byte longer than a key: the successor of the longest key is a bound. */
+/** A bound may be one byte longer than a key, so that it can follow the longest key. */
 export function checkScanBounds(bounds: ScanBounds): Violation | undefined {
   for (const text of [bounds.prefix, bounds.from ?? '', bounds.to ?? '']) {
     const sizeBytes = utf8SizeBytes(text);

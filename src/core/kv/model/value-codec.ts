@@ -1,8 +1,8 @@
 /**
- * Keys, values and versioned values as bytes. What breaks R5 is refused in both directions.
+ * Encodes and decodes keys and values. Both directions reject what exceeds the limits (R5).
  *
  *     value:     1 | u64            a number, eight bytes
- *                2 | length | UTF-8 a text
+ *                2 | length | UTF-8 a string
  *                3 | length | bytes
  *     versioned: version | value
  */
@@ -50,7 +50,7 @@ export function writeValue(writer: ByteWriter, value: Value): void {
   writeCheckedValue(writer, value);
 }
 
-/** For a value that was decoded or checked before. */
+/** Writes a value without validating it. The value must have been decoded or checked before. */
 export function writeCheckedValue(writer: ByteWriter, value: Value): void {
   writer.u8(VALUE_KIND[value.kind]);
   switch (value.kind) {

@@ -1,21 +1,21 @@
 /**
- * Values: a number, a text or bytes. The kind is part of the value and never guessed.
+ * A stored value: a number, a string or bytes. The kind is part of the value and never guessed.
  *
- * `5` is always the number. A numeral that would not be printed as it was typed (`007`, `+1`,
- * `1e3`) is not a number here, so that nothing changes silently.
+ * `parseU64` accepts only numerals that print as they were typed, such as `5`. It rejects `007`,
+ * `+1` and `1e3`, so that no input changes silently.
  */
 
 import { utf8SizeBytes } from '../../codec/utf8.js';
 
 export type Value =
-  /** 0 to 2^64 - 1, exact. */
+  /** An exact integer from 0 to 2^64 - 1. */
   | { readonly kind: 'u64'; readonly value: bigint }
   | { readonly kind: 'text'; readonly value: string }
   | { readonly kind: 'bytes'; readonly value: Uint8Array };
 
 export interface VersionedValue {
   readonly value: Value;
-  /** The log index of the last change. */
+  /** The log index of the entry that last wrote the value. */
   readonly version: number;
 }
 
@@ -23,7 +23,7 @@ export const MAX_U64 = 2n ** 64n - 1n;
 
 const CANONICAL_DECIMAL = /^(?:0|[1-9][0-9]{0,19})$/;
 
-/** The number that this text spells in plain decimal digits; undefined if it does not. */
+/** Parses a canonical decimal u64. Returns undefined for any other string. */
 export function parseU64(text: string): bigint | undefined {
   if (!CANONICAL_DECIMAL.test(text)) return undefined;
   const number = BigInt(text);
@@ -34,13 +34,13 @@ export function isU64(number: bigint): boolean {
   return number >= 0n && number <= MAX_U64;
 }
 
-/** Kind and content; the number 5 and the text "5" are two values. */
+/** Compares kind and content, so the number 5 differs from the string "5". */
 export function isEqualValue(a: Value, b: Value): boolean {
   if (a.kind === 'bytes') return b.kind === 'bytes' && isEqualBytes(a.value, b.value);
   return a.kind === b.kind && a.value === b.value;
 }
 
-/** The size of the content alone; Infinity if a text has a lone surrogate. */
+/** The size of the content alone, or Infinity for a string with a lone surrogate. */
 export function valueSizeBytes(value: Value): number {
   switch (value.kind) {
     case 'u64':

@@ -1,7 +1,7 @@
 /**
- * Commands of the store as bytes. These are the entries of the log.
+ * The encoding of commands, which are the entries of the log.
  *
- *     command:   1 configure  | session limit | one-shot limit
+ *     command:   1 configure  | session limit | oneShot limit
  *                2 register   | nonce (16 bytes)
  *                3 request    | session id | sequence | operation
  *                4 oneShot    | nonce (16 bytes) | floor index | operation
@@ -9,10 +9,10 @@
  *                6 level      | feature level
  *                7 stopSign   | configuration that ends | the next one
  *
- * The bytes of each operation are defined in its file. Canonical: equal commands have equal
- * bytes, and only those bytes decode to them. R5 is checked in both directions, so that no node
- * ever applies a command that another could not have encoded. Kind numbers are on disks: they are
- * never used twice (D4).
+ * Each operation's file defines its bytes. The encoding is canonical: equal commands have equal
+ * bytes, and no other bytes decode to them. Limits are checked in both directions, so no node
+ * applies a command that another could not have encoded (R5). Kind numbers are stored on disk, so
+ * they are never reused (D4).
  */
 
 import { assert } from '../../assert.js';
@@ -61,23 +61,29 @@ export const configuration = record<Configuration>({
 
 const SCRATCH_BYTES = 1_024;
 
-/** Encoding is synchronous and never nested: one buffer serves all commands of usual size. */
+/** A shared buffer for small commands. This is safe, as encoding is synchronous and not nested. */
 const scratch = new Uint8Array(SCRATCH_BYTES);
 
 /** Throws `OMNIKV_INVALID_KEY`, `OMNIKV_INVALID_VALUE` or `OMNIKV_VALUE_TOO_LARGE` (R5). */
 export function encodeCommand(command: Command): Uint8Array {
   const writer = new ByteWriter(scratch);
   writeCommand(writer, command);
-  // An exact copy, because the log keeps it. V8 keeps up to 64 bytes in its own heap.
+  // Return a copy of the exact size, because the log retains it. V8 allocates up to 64 bytes
+  // cheaply on its own heap.
   return writer.copy();
 }
 
-/** Its values are views of the entry: the store copies what it keeps. */
+/**
+ * Decodes a log entry. Binary values are views of `bytes`; the store copies those that it keeps.
+ */
 export function decodeCommand(bytes: Uint8Array): Decoded<Command> {
   return decodeAll(bytes, readCommand, 'views');
 }
 
-/** Asked of every entry: one byte tells most of them. A damaged one stops whoever applies it (D4). */
+/**
+ * Recognises stop signs. This runs for every entry, so it checks the first byte before decoding. A
+ * damaged stop sign is ignored here, and stops the node when it is applied (D4).
+ */
 export const commandStopSigns: StopSigns<Uint8Array> = {
   of: (entry) => {
     if (entry[0] !== COMMAND_KIND.stopSign) return undefined;

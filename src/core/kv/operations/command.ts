@@ -20,7 +20,10 @@ export type ClientCommand =
       readonly sequence: number;
       readonly operation: Operation;
     }
-  /** `floorIdx` is the applied index that a server reported before the first attempt. */
+  /**
+   * A request with an idempotency key (`nonce`) instead of a session. `floorIdx` is the applied
+   * index that a server reported before the first attempt.
+   */
   | {
       readonly kind: 'oneShot';
       readonly nonce: Uint8Array;

@@ -1,8 +1,8 @@
 /**
- * What defines an operation: its keys, limits and encodings.
+ * The interface that defines an operation: its keys, limits and encodings.
  *
- * Its effect is in kv/execute/. The checker has a model of its own, written from the promise and not
- * from that code.
+ * Its effect is implemented in kv/execute/. The linearizability checker has an independent model,
+ * which follows the documented behaviour and not that code.
  */
 
 import type { ByteReader } from '../../codec/byte-reader.js';

@@ -67,7 +67,7 @@ export function keysOf(operation: Operation): readonly string[] {
   return OPERATIONS.declarationOf(operation).keysOf(operation);
 }
 
-/** A client does not send, and a server does not propose, an operation that violates this (R5). */
+/** Validates an operation. Clients do not send an invalid one, nor do servers propose it (R5). */
 export function checkOperation(operation: Operation): Violation | undefined {
   return OPERATIONS.declarationOf(operation).check(operation);
 }

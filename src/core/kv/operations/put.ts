@@ -19,7 +19,7 @@ export interface Put {
   readonly key: string;
   readonly value: Value;
   readonly condition: Condition | undefined;
-  /** Without it, the put removes an existing expiry (V6). */
+  /** If omitted, the put removes an existing expiry (V6). */
   readonly ttlMs?: TtlChange;
 }
 

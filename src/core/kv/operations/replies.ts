@@ -4,7 +4,7 @@ import type { Expiry } from '../model/expiry.js';
 import type { TicketState } from '../model/ticket.js';
 import { valueSizeBytes, type VersionedValue } from '../model/value.js';
 
-/** The statement changed nothing. */
+/** The replies of a statement that failed and changed nothing. */
 export type StatementFailure =
   /** `actual` is what the key holds; it is undefined if the key does not exist. */
   | { readonly kind: 'conditionFailed'; readonly actual: VersionedValue | undefined }

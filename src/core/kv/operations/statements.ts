@@ -12,7 +12,7 @@ import { touch, type Touch } from './touch.js';
 
 export type KeyOperation = Put | Delete | Increment | Decrement | CompareAndSet | Touch;
 
-/** Returns a key's value as the statements before it have left it. Only a transaction has it. */
+/** Returns a key's value as the preceding statements left it. Valid only in a transaction. */
 export interface Read {
   readonly kind: 'read';
   readonly key: string;

@@ -3,7 +3,7 @@
 import { isDue, NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import { DeadlineHeap } from './deadline-heap.js';
 
-/** Where the expiries are stored. The queue is only an index over it, and is in no snapshot. */
+/** The storage for expiries. The queue is only an index over it, and is not in snapshots. */
 export interface ExpiryColumn {
   expiryOf(item: number): Expiry;
   setExpiry(item: number, expiry: Expiry): void;

@@ -1,10 +1,10 @@
 /**
- * The rows as they were at one moment, given out in parts while the store goes on changing them.
+ * A copy-on-write view of the rows, which is read in parts while the store keeps changing them.
  *
- * Before a record changes for the first time, its old bytes are put aside. A part is a copy of the
- * records, with those that were put aside laid over it. Parts and changes are both synchronous, so
- * nothing can tear a record. The content alone says where a part ends, never the time: all nodes
- * that freeze at the same index make the same parts.
+ * Before a row changes for the first time, its old record is saved. A part is a copy of the live
+ * records, overlaid with the saved ones. Reading a part and changing a row are both synchronous, so
+ * no record can be torn. Part boundaries depend only on the content and never on timing, so all
+ * nodes that freeze at the same index produce the same parts.
  */
 
 import { SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
@@ -14,62 +14,62 @@ import { RECORD_BYTES } from '../model/record.js';
 
 const RECORD_INTS = RECORD_BYTES / Int32Array.BYTES_PER_ELEMENT;
 
-/** A key or a value that does not fit its record. */
+/** A key or value that does not fit its row's record, and is stored outside it. */
 export interface BesideRecord {
   readonly row: number;
   readonly key: string | undefined;
   readonly value: EncodedValue | undefined;
 }
 
-/** Neighbouring rows. Their bytes hold until the next part is made, or the store changes. */
+/** Consecutive rows. The bytes are valid until the next part is read or the store changes. */
 export interface RowsPart {
   readonly kind: 'rows';
   readonly firstRow: number;
-  /** One behind the other. */
+  /** The records of the rows, concatenated. */
   readonly records: Uint8Array;
-  /** In the order of the rows. */
+  /** The keys and values that are stored outside these records, in row order. */
   readonly beside: readonly BesideRecord[];
-  /** One for each row. It is absent if none of the rows has an expiry. */
+  /** The expiry of each row. Absent if none of the rows has one. */
   readonly expiries?: Float64Array | undefined;
 }
 
-/** The rows of today. */
+/** The live rows, which a frozen view reads from. */
 export interface RowSource {
   readonly rowCount: number;
-  /** It becomes record number `at` of `records`. */
+  /** Copies the row's record to position `at` of `records`. */
   copyRecord(row: number, records: Int32Array, at: number): void;
   copyRecords(firstRow: number, records: Uint8Array): void;
-  /** Undefined if the key is in the record. */
+  /** The row's key if it is stored outside the record, or else undefined. */
   keyBeside(row: number): string | undefined;
-  /** False: none of these rows has ever had a key or a value beside its record. */
+  /** False if none of these rows has ever had a key or value outside its record. */
   mayHaveBeside(firstRow: number, endRow: number): boolean;
   readonly values: RowValues;
   expiryOf(row: number): Expiry;
   /** False if none of these rows has ever had an expiry. */
   mayHaveExpiry(firstRow: number, endRow: number): boolean;
-  /** They need not hear of changes any more. */
+  /** Stops notifying `frozen` of changes. */
   thaw(frozen: FrozenRows): void;
 }
 
-/** By the numbers of the records. A view for each of many rows would cost more than its bytes. */
+/** Copies a record by position. A loop is cheaper than creating a view for each row. */
 export function copyRecord(from: Int32Array, fromAt: number, to: Int32Array, toAt: number): void {
   for (let i = 0; i < RECORD_INTS; i++)
     to[toAt * RECORD_INTS + i] = from[fromAt * RECORD_INTS + i]!;
 }
 
-/** Changes are gathered for so many rows together: no list gets long, and a part needs only one. */
+/** Saved rows are grouped in blocks of this size, so each list is short and a part needs one. */
 const BLOCK_ROWS = SNAPSHOT_CHUNK_BYTES / RECORD_BYTES;
 const FIRST_KEPT_ROWS = 64;
 
 export class FrozenRows {
   readonly #source: RowSource;
   readonly #rowCount: number;
-  /** By block; undefined if none of its rows has changed. */
+  /** The saved rows of each block, or undefined if none of its rows has changed. */
   readonly #kept: (KeptRows | undefined)[];
   readonly #keptValues = new RowValues();
-  /** Of the last part. */
+  /** The out-of-record data of the last part, whose saved values the next call releases. */
   #given: readonly BesideRecord[] = [];
-  /** Of one part after the other: 30 MB of garbage would make the engine look at the whole heap. */
+  /** One buffer for all parts, because tens of megabytes of garbage would trigger a full GC. */
   readonly #records: Int32Array;
   #keptBytes = 0;
   #nextRow = 0;
@@ -81,7 +81,7 @@ export class FrozenRows {
     this.#kept = Array.from({ length: Math.ceil(source.rowCount / BLOCK_ROWS) });
   }
 
-  /** What was put aside and is not given out yet: it would be garbage otherwise. */
+  /** The memory for saved rows that have not been read yet. */
   get keptBytes(): number {
     return this.#keptBytes + this.#keptValues.sizeBytes;
   }
@@ -90,7 +90,7 @@ export class FrozenRows {
     this.#source.thaw(this);
   }
 
-  /** The row is about to change. */
+  /** Saves the row's current content if it is still needed. Call this before the row changes. */
   keep(row: number): void {
     if (row < this.#nextRow || row >= this.#rowCount) return;
     const block = Math.floor(row / BLOCK_ROWS);
@@ -100,7 +100,7 @@ export class FrozenRows {
     this.#keptValues.copyFrom(this.#source.values, row);
   }
 
-  /** Undefined behind the last row. */
+  /** Returns the next part, or undefined after the last row. */
   next(): RowsPart | undefined {
     for (const { row } of this.#given) this.#keptValues.remove(row);
     const firstRow = this.#nextRow;
@@ -135,7 +135,10 @@ export class FrozenRows {
     return expiries.some((expiry) => expiry !== NO_EXPIRY) ? expiries : undefined;
   }
 
-  /** Ends the part before the row that would make it too large, unless it is the first. */
+  /**
+   * Collects a part's out-of-record data, and ends the part before it gets too large. A part always
+   * has at least one row.
+   */
   #besideFrom(
     firstRow: number,
     blockEnd: number,
@@ -162,7 +165,7 @@ class KeptRows {
   readonly #firstRow: number;
   readonly #isKept = new Uint8Array(BLOCK_ROWS / 8);
   readonly #keys = new Map<number, string>();
-  /** By row within the block; it is allocated with the first expiry. */
+  /** The saved expiries by row within the block. Allocated when the first one is saved. */
   #expiries: Float64Array | undefined;
   #rows = new Int32Array(FIRST_KEPT_ROWS);
   #records = new Int32Array(FIRST_KEPT_ROWS * RECORD_INTS);
@@ -178,7 +181,7 @@ class KeptRows {
     return ((this.#isKept[at >> 3]! >> (at & 7)) & 1) === 1;
   }
 
-  /** How many bytes that takes. */
+  /** Saves the row, and returns how many bytes that uses. */
   add(row: number, source: RowSource): number {
     const at = row - this.#firstRow;
     this.#isKept[at >> 3]! |= 1 << (at & 7);
@@ -220,7 +223,7 @@ class KeptRows {
   }
 }
 
-/** At most. */
+/** An upper bound for the key's UTF-8 size. */
 function keyBytes(key: string | undefined): number {
   return 3 * (key?.length ?? 0);
 }

@@ -14,7 +14,7 @@ export function hashKey(key: string, seed = DEFAULT_HASH_SEED): number {
   return finish(hash);
 }
 
-/** The same for a key whose characters are these bytes: no string is made for it. */
+/** Like `hashKey`, for a key that is stored as Latin-1 bytes. Avoids creating a string. */
 export function hashKeyBytes(
   bytes: Uint8Array,
   from: number,

@@ -1,9 +1,9 @@
 /**
- * Finds the row of a key: extendible hashing (Fagin et al. 1979) over the rows.
+ * Maps keys to rows, using extendible hashing (Fagin et al. 1979).
  *
- * A look-up reads two cache lines, a slot and the row's record, and there is no object for a key.
- * With a million keys, waiting for memory is all that a look-up costs. A full page splits by the
- * next bit of the hash, so growth never moves more than one page (R8). Pages do not merge.
+ * With a million keys, the cost of a lookup is its cache misses. A lookup here reads two cache
+ * lines, a slot and the row's record, and there is no object per key. A full page splits on the
+ * next bit of the hash, so growth never moves more than one page at a time (R8). Pages never merge.
  */
 
 import { assert } from '../../assert.js';
@@ -13,17 +13,14 @@ import type { Rows } from './rows.js';
 export const NO_ROW = -1;
 
 const FIRST_SLOTS = 256;
-/**
- * Few large pages, so that the directory stays in the processor's cache. A split takes two
- * milliseconds.
- */
+/** Pages are large so that the directory stays in the CPU cache. A split takes two milliseconds. */
 const PAGE_SLOTS = 32_768;
 /**
  * At this load, linear probing looks at 2.5 slots on average, and at 8.5 for a key that is not
  * there.
  */
 const MAX_FILL = 0.75;
-/** A little less, as some pages get more keys than others. */
+/** The load that `reserve` plans for. It is below MAX_FILL, as keys are not spread evenly. */
 const PLANNED_FILL = 0.73;
 /**
  * Beyond this depth a page grows instead of splitting: keys that share a hash must not blow up the
@@ -34,7 +31,10 @@ const MAX_DEPTH = 16;
 interface Page {
   /** How many leading bits of the hash all its keys share. */
   readonly depth: number;
-  /** Two numbers a slot: the hash, and the row + 1; 0 is free. Linear probing from the hash's low bits. */
+  /**
+   * Two numbers per slot: the hash, and the row + 1 (0 if the slot is free). Linear probing starts
+   * at the low bits of the hash.
+   */
   slots: Int32Array;
   count: number;
 }
@@ -47,11 +47,11 @@ export class KeyTable {
   readonly #rows: Rows;
   readonly #hash: (key: string) => number;
   readonly #pageSlots: number;
-  /** By the leading `#depth` bits of the hash. A page of a smaller depth appears several times. */
+  /** The pages, indexed by the leading `#depth` bits of the hash. A shallower page is repeated. */
   #directory: Page[];
   #depth = 1;
   #size = 0;
-  /** Of the page that split last: fresh memory takes longer than the rest of a split. */
+  /** The slots of the last page that split, reused because allocating dominates a split's cost. */
   #spareSlots: Int32Array | undefined;
   /** Rows that were looked up ahead, and how many of them `find` has already used. */
   #aheadKeys = NO_KEYS;
@@ -74,22 +74,22 @@ export class KeyTable {
     return this.#size;
   }
 
-  /** Its memory goes by them. */
+  /** The number of distinct pages, which determines the table's memory use. */
   get pageCount(): number {
     return new Set(this.#directory).size;
   }
 
   /**
-   * Looks up the keys that `find` will be asked for next, in this order. A single look-up waits for
-   * memory twice: for a slot, and for the record. Here no key waits for the one before it, so many
-   * share one wait.
+   * Prefetches the keys that `find` will be called with next, in this order. A single lookup has
+   * two dependent cache misses, for the slot and for the record. Here the misses of different keys
+   * are independent, so the CPU overlaps them.
    */
   readAhead(next: readonly string[]): void {
     const keys = next.length <= MAX_AHEAD ? next : next.slice(0, MAX_AHEAD);
     const count = keys.length;
     const hashes = this.#aheadHashes;
     const rows = this.#aheadRows;
-    // One short loop for each wait, short enough for the processor to run ahead over several keys.
+    // Use one short loop per cache miss, so that the CPU can run ahead over several keys.
     for (let i = 0; i < count; i++) hashes[i] = this.#hash(keys[i]!);
     const directory = this.#directory;
     const shift = 32 - this.#depth;
@@ -112,7 +112,7 @@ export class KeyTable {
     this.#addHashed(this.#hash(key), row);
   }
 
-  /** The same for the keys in these rows, by `hashKey`. As in `readAhead`, many share one wait for memory. */
+  /** Adds the keys of these rows, hashed with `hashKey`. Overlaps cache misses like `readAhead`. */
   addRows(rows: readonly number[]): void {
     const hashes = this.#aheadHashes;
     this.#aheadKeys = NO_KEYS;
@@ -124,7 +124,7 @@ export class KeyTable {
     }
   }
 
-  /** What it reads is stored only because the engine would drop the reads otherwise. */
+  /** Prefetches slots. The values are stored only so that V8 does not optimise the reads away. */
   #readSlotsAhead(count: number): void {
     const [hashes, found, directory] = [this.#aheadHashes, this.#aheadRows, this.#directory];
     const shift = 32 - this.#depth;
@@ -146,8 +146,9 @@ export class KeyTable {
   }
 
   /**
-   * Gives an empty table the pages for so many keys. Pages fill at the same pace, so in a table that is loaded they would
-   * all split within a few turns (R8), and every key would move about twice.
+   * Allocates the pages for `keyCount` keys in an empty table. Pages fill at the same rate, so
+   * during a load they would otherwise all split within a few turns and stall the event loop (R8),
+   * and every key would move about twice.
    */
   reserve(keyCount: number): void {
     assert(this.#size === 0, 'room is reserved before the first key');
@@ -199,7 +200,7 @@ export class KeyTable {
     return this.#directory[hash >>> (32 - this.#depth)]!;
   }
 
-  /** `hash`: of a key that belongs to the page. */
+  /** Splits a page in two. `hash` is the hash of any key that belongs to the page. */
   #split(page: Page, hash: number): void {
     if (page.depth === this.#depth) {
       this.#directory = this.#directory.flatMap((each) => [each, each]);
@@ -257,12 +258,12 @@ function moveAll(slots: Int32Array, pageOf: (hash: number) => Page): void {
   }
 }
 
-/** Frees a slot. Keys that were probed past it move up, so that no look-up ends at the gap. */
+/** Frees a slot, and shifts back the keys that probed past it, so no lookup stops at the gap. */
 function closeGap(slots: Int32Array, gap: number): void {
   const mask = slots.length - 1;
   for (let at = (gap + 2) & mask; slots[at + 1] !== 0; at = (at + 2) & mask) {
     const home = (slots[at]! << 1) & mask;
-    // Its home slot lies behind the gap, so a look-up never passes the gap.
+    // This key's home slot is after the gap, so its lookup never crosses the gap.
     if (((at - home) & mask) < ((at - gap) & mask)) continue;
     slots[gap] = slots[at]!;
     slots[gap + 1] = slots[at + 1]!;

@@ -1,13 +1,13 @@
 /**
- * The rows of the store in the order of their keys, for scans. A store that is never scanned pays
- * nothing for it.
+ * Keeps the rows in key order, for scans. Sorting is lazy, so it adds little to a write.
  *
- * A new row is only noted. `sortIn` puts it in its place, in idle moments and before a scan. The
- * order is kept in blocks, so that an insertion moves a few hundred rows and never all. If many rows
- * are new, as after a start, the order is rebuilt by a bulk sort, which also proceeds in slices.
+ * A new row is only noted, that is, added to an unsorted list. `sortIn` moves it into place, when
+ * the node is idle or before a scan. The order is kept in blocks, so an insertion moves a few
+ * hundred rows at most. If many rows are new, as after a start, an incremental bulk sort rebuilds
+ * the order.
  *
- * Invariant: every row that has a key is in a block, noted, or waiting in the rebuild. A block holds
- * only rows that have a key, each once.
+ * Invariant: every row that has a key is in a block, noted, or waiting in the rebuild. A block
+ * holds only rows that have a key, each once.
  */
 
 import { assert } from '../../assert.js';
@@ -15,9 +15,12 @@ import { inSteps, KeySort, type SortSteps } from './key-sort.js';
 import { RowBlock } from './row-block.js';
 import type { Rows } from './rows.js';
 
-/** Rows in a new block, which leaves room for as many again. */
+/** The number of rows in a new block, which leaves it half empty for insertions. */
 const FIRST_BLOCK_ROWS = 512;
-/** Where there are more notes than keys, rows have lost theirs again: each new note then takes a few others along. */
+/**
+ * Notes of deleted keys stay until they are sorted. To bound their memory, each new note also
+ * processes a few old ones once there are more than twice as many notes as keys, plus this slack.
+ */
 const NOTE_SLACK = 1_024;
 const NOTES_AT_ONCE = 4;
 const MIN_REBUILD_ROWS = 4_096;
@@ -34,15 +37,15 @@ interface Rebuild {
 }
 
 export interface KeyBounds {
-  /** First key, inclusive. */
+  /** The lower bound, inclusive. */
   readonly from: string;
-  /** Last key, exclusive; undefined: to the end. */
+  /** The upper bound, exclusive. If undefined, there is none. */
   readonly to: string | undefined;
 }
 
 export class OrderedKeys {
   readonly #rows: Rows;
-  /** Noted rows, in no order. No block is empty. */
+  /** The noted rows, unsorted. No block is empty. */
   #noted: RowBlock[] = [];
   #notedCount = 0;
   /** Sorted blocks of sorted rows, none empty. */
@@ -56,7 +59,7 @@ export class OrderedKeys {
     this.#rows = rows;
   }
 
-  /** The row has just got a key that is new to the store. */
+  /** Notes that the row has just received a key that is new to the store. */
   added(row: number, storedCount: number): void {
     let block = this.#noted.at(-1);
     if (block === undefined || block.isFull) this.#noted.push((block = new RowBlock()));
@@ -68,7 +71,7 @@ export class OrderedKeys {
     if (this.#notedCount > 2 * storedCount + NOTE_SLACK) this.#advance(NOTES_AT_ONCE);
   }
 
-  /** The row is about to lose its key. */
+  /** Removes the row from the order. Call this while the row still has its key. */
   removing(row: number): void {
     const key = this.#keyOf(row);
     const index = this.#blockIndex(key);
@@ -81,7 +84,7 @@ export class OrderedKeys {
     else if (!this.#mergeWithNext(index)) this.#mergeWithNext(index - 1);
   }
 
-  /** A few keys that stay where most are deleted must not keep a block each. */
+  /** Merges two sparse blocks, so that the keys left by a mass delete do not keep a block each. */
   #mergeWithNext(index: number): boolean {
     const [block, next] = [this.#blocks[index], this.#blocks[index + 1]];
     if (block === undefined || next === undefined) return false;
@@ -91,7 +94,7 @@ export class OrderedKeys {
     return true;
   }
 
-  /** Its memory goes by them. */
+  /** The number of blocks, which determines the memory use. */
   get blockCount(): number {
     return this.#blocks.length + this.#noted.length;
   }

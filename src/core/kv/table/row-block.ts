@@ -1,8 +1,8 @@
 /**
- * Up to 1,024 rows in an order that its owner gives them.
+ * A list of up to 1,024 row numbers.
  *
- * Plain numbers outside the JavaScript heap: the garbage collector would visit each element of an
- * array, and a store has a million rows.
+ * The list is a typed array outside the JavaScript heap. The garbage collector would visit every
+ * element of an ordinary array, and a store may have millions of rows.
  */
 
 import { assert } from '../../assert.js';
@@ -54,7 +54,7 @@ export class RowBlock {
     return last;
   }
 
-  /** Moves its upper half into a new block. */
+  /** Moves the upper half of the rows into a new block, and returns it. */
   split(): RowBlock {
     const upper = new RowBlock();
     const from = this.#count >>> 1;

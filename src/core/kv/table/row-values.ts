@@ -1,12 +1,14 @@
 /**
- * The texts and bytes of the rows, in slabs outside the engine's heap.
+ * Stores the string and binary values of the rows in slabs outside the JavaScript heap.
  *
- * With an object for each value, the engine visits all of them whenever some megabytes have been written: at a million
- * values that took half of a node's time, and held it for longer than an election timeout (R8).
+ * With one object per value, the garbage collector would visit all of them after every few
+ * megabytes of writes. At a million values that takes half of a node's time, and blocks it for
+ * longer than an election timeout (R8).
  *
- * Values of about one size lie in slots of one size, without gaps: the last one moves into a slot that becomes free, so
- * memory follows the live data (R6). A slot is the row that owns it (u32), then the value. Large values are few, and
- * stay objects that replies can share. Where a value lies is no part of the state, and differs between nodes.
+ * Values of similar size share a slot size. Slots have no gaps: the last one moves into a slot that
+ * is freed, so memory use follows the live data (R6). A slot holds its owner's row (u32), then the
+ * value. Large values are few, so they remain objects that replies can share. A value's location is
+ * not replicated state, and differs between nodes.
  */
 
 import { readUtf8, writeUtf8 } from '../../codec/utf8.js';
@@ -15,7 +17,7 @@ import { valueSizeBytes, type Value } from '../model/value.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
-/** A text is valid UTF-8. */
+/** A value as bytes. A string is encoded as valid UTF-8. */
 export interface EncodedValue {
   readonly kind: TextOrBytes['kind'];
   readonly bytes: Uint8Array;
@@ -27,15 +29,15 @@ const OWNER_BYTES = 4;
 
 const PAGE_BITS = 10;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
-/** The form of a value is its size, then two bits for its kind. 0: the row has none. */
+/** The "form" of a value packs its size and, in the low two bits, its kind. 0 means no value. */
 const KIND_BITS = 2;
 const TEXT = 1;
 const BYTES = 2;
 
 export class RowValues {
-  /** Two numbers a row: the form of its value, and its slot. */
+  /** Two numbers per row: the form of its value, and its slot. */
   readonly #pages: (Uint32Array | undefined)[] = [];
-  /** By the size of their slots. */
+  /** The slot pools, by slot size. */
   readonly #slots = new Map<number, Slots>();
   readonly #large = new Map<number, TextOrBytes>();
   #sizeBytes = 0;
@@ -46,7 +48,7 @@ export class RowValues {
     return this.#heapBytes;
   }
 
-  /** Of all values together. */
+  /** The total size of all values. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -56,13 +58,13 @@ export class RowValues {
     return [...this.#slots.values()].reduce((sum, slots) => sum + slots.slabBytes, 0);
   }
 
-  /** False: none of these rows has ever had a value. */
+  /** False if none of these rows has ever had a value. */
   mayHave(firstRow: number, endRow: number): boolean {
     const pages = this.#pages.slice(firstRow >> PAGE_BITS, ((endRow - 1) >> PAGE_BITS) + 1);
     return pages.some((page) => page !== undefined);
   }
 
-  /** No later change alters what it returns. */
+  /** Returns the row's value. Later changes to the store do not affect the result. */
   get(row: number): TextOrBytes | undefined {
     const form = this.#formOf(row);
     if (form === 0) return undefined;
@@ -70,7 +72,7 @@ export class RowValues {
     return decode({ kind: kindOf(form), bytes: this.#bytesOf(row, form) });
   }
 
-  /** A view, which holds until the next change of any row. */
+  /** Returns a view of the row's value, which is valid until any row changes. */
   encodedOf(row: number): EncodedValue | undefined {
     const form = this.#formOf(row);
     if (form === 0) return undefined;
@@ -82,7 +84,7 @@ export class RowValues {
     return { kind, bytes };
   }
 
-  /** Bytes are copied. */
+  /** Sets the row's value. Binary values are copied. */
   set(row: number, value: TextOrBytes): void {
     if (value.kind === 'bytes') {
       this.setEncoded(row, { kind: 'bytes', bytes: value.value });
@@ -102,7 +104,7 @@ export class RowValues {
     else this.#bytesOf(row, form).set(value.bytes);
   }
 
-  /** The row gets the value that it has in `other`, if it has one there. */
+  /** Copies the row's value from `other`, if it has one there. */
   copyFrom(other: RowValues, row: number): void {
     const form = other.#formOf(row);
     if (form === 0) return;
@@ -155,7 +157,7 @@ export class RowValues {
     return (this.#pages[row >> PAGE_BITS] ??= new Uint32Array(2 << PAGE_BITS));
   }
 
-  /** Eight sizes between two powers of two: at most an eighth of a slot is unused, or seven bytes. */
+  /** There are eight slot sizes per power of two, so at most an eighth or seven bytes is wasted. */
   #slotsFor(form: number): Slots {
     const sizeBytes = form >> KIND_BITS;
     const step = 1 << Math.max(3, 28 - Math.clz32(sizeBytes));
@@ -166,7 +168,7 @@ export class RowValues {
   }
 }
 
-/** Slots of one size, of which the first `#count` are taken. */
+/** A pool of equally sized slots, of which the first `#count` are in use. */
 class Slots {
   readonly #slotBytes: number;
   readonly #perSlab: number;
@@ -197,13 +199,13 @@ class Slots {
     return slot;
   }
 
-  /** The last slot moves there. Returns the row that owns it. */
+  /** Frees a slot by moving the last one into it. Returns the row that owns the moved slot. */
   free(slot: number): number {
     const last = --this.#count;
     const from = this.#wordOf(last);
     const moved = this.#slabOf(last).words.subarray(from, from + this.#slotBytes / OWNER_BYTES);
     this.#slabOf(slot).words.set(moved, this.#wordOf(slot));
-    // One empty slab stays, or a value that comes and goes would take a new one each time.
+    // Keep one empty slab, so that repeatedly adding and removing a value does not reallocate.
     if (last <= (this.#slabs.length - 2) * this.#perSlab) this.#slabs.pop();
     return moved[0]!;
   }

@@ -1,18 +1,18 @@
 /**
- * The key, value and version of each row, in records of bytes: a row is a number, not an object.
+ * Stores the key, value and version of each row in a fixed-size record. A row is just an index.
  *
- * With millions of small values, the engine's overhead for each object, and the time to visit them
- * all, would limit a store. Records have neither. Pages do not move, except for the first while it
+ * With millions of small values, V8's overhead per object and the garbage collector's time to visit
+ * them would limit the store. Records avoid both. Pages never move, except for the first while it
  * is small, so growth copies little (R8). A record is half a cache line:
  *
- *     version (f64) | number (u64) | key length (u8) | key, a byte a character (15)
+ *     version (f64) | number (u64) | key length (u8) | key in Latin-1 (15 bytes)
  *
- * A longer key, one with other characters, and a value that is not a number are stored beside the
- * records, and so is the expiry.
+ * Longer keys, keys with other characters, values that are not numbers, and expiries are stored
+ * outside the records ("beside" them, in the names below).
  *
- * Which row a key gets, and every byte of a record, depend on the changes alone: the records of two
- * nodes with the same log are equal, free ones too. Snapshots hold them as they are, so this layout
- * is a format on disks.
+ * The row that a key gets and every byte of a record depend only on the log, so two nodes with the
+ * same log have equal records, including free ones. Snapshots contain the records verbatim, so this
+ * layout is an on-disk format.
  */
 
 import { assert } from '../../assert.js';
@@ -29,25 +29,25 @@ import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 const RECORD_WORDS = RECORD_BYTES / 8;
 const KEY_AT = 17;
 const MAX_INLINE_KEY = RECORD_BYTES - KEY_AT;
-/** In the place of the key's length. */
+/** The value of the key length field for a key that is stored outside the record. */
 const KEY_BESIDE = 254;
 const NO_ROW = -1;
 
 /**
- * 4 MiB, of which the system only provides what is written. With so few pages, the list of them
- * stays in the cache.
+ * A page is 4 MiB, and the OS commits only the part that is written. Large pages keep the page list
+ * in the CPU cache.
  */
 const PAGE_BITS = 17;
 const PAGE_ROWS = 1 << PAGE_BITS;
 const PAGE_MASK = PAGE_ROWS - 1;
-/** The first page starts with this many rows, so that a small store is small and quickly made. */
+/** The first page starts with this many rows, so that a small store is cheap to create. */
 const FIRST_ROWS = 64;
 
 const BESIDE_BITS = 10;
 const BESIDE_ROWS = 1 << BESIDE_BITS;
 const BESIDE_MASK = BESIDE_ROWS - 1;
 
-/** Views of the same records. */
+/** Typed views of the same records. */
 interface Page {
   readonly bytes: Uint8Array;
   readonly ints: Int32Array;
@@ -57,19 +57,19 @@ interface Page {
 
 export class Rows implements RowSource {
   readonly #pages: Page[] = [];
-  /** Keys that do not fit their records, in pages that are made when first needed. */
+  /** The keys that do not fit their records, in pages that are allocated on first use. */
   readonly #keys: ((string | undefined)[] | undefined)[] = [];
-  /** To be read only: a snapshot must hear of every change. */
+  /** Other classes may only read this, because frozen views must be notified of every change. */
   readonly values = new RowValues();
   #firstFree = NO_ROW;
   #count = 0;
-  /** While a snapshot or a digest is made: what must hear of a record before it changes. */
+  /** The views of running snapshots and digests, which are notified before a row changes. */
   #frozen: readonly FrozenRows[] | undefined;
   #readAheadCount = 0;
   #keysLength = 0;
   #keyHeapBytes = 0;
   #keyBytes = 0;
-  /** In pages that are allocated when one of their rows first gets an expiry (V8). */
+  /** The expiries, in pages that are allocated when one of their rows first gets one (V8). */
   readonly #expiries: (Float64Array | undefined)[] = [];
 
   constructor(readonly hashSeed = DEFAULT_HASH_SEED) {}
@@ -84,7 +84,7 @@ export class Rows implements RowSource {
     return this.#keyHeapBytes;
   }
 
-  /** Of all keys and values that do not fit their records, in characters and bytes. */
+  /** The size of what is stored outside the records: keys in characters, and values in bytes. */
   get besideLength(): number {
     return this.#keysLength + this.values.sizeBytes;
   }
@@ -137,10 +137,7 @@ export class Rows implements RowSource {
     return { value, version: page.versions[word]! };
   }
 
-  /**
-   * Counts the records that were prefetched, because the engine would drop a read whose result is
-   * not used.
-   */
+  /** The number of prefetched records. It exists so that the compiler cannot drop the reads. */
   get readAheadCount(): number {
     return this.#readAheadCount;
   }
@@ -158,7 +155,7 @@ export class Rows implements RowSource {
     this.#readAheadCount += count;
   }
 
-  /** False if the row is free. */
+  /** Whether the row holds this key. False if the row is free. */
   isKeyOf(row: number, key: string): boolean {
     const { bytes } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
@@ -179,7 +176,7 @@ export class Rows implements RowSource {
     if (length === KEY_BESIDE) return compareKeys(this.keyBeside(row)!, key);
     const shared = Math.min(length, key.length);
     for (let i = 0; i < shared; i++) {
-      // A character above U+00FF sorts behind all others, in UTF-16 as in UTF-8.
+      // A character above U+00FF sorts after every Latin-1 character, in UTF-16 as in UTF-8.
       const difference = bytes[from + KEY_AT + i]! - key.charCodeAt(i);
       if (difference !== 0) return difference;
     }
@@ -206,7 +203,7 @@ export class Rows implements RowSource {
     return shortAscii(bytes, from + KEY_AT, length);
   }
 
-  /** The caller has removed the row's expiry. */
+  /** Frees the row. The caller must already have removed its expiry. */
   remove(row: number): void {
     this.#keep(row);
     this.#keyBytes -= this.#keyBytesOf(row);
@@ -229,7 +226,7 @@ export class Rows implements RowSource {
     return this.#firstFree;
   }
 
-  /** The rows of this moment, until they are thawed. */
+  /** Returns a view of the rows as they are now, which stays valid until it is thawed. */
   freeze(): FrozenRows {
     const frozen = new FrozenRows(this);
     this.#frozen = [...(this.#frozen ?? []), frozen];
@@ -276,7 +273,7 @@ export class Rows implements RowSource {
     for (let row = firstRow; row < this.#count; row++) this.#keyBytes += this.#keyBytesOf(row);
   }
 
-  /** Before rows are loaded: which of them is the first free one. */
+  /** Sets the head of the free list. Call this before loading rows. */
   setFirstFree(row: number): void {
     this.#firstFree = row;
   }
@@ -285,7 +282,7 @@ export class Rows implements RowSource {
     return this.#pageOf(row).bytes[(row & PAGE_MASK) * RECORD_BYTES + KEY_LENGTH_AT] === FREE;
   }
 
-  /** Of the key in a row that is not free. */
+  /** The hash of the row's key. The row must not be free. */
   hashOf(row: number): number {
     const { bytes } = this.#pageOf(row);
     const from = (row & PAGE_MASK) * RECORD_BYTES;
@@ -306,7 +303,7 @@ export class Rows implements RowSource {
     return row;
   }
 
-  /** The only place that makes room. The new rows are at most the rest of one page. */
+  /** Allocates rows, and returns the first. They must not extend past the end of one page. */
   #addRows(count: number): number {
     const firstRow = this.#count;
     this.#count += count;
