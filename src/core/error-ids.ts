@@ -24,28 +24,28 @@ const registry = {
   },
   OMNIKV_USAGE: {
     exit: EXIT.usage,
-    meaning: 'A flag, an argument or a command is not one that omnikv knows.',
-    next: 'omnikv COMMAND --help shows what the command takes.',
+    meaning: 'A command, a flag or an argument is unknown or invalid.',
+    next: 'omnikv COMMAND --help lists the arguments and flags.',
   },
   OMNIKV_INVALID_VALUE: {
     exit: EXIT.usage,
     meaning:
-      'A value is a number from 0 to 18446744073709551615, a text in valid UTF-8, or the bytes of a file. This is none of them.',
+      'A value must be a number from 0 to 18446744073709551615, a valid UTF-8 string, or bytes.',
     next: 'omnikv put KEY VALUE --text stores digits as text; --file PATH and - store bytes.',
   },
   OMNIKV_INVALID_KEY: {
     exit: EXIT.usage,
-    meaning: 'A key is 1 to 1024 bytes of UTF-8.',
-    next: 'Name a key of 1 to 1024 bytes; keep long data in the value.',
+    meaning: 'A key must be 1 to 1024 bytes of UTF-8.',
+    next: 'Use a key of 1 to 1024 bytes; keep long data in the value.',
   },
   OMNIKV_VALUE_TOO_LARGE: {
     exit: EXIT.usage,
-    meaning: 'A value is at most 1 MiB, and a request has a size limit too. Nothing was sent.',
+    meaning: 'The value is larger than 1 MiB, or the request exceeds its size limit. Nothing was sent.',
     next: 'Split the value over several keys, or put less into one request.',
   },
   OMNIKV_INVALID_ENTRY: {
     exit: EXIT.usage,
-    meaning: 'The entry cannot be encoded, or is larger than one record (16 MiB) may be.',
+    meaning: 'The entry cannot be encoded, or exceeds the record size limit of 16 MiB.',
     next: 'Check that the codec can encode the entry, or append fewer or smaller entries at once.',
   },
   OMNIKV_INVALID_INPUT: {
@@ -56,13 +56,13 @@ const registry = {
   },
   OMNIKV_NOT_A_CLUSTER: {
     exit: EXIT.usage,
-    meaning: 'Neither this directory nor one above it holds a cluster (config/cluster.toml).',
+    meaning: 'Neither this directory nor any parent directory contains a cluster (config/cluster.toml).',
     next: 'omnikv init creates a cluster here; --dir DIR names another directory, and omnikv clusters lists the running clusters.',
   },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
     meaning: 'init found a cluster here and did not touch it.',
-    next: 'omnikv start runs it; omnikv init --force moves its data aside and starts anew.',
+    next: 'omnikv start runs it; omnikv init --force moves its data aside and creates a new cluster.',
   },
   OMNIKV_CLUSTER_BUSY: {
     exit: EXIT.alreadyExists,
@@ -81,12 +81,12 @@ const registry = {
   },
   OMNIKV_INVALID_CONFIG: {
     exit: EXIT.invalidConfig,
-    meaning: 'A configuration file does not say what omnikv needs.',
-    next: 'omnikv config checks all files and names line and key.',
+    meaning: 'The configuration is missing or invalid.',
+    next: 'omnikv config checks all files and reports the line and key of each problem.',
   },
   OMNIKV_CONFIG_CHANGED: {
     exit: EXIT.invalidConfig,
-    meaning: 'pid, peers or configuration_id differ from those the data was written under.',
+    meaning: 'pid, peers or configuration_id has changed since the data was written.',
     next: 'Restore the old values. To change the members, use omnikv member add, remove or replace.',
   },
   OMNIKV_IDENTITY_MISMATCH: {
@@ -97,18 +97,18 @@ const registry = {
   OMNIKV_INCONSISTENT_COPY: {
     exit: EXIT.corrupt,
     meaning:
-      'The cluster directory was copied while its nodes ran, and its parts are of different moments. Started so, it could decide again what was decided.',
-    next: 'omnikv stop in the original, copy it again, then start both.',
+      'The cluster directory was copied while its nodes were running, so their data is inconsistent. Starting it could overwrite decided entries.',
+    next: 'Run omnikv stop in the original, copy it again, then start both.',
   },
   OMNIKV_CORRUPT_DATA: {
     exit: EXIT.corrupt,
-    meaning: 'Data on the disk is damaged. The node does not run with it.',
+    meaning: 'Data on the disk is damaged, so the node cannot run.',
     next: 'omnikv member replace NODE replaces the node if a majority of the others runs; otherwise use omnikv restore. omnikv verify --files NODE locates the damage.',
   },
   OMNIKV_DATA_MISSING: {
     exit: EXIT.corrupt,
     meaning:
-      'The data directory of a node is gone or has lost its identity. Started empty under its old id, the node could break promises it made.',
+      'The data directory of a node is gone or has lost its identity. If the node started empty under its old id, it could break its earlier promises.',
     next: 'If the directory was moved or is not mounted, put it back, but never an older copy. If it is lost, omnikv member replace replaces the node if a majority of the others runs; otherwise use omnikv restore.',
   },
   OMNIKV_UNSUPPORTED_FORMAT: {
@@ -140,13 +140,13 @@ const registry = {
   OMNIKV_FORBIDDEN: {
     exit: EXIT.usage,
     meaning:
-      'The dashboard answers only pages that its own command has opened: the cluster would be in the hands of every other one.',
+      'The dashboard accepts requests only from the address that it printed, so that other web pages cannot control the cluster.',
     next: 'Open the address that omnikv dashboard prints.',
   },
   OMNIKV_INSECURE_PERMISSIONS: {
     exit: EXIT.invalidConfig,
-    meaning: 'The data directory may be written by others than its owner.',
-    next: 'chmod 700 the directory.',
+    meaning: 'The data directory is writable by users other than its owner.',
+    next: 'Run chmod 700 on the directory.',
   },
   OMNIKV_WRONG_USER: {
     exit: EXIT.usage,
@@ -162,30 +162,30 @@ const registry = {
   OMNIKV_PROCESS_LIMIT: {
     exit: EXIT.ioError,
     meaning:
-      'The system lets this process open too few files (ulimit -n) or write only small ones (ulimit -f).',
+      'The limit on open files (ulimit -n) or on file size (ulimit -f) is too low.',
     next: 'ulimit -n 4096; ulimit -f unlimited; then start the nodes from the same shell.',
   },
   OMNIKV_OUTPUT: {
     exit: EXIT.ioError,
-    meaning: 'Standard output cannot be written: a full or broken disk. The command only reads.',
+    meaning: 'Standard output cannot be written, for example because the disk is full. Nothing was changed.',
     next: 'Free space where the output goes, or write it elsewhere; then run the command again.',
   },
   OMNIKV_ANSWER_LOST: {
     exit: EXIT.unknownOutcome,
     meaning:
-      'The command was done, and standard output did not take its answer. Running it again would do it twice.',
-    next: 'omnikv get KEY shows what a key holds now, omnikv status what the nodes do.',
+      'The command took effect, but its result could not be written to standard output. Running it again would apply it twice.',
+    next: 'omnikv get KEY shows the current value of a key; omnikv status shows the state of the nodes.',
   },
   OMNIKV_PARTLY_DONE: {
     exit: EXIT.unknownOutcome,
-    meaning: 'The command takes several requests and ended between them: some were done.',
-    next: 'The message says how far it came. Once its cause is gone, run the command again.',
+    meaning: 'The command needs several requests, and stopped after some of them had taken effect.',
+    next: 'The message says how far it got. Fix the cause, then run the command again.',
   },
   OMNIKV_DISK_FULL: {
     exit: EXIT.ioError,
     meaning:
-      'The disk or the memory is nearly full. New writes are rejected; reads and deletes go on.',
-    next: 'Delete large values, or free space where the message says it is short. Writes then resume by themselves.',
+      'The disk or the memory is nearly full. New writes are rejected; reads and deletes still work.',
+    next: 'Delete large values, or free the disk space or memory that the message names. Writes then resume automatically.',
   },
   OMNIKV_PATH_TOO_LONG: {
     exit: EXIT.invalidConfig,
@@ -206,33 +206,33 @@ const registry = {
   OMNIKV_NO_QUORUM: {
     exit: EXIT.unavailable,
     meaning:
-      'No node reaches enough others to agree: nodes are down or paused, or links between them are cut. Nothing was proposed.',
-    next: 'omnikv why says which it is, and the command that helps: recover, resume or heal. During an election, omnikv wait --for leader is enough.',
+      'No node reaches a quorum: nodes are down or paused, or links between them are cut. Nothing was proposed.',
+    next: 'omnikv why names the cause and the command that fixes it: recover, resume or heal. During an election, omnikv wait --for leader is enough.',
   },
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
-    meaning: 'A leader serves, and some nodes are down, paused, cut off or out of disk space.',
+    meaning: 'The cluster has a leader, but some nodes are down, paused, cut off or out of disk space.',
     next: 'omnikv status names the command that helps: recover for nodes that are down, resume for paused ones, heal for cut links.',
   },
   OMNIKV_NOT_LEADER: {
     exit: EXIT.unavailable,
-    meaning: 'This node does not lead, and knows no leader or may not pass the request on.',
+    meaning: 'This node is not the leader, and cannot forward the request to one.',
     next: 'Ask the leader, or try again: an election takes less than two seconds.',
   },
   OMNIKV_RECONFIGURING: {
     exit: EXIT.unavailable,
-    meaning: 'Another change of the members is under way. Nothing was proposed.',
+    meaning: 'Another membership change is in progress. Nothing was proposed.',
     next: 'Wait until omnikv member list shows the result, then repeat your change if it is still needed.',
   },
   OMNIKV_MEMBER_ID_USED: {
     exit: EXIT.usage,
-    meaning: 'An id of a new member was used before: it may be one that others still remember.',
-    next: 'Give each new member an id above all that were ever used.',
+    meaning: 'The id of a new member was used before, and other nodes may still remember it.',
+    next: 'Give each new member an id higher than any used before.',
   },
   OMNIKV_MEMBERS_BEHIND: {
     exit: EXIT.unavailable,
     meaning:
-      'The next members could not go on at once: some were not heard lately, or have not learned the log yet.',
+      'The new configuration could not serve immediately: some of its members are unresponsive or have not caught up.',
     next: 'Wait until the new members have caught up, or leave out those that are down.',
   },
   OMNIKV_UNREACHABLE: {
@@ -242,12 +242,12 @@ const registry = {
   },
   OMNIKV_NOT_HANDED_OVER: {
     exit: EXIT.failed,
-    meaning: 'No other node took the lead over: none was in step and answered in time.',
-    next: 'omnikv wait --for synced, then try again; omnikv status shows who lags or is cut off.',
+    meaning: 'The leadership was not transferred: no follower was up to date and responded in time.',
+    next: 'omnikv wait --for synced, then try again; omnikv status shows which nodes lag or are cut off.',
   },
   OMNIKV_NODE_DOWN: {
     exit: EXIT.unavailable,
-    meaning: 'The node that was named does not run.',
+    meaning: 'The specified node is not running.',
     next: 'omnikv recover NODE brings it back.',
   },
   OMNIKV_NODE_EXITED: {
@@ -264,13 +264,13 @@ const registry = {
   },
   OMNIKV_OVERLOADED: {
     exit: EXIT.unavailable,
-    meaning: 'Too much is waiting to be decided. The request was refused before it was proposed.',
-    next: 'Send less at once, and try again.',
+    meaning: 'Too many requests are waiting to be decided. This one was rejected before it was proposed.',
+    next: 'Send fewer requests at once, and try again.',
   },
   OMNIKV_TOO_MANY_CLIENTS: {
     exit: EXIT.unavailable,
     meaning:
-      'The node has as many client connections as it takes: 1,024, or what `ulimit -n` leaves beside its own files.',
+      'The node has reached its limit of client connections: 1,024, or fewer if `ulimit -n` is low.',
     next: 'Close unused connections, or start the nodes with a higher ulimit -n.',
   },
   OMNIKV_SHUTTING_DOWN: {
@@ -286,7 +286,7 @@ const registry = {
   OMNIKV_PROTOCOL: {
     exit: EXIT.unavailable,
     meaning: 'The other end of the socket sent bytes that are not a frame of this protocol.',
-    next: 'Check that both ends are omnikv, and of versions that speak with each other.',
+    next: 'Check that both ends run compatible versions of omnikv.',
   },
   OMNIKV_TIMEOUT: {
     exit: EXIT.unavailable,
@@ -301,18 +301,18 @@ const registry = {
   OMNIKV_UNKNOWN_OUTCOME: {
     exit: EXIT.unknownOutcome,
     meaning:
-      'The request was sent and not confirmed before the deadline: it may take effect, now or later, once.',
+      'The request was sent but not confirmed before the deadline. It may have taken effect or may do so later, at most once.',
     next: 'Repeat the command with the printed --request-id: it takes effect at most once.',
   },
   OMNIKV_REQUEST_EXPIRED: {
     exit: EXIT.unknownOutcome,
     meaning:
       'The request is too old: the cluster no longer remembers whether it took effect. It was not executed now.',
-    next: 'Read the key to see what holds, then send a new request.',
+    next: 'Read the key to see its current value, then send a new request.',
   },
   OMNIKV_SESSION_EXPIRED: {
     exit: EXIT.unknownOutcome,
-    meaning: 'The session was evicted: earlier requests of it may have taken effect.',
+    meaning: 'The session was evicted. Its earlier requests may have taken effect.',
     next: 'Open a new session.',
   },
   OMNIKV_STALE_REQUEST: {
@@ -328,11 +328,11 @@ const registry = {
   OMNIKV_KEY_NOT_FOUND: {
     exit: EXIT.notFound,
     meaning: 'The key has no value.',
-    next: 'omnikv scan lists the keys; --default X gives an answer for a missing one.',
+    next: 'omnikv scan lists the keys; --default X prints X for a missing key.',
   },
   OMNIKV_CONDITION_FAILED: {
     exit: EXIT.conditionFailed,
-    meaning: 'The key does not hold what the command asked for. Nothing was changed.',
+    meaning: 'The key did not meet the condition of the command. Nothing was changed.',
     next: 'omnikv get KEY --meta shows value and version.',
   },
   OMNIKV_NOT_A_NUMBER: {
@@ -343,7 +343,7 @@ const registry = {
   OMNIKV_OVERFLOW: {
     exit: EXIT.conditionFailed,
     meaning: 'The sum is larger than 18446744073709551615. Nothing was changed.',
-    next: 'omnikv put KEY 0 starts again.',
+    next: 'omnikv put KEY 0 resets the counter.',
   },
   OMNIKV_UNDERFLOW: {
     exit: EXIT.conditionFailed,
@@ -392,17 +392,17 @@ const registry = {
   },
   OMNIKV_PENDING_RECONFIGURATION: {
     exit: EXIT.unavailable,
-    meaning: 'The configuration has ended; its log no longer takes entries.',
+    meaning: 'A stop sign has ended this configuration, so its log accepts no more entries.',
     next: 'Ask a member of the next configuration.',
   },
   OMNIKV_WAIT_TIMEOUT: {
     exit: EXIT.waitTimedOut,
-    meaning: 'What wait was waiting for did not happen before the deadline.',
+    meaning: 'The awaited condition was not met before the deadline.',
     next: 'omnikv why explains what the cluster is waiting for; --timeout allows more time.',
   },
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
-    meaning: 'Nodes that have applied the same entries hold different states. This must never be.',
+    meaning: 'Nodes that have applied the same entries hold different states. This should never happen.',
     next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, stop the other nodes, then omnikv member replace them.',
   },
   OMNIKV_NOT_LINEARIZABLE: {
@@ -413,7 +413,7 @@ const registry = {
   },
   OMNIKV_UNDECIDED: {
     exit: EXIT.undecided,
-    meaning: 'The question was neither answered with yes nor with no within its bounds.',
+    meaning: 'The check reached its time or size limit without a result.',
     next: 'Try again with a longer --timeout, or when nothing is being written.',
   },
   OMNIKV_INVALID_HISTORY: {
@@ -423,19 +423,19 @@ const registry = {
   },
   OMNIKV_INVARIANT_VIOLATED: {
     exit: EXIT.failed,
-    meaning: 'A simulated run broke a rule that must hold in every run. This is a bug of omnikv.',
+    meaning: 'A simulated run violated an invariant. This is a bug in omnikv.',
     next: 'Report the printed command: it replays the run bit for bit.',
   },
   OMNIKV_NOT_SENT: {
     exit: EXIT.failed,
     meaning:
-      'The operation was not sent: the run ended before its turn, or one before it on the same key has an unknown outcome, which it must not overtake.',
-    next: 'See the error that came first; then run the operations that were not sent again.',
+      'The operation was not sent: the run ended before its turn, or an earlier operation on the same key has an unknown outcome.',
+    next: 'Resolve the first error, then rerun the operations that were not sent.',
   },
   OMNIKV_OPERATIONS_FAILED: {
     exit: EXIT.failed,
-    meaning: 'Some operations of a batch or shell failed, for different reasons. Others were done.',
-    next: 'Each operation that failed has an error of its own, with its line.',
+    meaning: 'Some operations of a batch or shell failed, for different reasons. The others succeeded.',
+    next: 'See the error and the line number of each failed operation.',
   },
   OMNIKV_INTERRUPTED: {
     exit: EXIT.interrupted,
