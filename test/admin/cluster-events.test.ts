@@ -25,7 +25,7 @@ const CASES: readonly (readonly [string, Lab, Lab, readonly string[]])[] = [
   ['a pause', whole, { ...whole, paused: [3] }, ['node 3 is paused']],
   ['a resume', { ...whole, paused: [3] }, whole, ['node 3 resumed']],
   ['a disk that fills up', whole, { ...whole, full: [2] }, ['the disk of node 2 is nearly full']],
-  ['a disk with room', { ...whole, full: [2] }, whole, ['the disk of node 2 has room again']],
+  ['a disk with room', { ...whole, full: [2] }, whole, ['the disk of node 2 has free space again']],
   [
     'a change of the members',
     { ...whole, configurationId: 1 },
@@ -106,7 +106,7 @@ const CASES: readonly (readonly [string, Lab, Lab, readonly string[]])[] = [
     whole,
     { nodes: 3, leader: 2, n: 5 },
     [
-      'node 2 leads in ballot 5 after node 1, which gave way: ' +
+      'node 2 leads in ballot 5 after node 1, which was superseded: ' +
         'it handed over, restarted or had a slow disk',
     ],
   ],

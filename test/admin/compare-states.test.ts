@@ -32,7 +32,7 @@ describe('digests', () => {
       nodes({ made: { 5: 1, 9: 3 } }, { made: { 5: 2, 9: 4 } }, { made: { 9: 4 } }),
     );
     expect(describeDifference(differenceOf(book.differing!))).toBe(
-      'the states after 0..9 differ: nodes 2, 3 against node 1',
+      'the states after 0..9 differ: nodes 2, 3 versus node 1',
     );
   });
 

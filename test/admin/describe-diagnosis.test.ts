@@ -21,29 +21,29 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
     'the disk of the leader is full',
     { nodes: 3, leader: 2, full: [2] },
     'node 2 leads in ballot 4; writes are refused: the disk of node 2 is nearly full ' +
-      '(1.0 MB free, 16.0 MB reserved); free space there, and they resume by themselves',
+      '(1.0 MB free, 16.0 MB reserved); they resume once space is freed',
   ],
   [
     'too few disks have room to accept',
     { nodes: 3, leader: 2, full: [1, 3] },
     'node 2 leads in ballot 4; writes are refused: the disk of node 1 is nearly full ' +
       '(1.0 MB free, 16.0 MB reserved), the disk of node 3 is nearly full ' +
-      '(1.0 MB free, 16.0 MB reserved); free space there, and they resume by themselves',
+      '(1.0 MB free, 16.0 MB reserved); they resume once space is freed',
   ],
   [
     'a node that is down leaves none to do without',
     { nodes: 3, leader: 2, full: [1], down: [3] },
     'node 2 leads in ballot 4; writes are refused: the disk of node 1 is nearly full ' +
-      '(1.0 MB free, 16.0 MB reserved); free space there, and they resume by themselves; ' +
+      '(1.0 MB free, 16.0 MB reserved); they resume once space is freed; ' +
       'node 3 is down',
   ],
   [
     'the disk of a follower is full',
     { nodes: 3, leader: 2, full: [1] },
     'node 2 leads in ballot 4; the disk of node 1 is nearly full ' +
-      '(1.0 MB free, 16.0 MB reserved): it takes no new entries until there is space',
+      '(1.0 MB free, 16.0 MB reserved): it accepts no new entries until there is space',
   ],
-  ['nothing runs', { nodes: 3, down: [1, 2, 3] }, 'no node runs; omnikv start starts them'],
+  ['nothing runs', { nodes: 3, down: [1, 2, 3] }, 'no node is running; omnikv start starts them'],
   [
     'too few run',
     { nodes: 5, down: [1, 2, 3] },
@@ -120,17 +120,17 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
   [
     'the chained cut with a relay',
     { nodes: 3, leader: 2, cut: ['2-3'], relays: { 3: 1 } },
-    'node 2 leads in ballot 4; node 3 does not hear it and serves its clients through node 1',
+    'node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through node 1',
   ],
   [
     'the chained cut without a relay',
     { nodes: 3, leader: 2, cut: ['2-3'] },
-    'node 2 leads in ballot 4; node 3 does not hear it',
+    'node 2 leads in ballot 4; node 3 does not hear the leader',
   ],
   [
     'a one-way cut from the leader',
     { nodes: 3, leader: 2, cut: ['2>3'], relays: { 3: 1 } },
-    'node 2 leads in ballot 4; node 3 does not hear it and serves its clients through node 1',
+    'node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through node 1',
   ],
   [
     'a follower is cut off',
@@ -176,7 +176,7 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
   [
     'a slow link',
     { nodes: 3, leader: 2, faults: { '1>2': { delayMs: 500 } } },
-    'node 2 leads in ballot 4; link 1>2 is slow or lossy (omnikv heal makes it whole)',
+    'node 2 leads in ballot 4; link 1>2 is slow or lossy (omnikv heal repairs it)',
   ],
 ];
 
@@ -222,9 +222,9 @@ describe('the sentence', () => {
 });
 
 it.each([
-  [{ noRoomForBytes: 32e6 }, 'node 2 needs a snapshot of 32.0 MB and waits for room on its disk'],
-  [{ fetched: 0 }, 'node 2 fetches a snapshot and has learned 0%'],
-  [{ fetched: null, isLoading: true }, 'node 2 loads a snapshot'],
+  [{ noRoomForBytes: 32e6 }, 'node 2 needs a snapshot of 32.0 MB and is waiting for disk space'],
+  [{ fetched: 0 }, 'node 2 is fetching a snapshot (0%)'],
+  [{ fetched: null, isLoading: true }, 'node 2 is loading a snapshot'],
 ])('a member that says %o is not called well', (says, words) => {
   const picture = labPicture({ nodes: 3, leader: 1, says: { 2: says } });
   expect(describeDiagnosis(diagnose(picture))).toMatch(new RegExp(`^node 1 leads.*; ${words}`));

@@ -72,9 +72,9 @@ describe('a link', () => {
 
   it('of a node with itself, or with nobody, is refused', () => {
     const self = () => links('leader-2', [2], [2]);
-    expect(self).toThrow('"leader-2" is a link of node 2 with itself');
+    expect(self).toThrow('"leader-2" links node 2 to itself');
     expect(self).toThrow(expect.objectContaining({ code: 'OMNIKV_USAGE' }));
-    expect(() => links('1-down', [1], [])).toThrow(/one side is no node at this moment/);
+    expect(() => links('1-down', [1], [])).toThrow(/one side currently matches no node/);
   });
 });
 
@@ -86,7 +86,7 @@ describe('a split', () => {
   });
 
   it.each(['', '1,2', '1/', '/1', '1//2'])('%j has no two groups', (text) => {
-    expect(() => parseGroups(text)).toThrow(/is not a split: it has two groups or more/);
+    expect(() => parseGroups(text)).toThrow(/is not a split: a split has two or more groups/);
   });
 
   it('refuses a node that is named twice, and groups without nodes', () => {

@@ -201,7 +201,7 @@ describe('finding a cluster', () => {
     expect(() => find(directory)).toThrow(/cluster_id is missing/);
     mkdirSync(join(none, 'config'));
     writeFileSync(join(none, 'config/cluster.toml'), `format=1\ncluster_id="${'a'.repeat(32)}"\n`);
-    expect(() => find(none)).toThrow(/holds no node's configuration/);
+    expect(() => find(none)).toThrow(/contains no node configuration/);
   });
 });
 
@@ -222,7 +222,7 @@ describe('config', () => {
     ]);
     expect(
       (await errorsFor(text.replace('configuration_id = 1', 'configuration_id = 2')))[1],
-    ).toMatch(/configuration_id is 2, that of node 1 is 1/);
+    ).toMatch(/configuration_id is 2, but node 1 has 1/);
     expect((await errorsFor(text.replace('# tick_ms = 10', 'tick_ms = 20')))[1]).toMatch(
       /tick_ms is 20/,
     );
@@ -236,7 +236,7 @@ describe('config', () => {
         )
       )[1],
     ).toMatch(
-      /flexible_quorum is 3 to lead and 2 to accept, that of node 1 is 2 to lead and 2 to accept/,
+      /flexible_quorum is 3 to lead and 2 to accept, but node 1 has 2 to lead and 2 to accept/,
     );
     expect((await errorsFor('pid = "x"'))[1]).toMatch(/config\/node2\.toml:1: pid is "x"/);
   });

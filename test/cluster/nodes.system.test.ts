@@ -125,7 +125,7 @@ describe('start', () => {
     await expect(start).rejects.toMatchObject({
       code: 'OMNIKV_CORRUPT_DATA',
       exit: 65,
-      message: 'node 2 cannot run: a byte has changed (node 1, 3 runs on)',
+      message: 'node 2 cannot run: a byte has changed (node 1, 3 still running)',
       suggestions: ['omnikv verify --files 2'],
     });
     await untilKind(fake.cluster, 3, 'running');
@@ -244,11 +244,11 @@ describe('which process is a node', () => {
     for (const forget of [() => undefined, () => rmSync(cluster.layout.runFile(1))]) {
       forget();
       for (const end of [crashNodes, stopNodes]) {
-        await expect(end(cluster, { pids: [1] })).rejects.toThrow(/is not signalled/);
+        await expect(end(cluster, { pids: [1] })).rejects.toThrow(/was not signalled/);
       }
       expect(await notRunning(cluster)).toEqual([1, 2, 3]);
       const start = startNodes(cluster, { pids: [1] });
-      await expect(start).rejects.toThrow(/serves another directory/);
+      await expect(start).rejects.toThrow(/serves a directory other than/);
       expect(isAlive(osPids.get(1))).toBe(true);
     }
     writeFileSync(cluster.layout.runFile(1), runFile);
@@ -292,7 +292,7 @@ describe('which process is a node', () => {
     expect(await notRunning(cluster)).toEqual([1, 2, 3]);
     const start = startNodes(cluster, { pids: [2] });
     await expect(start).rejects.toThrow(/node2 is open in a process that is not a node/);
-    await expect(destroyCluster(cluster)).rejects.toThrow(/is not signalled/);
+    await expect(destroyCluster(cluster)).rejects.toThrow(/was not signalled/);
     expect(existsSync(cluster.layout.clusterFile)).toBe(true);
     await held.release();
     expect(await kindOf(cluster, 2)).toBe('down');

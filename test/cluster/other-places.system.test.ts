@@ -196,7 +196,7 @@ describe('what cannot be changed', () => {
       moveTo(path, target);
       renameSync(target, `${target}.away`);
       for (const command of commands) {
-        await expect(command()).rejects.toThrow(/is a link to a place that is not there/);
+        await expect(command()).rejects.toThrow(/is a symbolic link whose target does not exist/);
         expect(existsSync(layout.clusterFile)).toBe(true);
       }
       rmSync(path);

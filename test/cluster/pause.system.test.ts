@@ -64,7 +64,7 @@ describe('pause and resume', () => {
     await expect(pause).rejects.toMatchObject({
       code: 'OMNIKV_NODE_DOWN',
       exit: 69,
-      message: 'node 3 cannot be paused: it does not run',
+      message: 'node 3 cannot be paused: it is not running',
     });
     expect(await kindsOf(cluster)).toEqual(['running', 'running', 'down']);
   });

@@ -92,7 +92,7 @@ describe('config/nodeN.toml', () => {
 
   it('refuses the file of another node, naming the line', () => {
     writeNode(rendered().replace('pid = 2', 'pid = 1').replace('[1, 3]', '[2, 3]'));
-    expect(load).toThrow(/^config\/node2\.toml:\d+: pid is 1, but this file is that of node 2/);
+    expect(load).toThrow(/^config\/node2\.toml:\d+: pid is 1, but this file belongs to node 2/);
   });
 
   it('says which file is missing', () => {

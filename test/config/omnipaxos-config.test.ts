@@ -119,7 +119,7 @@ describe('OmniPaxosConfig in a program', () => {
 
   it('says what it needs if it is given nothing', () => {
     const make = OmniPaxosConfig as unknown as new () => OmniPaxosConfig;
-    expect(() => new make()).toThrow('needs options: configurationId, pid, peers');
+    expect(() => new make()).toThrow('options are required: configurationId, pid, peers');
   });
 
   it('names all problems at once', () => {
@@ -200,7 +200,7 @@ describe('OmniPaxosConfig.withToml', () => {
     [
       'a missing key',
       'configuration_id = 1\npeers = []',
-      /^node\.toml: pid is missing; it stands at the top level.*allowed: a whole/,
+      /^node\.toml: pid is missing; add it at the top level.*allowed: a whole/,
     ],
     ['an empty file', '', /configuration_id is missing[^]*pid is missing[^]*peers is missing/],
     [
@@ -236,24 +236,24 @@ describe('OmniPaxosConfig.withToml', () => {
     [
       'a key in the wrong table',
       `${FLAT}[storage]\nbatch_size = 1`,
-      /^node\.toml:6: batch_size does not belong in \[storage\]; it stands at the top level, above the first table or in \[protocol\]/,
+      /^node\.toml:6: batch_size does not belong in \[storage\]; put it at the top level, above the first table or in \[protocol\]/,
     ],
     [
       'a key twice in two places',
       `${FLAT}batch_size = 1\n[protocol]\nbatch_size = 2`,
-      /^node\.toml:7: protocol\.batch_size is given twice; batch_size stands in node\.toml:5/,
+      /^node\.toml:7: protocol\.batch_size is given twice; batch_size is already set in node\.toml:5/,
     ],
     ['a key twice in one place', `${FLAT}pid = 3`, /^node\.toml:5: not TOML: /],
     ['no TOML', 'configuration_id = \npid = 1', /^node\.toml:1: not TOML: /],
     [
       'mixed layouts, a key',
       `pid = 1\n${NESTED}`,
-      /^node\.toml:1: pid belongs to the flat layout.*do not mix/,
+      /^node\.toml:1: pid belongs to the flat layout.*cannot mix/,
     ],
     [
       'mixed layouts, a table',
       `${NESTED}[protocol]\nbatch_size = 1`,
-      /^node\.toml:15: protocol belongs to the flat layout.*do not mix/,
+      /^node\.toml:15: protocol belongs to the flat layout.*cannot mix/,
     ],
     [
       'nodes in the flat layout',
@@ -263,7 +263,7 @@ describe('OmniPaxosConfig.withToml', () => {
     [
       'nodes without pid',
       NESTED.replace('pid = 3', 'pid = 9'),
-      /^node\.toml:3: nodes does not hold pid 9; allowed/,
+      /^node\.toml:3: nodes does not include pid 9; allowed/,
     ],
     [
       'a node twice',
@@ -278,7 +278,7 @@ describe('OmniPaxosConfig.withToml', () => {
     [
       'no nodes',
       NESTED.replace(/nodes = .*/, ''),
-      /^node\.toml:1: nodes is missing; it stands in \[cluster_config\]/,
+      /^node\.toml:1: nodes is missing; add it in \[cluster_config\]/,
     ],
     [
       'quorums that do not meet',

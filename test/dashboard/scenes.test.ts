@@ -64,6 +64,6 @@ describe('a scene', () => {
     expect(texts(scenesOf(labs)[2])).toContain('writes work again, after 1.0 s at most');
     const leads = { kind: 'leads', pid: 2, n: 5, before: 1, wasPaused: false } as const;
     const past = [{ ...leads, gapMs: 13, atEpochMs: 90_900 }];
-    expect(texts(scenesOf(labs, past)[2])).toContain('nobody could write for 13 ms');
+    expect(texts(scenesOf(labs, past)[2])).toContain('writes were unavailable for 13 ms');
   });
 });

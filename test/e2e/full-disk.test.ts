@@ -130,7 +130,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     const { bavail, bsize } = statfsSync(cluster.directory);
     writeFileSync(fill, Buffer.alloc(bavail * bsize - 50 * MiB));
     const { error } = await cluster.json('member', 'add');
-    const why = /node 2 needs a snapshot of 31\.\d MB and waits for room/;
+    const why = /node 2 needs a snapshot of 31\.\d MB and is waiting for disk space/;
     expect([error?.code, error?.message]).toEqual(['OMNIKV_DISK_FULL', expect.stringMatching(why)]);
     const { stdout } = await cluster.run(['why', 'stuck']);
     expect(stdout).toMatch(why);

@@ -150,7 +150,7 @@ describe('scenario', () => {
     await leader();
     const text = await cluster.ok('scenario', 'chained');
     // Who leads now: on a busy machine that may be another one than a moment ago.
-    const chosen = /leader: node (\d) \(serves now; loses its link with node (\d)/.exec(text);
+    const chosen = /leader: node (\d) \(serves now; loses only its link to node (\d)/.exec(text);
     const [, pid, last] = chosen ?? [];
     expect(last).toBe(pid === '3' ? '2' : '3');
     expect(text).toContain(`cut-off: node ${last} (`);

@@ -116,7 +116,7 @@ it('one wrong bit in a state is told by status after the next snapshot, and a ne
   const { status, error } = await verify();
   expect([status, error?.message]).toEqual([
     1,
-    expect.stringContaining('nodes 1, 2 against node 3'),
+    expect.stringContaining('nodes 1, 2 versus node 3'),
   ]);
   expect((await cluster.run(['status'])).stdout).toContain('differ');
   await cluster.ok('stop', '3');

@@ -73,7 +73,7 @@ const LOCK_RETRY_MS = 100;
  */
 export async function runChaos(cluster: LocalCluster, options: ChaosOptions): Promise<ChaosReport> {
   await requireRunning(cluster, (pid, kind) => {
-    return `chaos begins with a whole cluster: node ${pid} is ${kind}`;
+    return `chaos needs all nodes to be running: node ${pid} is ${kind}`;
   });
   const laneCount = await laneCountOf(cluster, options.atOnce);
   const chaos = new Chaos(cluster, options);
@@ -90,7 +90,7 @@ async function laneCountOf(cluster: LocalCluster, atOnce: ChaosOptions['atOnce']
   if (atOnce === 'any') return nodeCount;
   const laneCount = nodeCount - needed;
   if (laneCount > 0) return laneCount;
-  const message = `no node of ${nodeCount} can be spared: without it there is no quorum`;
+  const message = `a cluster of ${nodeCount} loses its quorum if any node fails`;
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv chaos --quorum-loss'] });
 }
 
@@ -157,7 +157,7 @@ class Chaos {
   async #reportUnexpectedExits(): Promise<void> {
     for (const { pid, process } of await inspectNodes(this.#cluster)) {
       if (this.#taken.has(pid) || process.kind !== 'down') continue;
-      this.#reportProblem(pid, await this.#died(pid, 'while nobody touched it'));
+      this.#reportProblem(pid, await this.#died(pid, 'while no fault was injected'));
     }
   }
 
@@ -186,7 +186,7 @@ class Chaos {
 
   async #break(kind: ChaosKind, pid: number): Promise<void> {
     if ((await inspectNode(this.#cluster, pid)).kind === 'down') {
-      throw await this.#died(pid, 'while nobody touched it');
+      throw await this.#died(pid, 'while no fault was injected');
     }
     if (kind === 'crash') await crashNodes(this.#cluster, { pids: [pid] });
     else await pauseNodes(this.#cluster, { pids: [pid] });
@@ -241,7 +241,7 @@ class Chaos {
   async #died(pid: number, when: string): Promise<OmnikvError> {
     const failure = await findFailure(this.#cluster, pid);
     const cause = failure === undefined ? '' : `: ${failure.message}`;
-    return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} ended by itself ${when}${cause}`, {
+    return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} exited unexpectedly ${when}${cause}`, {
       suggestions: [`omnikv logs ${pid}`],
     });
   }

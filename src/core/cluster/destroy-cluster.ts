@@ -78,7 +78,7 @@ async function requireStillStopped(cluster: Cluster): Promise<void> {
   const { clusterId } = findCluster({ directory: cluster.layout.directory });
   const live = (await inspectNodes(cluster)).filter(({ process }) => isLive(process));
   if (live.length === 0 && clusterId === cluster.clusterId) return;
-  const what = live.length === 0 ? 'another cluster was made here' : 'nodes were started';
+  const what = live.length === 0 ? 'another cluster was created here' : 'nodes were started';
   throw new OmnikvError('OMNIKV_CLUSTER_RUNNING', `${what} meanwhile, and nothing was removed`, {
     suggestions: ['omnikv status', 'omnikv destroy --yes'],
   });

@@ -162,9 +162,9 @@ function requireNoCluster(
   const found = findRemains(layout, fileSystem);
   const isCluster = reading(layout.clusterFile, () => statusOf(fileSystem, layout.clusterFile));
   if (isCluster) {
-    const message = `${layout.directory} is a cluster already (format ${CLUSTER_FORMAT}, nodes ${layout.pids().join(', ')})`;
+    const message = `${layout.directory} is already a cluster (format ${CLUSTER_FORMAT}, nodes ${layout.pids().join(', ')})`;
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
-      suggestions: ['omnikv start', `${typed} --force moves its data aside and starts anew`],
+      suggestions: ['omnikv start', `${typed} --force moves its data aside and creates a new cluster`],
     });
   }
   if (found.length === 0) return;
@@ -172,8 +172,8 @@ function requireNoCluster(
     throw interruptedDestroy(layout, 'OMNIKV_CLUSTER_EXISTS');
   throw new OmnikvError(
     'OMNIKV_CLUSTER_EXISTS',
-    `${layout.directory} holds ${found.join(', ')}, of an earlier cluster or of an init that did not finish`,
-    { suggestions: [`${typed} --force moves them aside and starts anew`] },
+    `${layout.directory} holds ${found.join(', ')}, left by an earlier cluster or an interrupted init`,
+    { suggestions: [`${typed} --force moves them aside and creates a new cluster`] },
   );
 }
 
@@ -216,7 +216,7 @@ async function requireNoneRunning(cluster: Cluster): Promise<void> {
   for (const pid of new Set(pids.filter((candidate) => candidate > 0))) {
     const node = await inspectNode(cluster, pid);
     if (node.kind === 'down') continue;
-    const what = isLive(node) ? `runs (process ${node.osPid})` : `may run: ${node.problem}`;
+    const what = isLive(node) ? `is running (process ${node.osPid})` : `may be running: ${node.problem}`;
     throw new OmnikvError(
       'OMNIKV_CLUSTER_RUNNING',
       `node ${pid} of this directory ${what}; its data cannot be moved`,

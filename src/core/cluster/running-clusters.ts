@@ -44,7 +44,7 @@ export async function runningClusters(options: StatusOptions): Promise<readonly 
         // A node's working directory follows a move, but its `--dir` argument does not.
         const isMoved =
           error.code === 'OMNIKV_NOT_A_CLUSTER' && processes.some(({ place }) => place.isCluster);
-        const moved = `${directory} was renamed or moved, and commands work in its new place`;
+        const moved = `${directory} was renamed or moved; run commands in its new location`;
         return { kind: 'lost', directory, osPids, problem: isMoved ? moved : error.message };
       }
     }),

@@ -68,7 +68,7 @@ function required(values: ReadonlyMap<string, string>, key: string, path: string
 function fail(message: string): never {
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [
-      'Put back the config/cluster.toml that omnikv init wrote: nobody needs to edit it.',
+      'Restore the config/cluster.toml that omnikv init wrote. The file should not be edited.',
     ],
   });
 }

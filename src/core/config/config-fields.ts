@@ -67,7 +67,7 @@ export const CONFIG_FIELDS: readonly ConfigField[] = [
   field(
     'nodes',
     { flat: [], nested: ['cluster_config'] },
-    'a list of all nodes, each once, pid among them',
+    'a list of all nodes, each once, including pid',
   ),
   field(
     'logger_file_path',

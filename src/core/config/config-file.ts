@@ -106,7 +106,7 @@ class ConfigFileReader {
       const place = this.#document.placeOf(earlier);
       this.#reject(
         path,
-        `${path.join('.')} is given twice; ${earlier.join('.')} stands in ${place}`,
+        `${path.join('.')} is given twice; ${earlier.join('.')} is already set in ${place}`,
       );
       return;
     }
@@ -136,7 +136,7 @@ class ConfigFileReader {
     } else if (!Array.isArray(nodes)) {
       this.#reject(path, this.#illegal('nodes', path));
     } else if (typeof pid === 'number' && !nodes.includes(pid)) {
-      this.#reject(path, `nodes does not hold pid ${pid}; allowed: ${allowedOf('nodes')}`);
+      this.#reject(path, `nodes does not include pid ${pid}; allowed: ${allowedOf('nodes')}`);
     } else if (nodes.indexOf(pid) !== nodes.lastIndexOf(pid)) {
       this.#reject(path, `nodes names node ${String(pid)} twice; allowed: ${allowedOf('nodes')}`);
     } else {
@@ -159,14 +159,14 @@ class ConfigFileReader {
         ? table === '' && tablesOf(other).includes(key)
         : tablesOfField(field, other).includes(table);
     if (layout === 'nested' && isOfOther) {
-      return `${name} belongs to the flat layout, but the file has [cluster_config] or [server_config]: the two do not mix in one file`;
+      return `${name} belongs to the flat layout, but the file has [cluster_config] or [server_config]: one file cannot mix the two layouts`;
     }
     const homes = field === undefined ? [] : tablesOfField(field, layout);
     if (field !== undefined && homes.length > 0) {
-      return `${key} does not belong ${where(table)}; it stands ${homes.map(where).join(' or ')}`;
+      return `${key} does not belong ${where(table)}; put it ${homes.map(where).join(' or ')}`;
     }
     if (isOfOther || field?.key === 'nodes') {
-      return `${name} belongs to the nested layout, with [cluster_config] and [server_config]; here it is peers, without pid`;
+      return `${name} belongs to the nested layout, with [cluster_config] and [server_config]; in this layout, list the other nodes in peers`;
     }
     const here = fieldsIn(table, layout).map((candidate) => candidate.key);
     const tables = table === '' ? tablesOf(layout) : [];
@@ -199,7 +199,7 @@ class ConfigFileReader {
 
   #illegal(key: string, path: readonly string[]): string {
     const raw = this.#document.rawOf(path);
-    const value = raw === undefined || raw === '' ? 'is not legal' : `is ${shown(raw)}`;
+    const value = raw === undefined || raw === '' ? 'is invalid' : `is ${shown(raw)}`;
     const isItem = path.at(-1) !== key && /^[0-9]+$/.test(path.at(-1) ?? '');
     return `${key} ${isItem ? value.replace('is ', 'holds ') : value}; allowed: ${allowedOf(key)}`;
   }
@@ -224,7 +224,7 @@ function where(table: string): string {
 }
 
 function missing(key: string, table: string): string {
-  return `${key} is missing; it stands ${where(table)}; allowed: ${allowedOf(key)}`;
+  return `${key} is missing; add it ${where(table)}; allowed: ${allowedOf(key)}`;
 }
 
 function unknownKey(name: string, candidates: readonly string[], key = name): string {

@@ -43,7 +43,7 @@ export interface LoadNodeConfigOptions {
 export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const { fileSystem, layout, pid } = options;
   const name = `config/node${pid}.toml`;
-  const ifMissing = `Put it back, or start the other nodes alone; then omnikv member replace ${pid} puts a new one in its place.`;
+  const ifMissing = `Restore the file, or start only the other nodes and run omnikv member replace ${pid}.`;
   const path = layout.nodeConfigFile(pid);
   const file = readConfigFile({ fileSystem, path, name, ifMissing });
   const omniPaxos = new OmniPaxosConfig(file.options);
@@ -79,7 +79,7 @@ function findLoggerFile(
 /** Commands find a node by the name of its file, so the `pid` in the file must match the name. */
 function throwPidMismatch(document: TomlDocument, pid: number, written: number): never {
   const path = document.root.has('pid') ? ['pid'] : ['server_config', 'pid'];
-  const message = `pid is ${written}, but this file is that of node ${pid}; allowed: ${pid}`;
+  const message = `pid is ${written}, but this file belongs to node ${pid}; allowed: ${pid}`;
   const place = document.placeOf(path);
   throw configError([{ place, message }], [`Set pid = ${pid} in ${place}.`]);
 }

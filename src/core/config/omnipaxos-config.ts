@@ -109,7 +109,7 @@ export class OmniPaxosConfig {
 function requireValidOptions(options: OmniPaxosConfigOptions): void {
   // A JavaScript caller may omit the options altogether.
   if (typeof (options as unknown) !== 'object') {
-    const message = 'it needs options: configurationId, pid, peers';
+    const message = 'options are required: configurationId, pid, peers';
     throw configError([{ place: 'OmniPaxosConfig', message }], []);
   }
   const problems = checkProtocolOptions(options).map((problem) => {

@@ -89,7 +89,7 @@ function parse(text: string, name: string): object {
     const reason = first.replace(/ at row \d+, col \d+, pos \d+:?$/, '');
     throw configError(
       [{ place, message: `not TOML: ${reason}` }],
-      ['Each line is key = value, a [table], or a # comment; text stands in quotes.'],
+      ['Each line is key = value, a [table], or a # comment; strings need quotes.'],
     );
   }
 }

@@ -66,7 +66,7 @@ FROM\\TO  1        2        3
 2        ok       ·        cut
 3        ok       cut      ·
 
-node 2 leads in ballot 4; node 3 does not hear it and serves its clients through
+node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through
 node 1; may not survive another node failure
 `);
   });

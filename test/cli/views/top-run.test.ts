@@ -65,7 +65,7 @@ describe('top', () => {
     }));
     top.look(look(0, whole));
     top.look(look(500, { nodes: 3, leader: 2, n: 5, down: [1] }));
-    expect(memory.stdout()).toContain('nobody could write for 13 ms\n');
+    expect(memory.stdout()).toContain('writes were unavailable for 13 ms\n');
   });
 
   it('shows on a terminal what happened before it began, and no relays', () => {

@@ -17,7 +17,7 @@ export function describeDiagnosis(diagnosis: Diagnosis): string {
       return [`all well: ${leads}`, ...describeSpare(spare)].join('; ');
     }
     case 'stopped':
-      return 'no node runs; omnikv start starts them';
+      return 'no node is running; omnikv start starts them';
     case 'tooFewRun': {
       const { running, of, needed, paused } = diagnosis;
       const also = paused.length === 0 ? '' : `; ${nodeList(paused)} ${isOrAre(paused)} paused`;
@@ -67,9 +67,9 @@ export function describeRemark(remark: Remark): string {
     case 'statesDiffer':
       return describeDifference(remark);
     case 'writesRefused':
-      return `writes are refused: ${remark.disks.map(describeDisk).join(', ')}; free space there, and they resume by themselves`;
+      return `writes are refused: ${remark.disks.map(describeDisk).join(', ')}; they resume once space is freed`;
     case 'fullDisks': {
-      const takes = remark.disks.length === 1 ? 'it takes' : 'they take';
+      const takes = remark.disks.length === 1 ? 'it accepts' : 'they accept';
       return `${remark.disks.map(describeDisk).join(', ')}: ${takes} no new entries until there is space`;
     }
     case 'oldLeader':
@@ -77,9 +77,9 @@ export function describeRemark(remark: Remark): string {
     case 'cutOff':
       return `${nodeList(remark.pids)} ${isOrAre(remark.pids)} cut off from all others`;
     case 'relayed':
-      return `node ${remark.pid} does not hear it and serves its clients through node ${remark.through}`;
+      return `node ${remark.pid} does not hear the leader and serves its clients through node ${remark.through}`;
     case 'unheard':
-      return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'does' : 'do'} not hear it`;
+      return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'does' : 'do'} not hear the leader`;
     case 'absent': {
       const state =
         remark.state === 'stale' ? 'not the process that its run file names' : remark.state;
@@ -102,7 +102,7 @@ export function describeRemark(remark: Remark): string {
       const { links } = remark;
       const isOne = links.length === 1;
       const subject = isOne ? `link ${links[0]} is` : `links ${links.join(', ')} are`;
-      return `${subject} slow or lossy (omnikv heal makes ${isOne ? 'it' : 'them'} whole)`;
+      return `${subject} slow or lossy (omnikv heal repairs ${isOne ? 'it' : 'them'})`;
     }
   }
 }
@@ -110,11 +110,11 @@ export function describeRemark(remark: Remark): string {
 function describeSnapshotStep(step: SnapshotStep): string {
   switch (step.kind) {
     case 'noRoom':
-      return `node ${step.pid} needs a snapshot of ${formatDiskSpace(step.sizeBytes)} and waits for room on its disk`;
+      return `node ${step.pid} needs a snapshot of ${formatDiskSpace(step.sizeBytes)} and is waiting for disk space`;
     case 'fetches':
-      return `node ${step.pid} fetches a snapshot and has learned ${Math.floor(step.learned * 100)}%`;
+      return `node ${step.pid} is fetching a snapshot (${Math.floor(step.learned * 100)}%)`;
     case 'loads':
-      return `node ${step.pid} loads a snapshot`;
+      return `node ${step.pid} is loading a snapshot`;
   }
 }
 
@@ -130,7 +130,7 @@ export function refusedWrites(remarks: readonly Remark[]): OmnikvError | undefin
     `writes are refused; disk nearly full: node ${pids.join(', ')}`,
     {
       suggestions: [
-        'free space on that disk, or omnikv del large values: a little room is kept for that',
+        'free space on that disk, or omnikv del large values: some space is reserved for deletes',
       ],
     },
   );

@@ -31,7 +31,7 @@ export function parseWaitCondition(text: string, pids: readonly number[]): WaitC
   if (decided !== null) return { kind: 'decided', idx: Number(decided[1]) };
   const node = /^node=([0-9]{1,10}):(up|down)$/.exec(text);
   if (node === null) {
-    const message = `${JSON.stringify(text)} is nothing to wait for; allowed: ${ALLOWED}`;
+    const message = `${JSON.stringify(text)} is not a condition to wait for; allowed: ${ALLOWED}`;
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv wait --for leader'] });
   }
   const pid = Number(node[1]);

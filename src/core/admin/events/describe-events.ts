@@ -30,7 +30,7 @@ export function describeEvent(event: ClusterEvent): string {
     case 'diskFull':
       return `the disk of node ${event.pid} is nearly full`;
     case 'diskRoom':
-      return `the disk of node ${event.pid} has room again`;
+      return `the disk of node ${event.pid} has free space again`;
     case 'linksCut':
       return `${linkList(event.links)} cut`;
     case 'linksHealed':
@@ -55,7 +55,7 @@ export function describeEvent(event: ClusterEvent): string {
       const gap = formatDuration(event.gapMs);
       return event.isAtMost
         ? `writes work again, after ${gap} at most`
-        : `nobody could write for ${gap}`;
+        : `writes were unavailable for ${gap}`;
     }
   }
 }
@@ -73,7 +73,7 @@ function describeReason(reason: LeaderChangeReason): string | undefined {
     case 'noQuorum':
       return `reaches only ${reason.reached} of ${reason.of}`;
     case 'gaveWay':
-      return 'gave way: it handed over, restarted or had a slow disk';
+      return 'was superseded: it handed over, restarted or had a slow disk';
   }
 }
 

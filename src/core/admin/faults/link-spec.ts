@@ -87,8 +87,8 @@ function noLink(
 ): OmnikvError {
   const isEmpty = left.length === 0 || right.length === 0;
   const why = isEmpty
-    ? 'names no link: one side is no node at this moment'
-    : `is a link of node ${left[0]} with itself`;
+    ? 'names no link: one side currently matches no node'
+    : `links node ${left[0]} to itself`;
   return new OmnikvError('OMNIKV_USAGE', `${shown(text)} ${why}`, {
     suggestions: ['name two different nodes, as in 1-3', 'omnikv status'],
   });
@@ -110,7 +110,7 @@ export function linkKey({ from, to }: DirectedLink): string {
 export function parseGroups(text: string): readonly string[] {
   const groups = text.split('/').map((group) => group.trim());
   if (groups.length >= 2 && groups.every((group) => group !== '')) return groups;
-  const message = `${shown(text)} is not a split: it has two groups or more with / between them`;
+  const message = `${shown(text)} is not a split: a split has two or more groups, separated by /`;
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: ['omnikv cut 1,2/3', 'omnikv cut 2-others'],
   });
@@ -124,7 +124,7 @@ export function linksOfSplit(groups: readonly (readonly number[])[]): readonly D
   const seen = new Set<number>();
   for (const pid of groups.flat()) {
     if (seen.has(pid)) {
-      const message = `node ${pid} is in two groups; the groups of a split share no node`;
+      const message = `node ${pid} is in two groups; the groups of a split must not overlap`;
       throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv cut 1,2/3'] });
     }
     seen.add(pid);

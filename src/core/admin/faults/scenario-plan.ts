@@ -41,7 +41,7 @@ export function parseScenario(text: string): ScenarioName {
   const name = SCENARIOS.find((candidate) => candidate === text);
   if (name !== undefined) return name;
   const shown = JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
-  const message = `${shown} is not a scenario; there are ${SCENARIOS.join(', ')}`;
+  const message = `${shown} is not a scenario; choose from ${SCENARIOS.join(', ')}`;
   const guess = nearest(text, SCENARIOS) ?? 'chained';
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv scenario ${guess}`] });
 }
@@ -78,13 +78,13 @@ function planQuorumLoss({ pids, leader }: ScenarioNodes): ScenarioPlan {
   const isSmall = pids.length === MIN_NODES;
   const leaderWhy = isSmall
     ? `serves now; with 3 nodes it and node ${hub} are still a quorum, which makes this the chained cut`
-    : `serves now; reaches node ${hub} alone and so loses its quorum`;
+    : `serves now; reaches only node ${hub} and so loses its quorum`;
   const roles: ScenarioRole[] = [
     { role: 'leader', pid: leader, why: leaderWhy },
     {
       role: 'hub',
       pid: hub,
-      why: 'the follower with the lowest number; keeps its links with all nodes, and nobody else does',
+      why: 'the follower with the lowest number; the only node that keeps all its links',
     },
   ];
   return { roles, firstLinks: [], links };
@@ -104,7 +104,7 @@ function planConstrained({ pids, leader }: ScenarioNodes): ScenarioPlan {
     {
       role: 'hub',
       pid: hub,
-      why: `the follower with the lowest number; first without the leader, so that its log falls behind, ${reach}`,
+      why: `the follower with the lowest number; first cut off from the leader, so that its log falls behind, ${reach}`,
     },
   ];
   return { roles, firstLinks, links: [...alone, ...firstLinks] };
@@ -114,7 +114,7 @@ function planConstrained({ pids, leader }: ScenarioNodes): ScenarioPlan {
 function planChained({ pids, leader }: ScenarioNodes): ScenarioPlan {
   const { last } = followersOf({ pids, leader });
   const roles: ScenarioRole[] = [
-    { role: 'leader', pid: leader, why: `serves now; loses its link with node ${last} alone` },
+    { role: 'leader', pid: leader, why: `serves now; loses only its link to node ${last}` },
     {
       role: 'cut-off',
       pid: last,

@@ -55,7 +55,7 @@ export async function runScenario(
   const { pids } = cluster;
   requireEnoughNodes(pids);
   await requireRunning(cluster, (pid, kind) => {
-    return `node ${pid} is ${kind}: a scenario begins with a whole cluster`;
+    return `node ${pid} is ${kind}: a scenario needs all nodes to be running`;
   });
   const [leader = 0] = await resolveSelectors(cluster, { selectors: ['leader'], fallback: 'all' });
   const plan = planScenario(name, { pids, leader });

@@ -157,18 +157,18 @@ async function queryMembers(
     if (!isOver) return undefined;
     if (leader !== undefined) throw olderVersionError();
     const running = answers.filter(({ process }) => process.kind === 'running').length;
-    const message = `no node leads, and only a leader changes the members: ${running} of ${answers.length} nodes running`;
+    const message = `a membership change needs a leader, and no node leads: ${running} of ${answers.length} nodes running`;
     throw new OmnikvError('OMNIKV_NO_QUORUM', message, {
       suggestions: [
         'omnikv recover',
-        'if a majority has lost its data for good: omnikv restore --from the data of one that is left',
+        'if a majority has lost its data for good, run omnikv restore --from with the data of a surviving node',
       ],
     });
   });
 }
 
 function olderVersionError(): OmnikvError {
-  const message = 'the nodes run an earlier version, which knows no change of members';
+  const message = 'the nodes run an older version that does not support membership changes';
   return new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message, {
     suggestions: ['omnikv restart --rolling'],
   });
@@ -182,7 +182,7 @@ function validateChange(
   const { members } = inForce;
   const isRemoved = (pid: number): boolean => change.removed.includes(pid);
   if (change.addedCount === 0 && members.every(isRemoved)) {
-    const message = 'a cluster keeps at least one member; omnikv destroy removes all of it';
+    const message = 'a cluster needs at least one member; omnikv destroy removes the whole cluster';
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv member list'] });
   }
   const unknown = change.removed.filter((pid) => ![...members, ...cluster.pids].includes(pid));
@@ -372,9 +372,9 @@ class Change {
       if (step?.kind !== 'noRoom') continue;
       throw new OmnikvError('OMNIKV_DISK_FULL', describeRemark(step), {
         suggestions: [
-          'free space there: a node takes up to three times that, and 100 MB',
+          'free space on that disk: a node needs up to three times the snapshot size, plus 100 MB',
           resumeHint(this.#change),
-          `omnikv member remove ${pid} gives it up`,
+          `omnikv member remove ${pid} abandons the new node`,
         ],
       });
     }
@@ -397,7 +397,7 @@ class Change {
       ? 'before this was interrupted'
       : `in ${this.#change.timeoutMs / 1000} s`;
     if (this.#wasProposed) {
-      const message = `the change was proposed, and nobody said ${when} what became of it`;
+      const message = `the change was proposed, but was not confirmed ${when}`;
       return new UnknownOutcomeError(message, {
         requestId: undefined,
         // `replace` and `remove` are safe to repeat, but repeating `add` could add too many nodes.
@@ -425,7 +425,7 @@ function resumeHint({ addedCount, leaving }: Step): string {
   const pids = leaving.join(',');
   const replaced = addedCount > 0 ? 'replace' : 'remove';
   const command = leaving.length === 0 ? `add --count ${addedCount}` : `${replaced} ${pids}`;
-  return `omnikv member ${command} goes on where this one ended`;
+  return `omnikv member ${command} resumes the change`;
 }
 
 function answerOf(answers: readonly NodeAnswer[], pid: number): NodeAnswer | undefined {

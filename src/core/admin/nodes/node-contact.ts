@@ -75,7 +75,7 @@ export class NodeContact {
     const process = { kind: await stateOf(pid) };
     const silent = { pid, process, status: undefined };
     if (process.kind !== 'running') return { ...silent, problem: undefined };
-    if (!isListening(pid)) return { ...silent, problem: 'it does not listen yet' };
+    if (!isListening(pid)) return { ...silent, problem: 'it is not listening yet' };
     const ended = new AbortController();
     const check = async () => {
       if ((await stateOf(pid)) !== 'running') ended.abort();

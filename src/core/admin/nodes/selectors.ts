@@ -105,7 +105,7 @@ export async function findLeader(
 
 function pick(pids: readonly number[], count: number, word: Word): readonly number[] {
   if (count === 0 || pids.length === 0) {
-    const why = count === 0 ? 'the cluster is too small to have one' : 'no node runs';
+    const why = count === 0 ? 'the cluster is too small to have one' : 'no node is running';
     throw new OmnikvError('OMNIKV_UNKNOWN_NODE', `${word} names no node: ${why}`);
   }
   const rest = [...pids];

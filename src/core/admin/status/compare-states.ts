@@ -68,7 +68,7 @@ export function differenceOf({ appliedIdx, digests }: Comparison): Difference {
 
 export function describeDifference({ appliedIdx, groups }: Difference): string {
   const sides = groups.map((pids) => `${pids.length === 1 ? 'node' : 'nodes'} ${pids.join(', ')}`);
-  return `the states after 0..${appliedIdx} differ: ${sides.join(' against ')}`;
+  return `the states after 0..${appliedIdx} differ: ${sides.join(' versus ')}`;
 }
 
 /**

@@ -103,14 +103,14 @@ function whyUndecided(running: readonly NodeAnswer[]): string {
   const statuses = running.flatMap(({ status }) => status ?? []);
   const formats = new Set(statuses.map(({ snapshotDigests }) => snapshotDigests?.format));
   if (formats.size > 1 || formats.has(undefined)) {
-    return 'nodes of an earlier version compare only a small state at rest; omnikv restart --rolling brings all to this one';
+    return 'nodes of an older version can compare only a small, idle store; omnikv restart --rolling upgrades them';
   }
   const busy = statuses.find(({ appliedIdx, snapshotDigests }) => {
     return appliedIdx >= (snapshotDigests?.comingIdx ?? Infinity);
   });
   const indices = statuses.map(({ appliedIdx }) => appliedIdx);
   const [lowestIdx, highestIdx] = [Math.min(...indices), Math.max(...indices)];
-  if (busy !== undefined || lowestIdx === highestIdx) return 'the digests are not made yet';
+  if (busy !== undefined || lowestIdx === highestIdx) return 'the digests are still being computed';
   return `the nodes have applied 0..${lowestIdx} to 0..${highestIdx}`;
 }
 

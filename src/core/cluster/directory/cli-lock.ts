@@ -120,7 +120,7 @@ async function tryLock(
   } catch (error) {
     if (hasCode(error, 'ELOCKED')) return undefined;
     if (canDoWithout(error, options)) return () => Promise.resolve();
-    throw systemError(error, `${layout.cliLockFile} cannot be made`);
+    throw systemError(error, `${layout.cliLockFile} cannot be created`);
   }
 }
 

@@ -58,7 +58,7 @@ export function requireLinkTarget(path: string): void {
 }
 
 function danglingLinkError(path: string): OmnikvError {
-  return new OmnikvError('OMNIKV_IO', `${path} is a link to a place that is not there`, {
+  return new OmnikvError('OMNIKV_IO', `${path} is a symbolic link whose target does not exist`, {
     suggestions: ['Mount the disk that holds it, or remove the link; then try again.'],
   });
 }

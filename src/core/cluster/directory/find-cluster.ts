@@ -59,7 +59,7 @@ export function findCluster(options: FindClusterOptions): Cluster {
   );
   const pids = reading(layout.configDirectory, () => layout.pids());
   if (pids.length === 0) {
-    const message = `${layout.configDirectory} holds no node's configuration (node1.toml …)`;
+    const message = `${layout.configDirectory} contains no node configuration (node1.toml …)`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
       suggestions: ['Put the files back, or: omnikv init --nodes 3 --force'],
     });
@@ -98,7 +98,7 @@ function findDirectory(options: FindClusterOptions, fileSystem: FileSystem): str
   }
   throw notACluster(
     from,
-    `neither ${from} nor a directory above it is a cluster (config/cluster.toml)`,
+    `neither ${from} nor any parent directory is a cluster (config/cluster.toml)`,
   );
 }
 

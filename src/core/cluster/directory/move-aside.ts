@@ -105,7 +105,7 @@ function moveAll(moves: readonly Move[], made: readonly string[]): void {
         'OMNIKV_IO',
         `${step.from} cannot be moved aside: ${reasonOf(error)}; nothing was changed`,
         {
-          suggestions: [`See what it is: ls -ld ${step.from}; findmnt ${step.from}`],
+          suggestions: [`Inspect it: ls -ld ${step.from}; findmnt ${step.from}`],
           cause: error,
         },
       );

@@ -65,12 +65,12 @@ export function checkRemoval(plan: RemovalPlan): void {
   const isMounted = machine.newMountCheck();
   for (const path of plan.files) {
     const problem = reading(path, () => isMounted(realPathOf(path)))
-      ? 'it is mounted by itself (EBUSY)'
+      ? 'it is a mount point (EBUSY)'
       : problemOf(path);
     if (problem !== undefined) {
       const message = `${path} cannot be removed: ${problem}; nothing was changed`;
       throw new OmnikvError('OMNIKV_IO', message, {
-        suggestions: [`See whose it is: ls -ld ${dirname(path)} ${path}`],
+        suggestions: [`Check its owner and permissions: ls -ld ${dirname(path)} ${path}`],
       });
     }
   }

@@ -100,12 +100,12 @@ function disagreement(config: NodeConfig, other: NodeConfig): string | undefined
   const difference = differenceOf(config.omniPaxos.membership, other.omniPaxos.membership);
   if (difference === undefined) return undefined;
   const { key, ours, theirs } = difference;
-  return `${key} is ${ours}, that of node ${other.omniPaxos.pid} is ${theirs}`;
+  return `${key} is ${ours}, but node ${other.omniPaxos.pid} has ${theirs}`;
 }
 
 function tickDifference(config: NodeConfig, other: NodeConfig): string | undefined {
   if (config.tickMs === other.tickMs) return undefined;
-  return `tick_ms is ${config.tickMs}, that of node ${other.omniPaxos.pid} is ${other.tickMs}`;
+  return `tick_ms is ${config.tickMs}, but node ${other.omniPaxos.pid} has ${other.tickMs}`;
 }
 
 /** Before the first start, the members in a file must be exactly the nodes that have a file. */
@@ -117,6 +117,6 @@ function strayFile(pids: readonly number[], config: NodeConfig): string | undefi
 
 function refusal(pid: number, problem: string): OmnikvError {
   return new OmnikvError('OMNIKV_INVALID_CONFIG', `config/node${pid}.toml: ${problem}`, {
-    suggestions: ['Make the files of all nodes agree; omnikv config prints what they say.'],
+    suggestions: ['Make the files of all nodes agree; omnikv config prints their settings.'],
   });
 }

@@ -98,6 +98,6 @@ function isCopied(cluster: Cluster, pid: number): boolean {
 function inconsistent({ layout }: Cluster, problem: string): OmnikvError {
   return new OmnikvError(
     'OMNIKV_INCONSISTENT_COPY',
-    `${layout.directory} was copied while its nodes ran, and the copies do not fit together: ${problem}`,
+    `${layout.directory} was copied while its nodes were running, and their data is inconsistent: ${problem}`,
   );
 }

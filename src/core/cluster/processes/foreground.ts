@@ -82,7 +82,7 @@ async function allEnded(
       const { pid, identity } = node;
       const failure = await recordExit(cluster, { pid, osPid: identity.osPid }, how);
       const cause = failure === undefined ? '' : `: ${failure.message}`;
-      options.onStep?.(`node ${pid} ended (${how})${cause}`);
+      options.onStep?.(`node ${pid} exited (${how})${cause}`);
       const message = `no node is left: node ${pid} failed${cause}`;
       const suggestions = failure?.suggestions ?? [`omnikv logs ${pid}`];
       failed =

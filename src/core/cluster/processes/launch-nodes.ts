@@ -77,7 +77,7 @@ async function launchOne(
   if (isLive(process)) {
     const { osPid, identity } = process;
     const isPaused = process.kind === 'paused';
-    options.onStep?.(`node ${pid} ${isPaused ? 'is paused' : 'runs already'} (process ${osPid})`);
+    options.onStep?.(`node ${pid} ${isPaused ? 'is paused' : 'is already running'} (process ${osPid})`);
     const kind = isPaused ? 'paused' : 'alreadyRunning';
     return { kind, pid, identity, spawned: undefined };
   }
@@ -112,7 +112,7 @@ function dataError(cluster: Cluster, pid: number): OmnikvError | undefined {
   return new OmnikvError('OMNIKV_DATA_MISSING', `node ${pid} cannot start: ${what}`, {
     suggestions: [
       'Put the directory back, if it was only moved or is not mounted; never an older copy.',
-      `omnikv member replace ${pid} puts a new node in its place, while the others are a majority`,
+      `omnikv member replace ${pid} replaces the node, if the others still form a majority`,
       'If a majority has lost its data, omnikv restore creates a cluster from a backup.',
     ],
   });

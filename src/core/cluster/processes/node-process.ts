@@ -38,7 +38,7 @@ export interface LiveProcess {
 /** Suggestions for a node in the `stale` state. */
 export const STALE_ADVICE: readonly string[] = [
   'Put the data directories back in their places, then try again.',
-  `Who has them open: ${machine.holderCommand} (as root for all users)`,
+  `List the processes that have them open: ${machine.holderCommand} (as root for all users)`,
 ];
 
 export const HUNG_DISK_ADVICE =
@@ -206,7 +206,7 @@ async function dataProblem(
     return `process ${runFile.osPid} serves another directory, and ${path} is gone`;
   }
   if (runFile.dataIdentity !== '' && status.identity !== runFile.dataIdentity) {
-    return `process ${runFile.osPid} serves another directory than ${path}`;
+    return `process ${runFile.osPid} serves a directory other than ${path}`;
   }
   const { readIdentity } = await import('../../storage/index.js');
   const dirId = readDirId(() => {
@@ -217,7 +217,7 @@ async function dataProblem(
     );
   });
   if (dirId === undefined || dirId === runFile.dirId) return undefined;
-  return `process ${runFile.osPid} serves other data than ${path} holds now`;
+  return `process ${runFile.osPid} serves data other than what is now in ${path}`;
 }
 
 /** Returns undefined for an unreadable IDENTITY file, which is no evidence against the process. */

@@ -69,16 +69,16 @@ async function findLive(cluster: Cluster, pid: number): Promise<LiveProcess> {
   const process = await inspectNode(cluster, pid);
   if (isLive(process)) return process;
   if (process.kind === 'stale') throw staleSignalError(pid, process.problem);
-  throw isDown(pid, 'it does not run');
+  throw isDown(pid, 'it is not running');
 }
 
 async function stop(pid: number, { identity, osPid }: LiveProcess): Promise<void> {
   await signalProcess(identity, 'SIGSTOP');
   if (await waitUntilStopped(identity, STOP_TIMEOUT_MS)) return;
-  if (await waitUntilGone(identity, 0)) throw isDown(pid, 'it has just ended');
+  if (await waitUntilGone(identity, 0)) throw isDown(pid, 'it has just exited');
   throw new OmnikvError(
     'OMNIKV_IO',
-    `node ${pid} (process ${osPid}) was told to stop and still runs: it waits for a disk`,
+    `node ${pid} (process ${osPid}) is still running after SIGSTOP: it is waiting for a disk`,
     { suggestions: [HUNG_DISK_ADVICE] },
   );
 }

@@ -73,7 +73,7 @@ function classify(
   return {
     kind: 'other',
     osPid,
-    problem: `process ${osPid} serves another directory than ${path}`,
+    problem: `process ${osPid} serves a directory other than ${path}`,
   };
 }
 

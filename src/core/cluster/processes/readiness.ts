@@ -150,7 +150,7 @@ class ReadinessWaiter {
     const targetIdx = this.#targetIdx ?? 0;
     for (const [pid, { decidedIdx }] of this.#last) {
       if (decidedIdx >= targetIdx) continue;
-      this.#options.onStep?.(`node ${pid} catches up: ${decidedIdx} of ${targetIdx}`);
+      this.#options.onStep?.(`node ${pid} is catching up: ${decidedIdx} of ${targetIdx}`);
       return { pid, decidedIdx };
     }
     return undefined;
@@ -203,7 +203,7 @@ class ReadinessWaiter {
 
 function withOthers(error: OmnikvError, alive: readonly number[]): OmnikvError {
   if (alive.length === 0) return error;
-  const message = `${error.message} (node ${alive.join(', ')} runs on)`;
+  const message = `${error.message} (node ${alive.join(', ')} still running)`;
   return new OmnikvError(error.code, message, { suggestions: error.suggestions, cause: error });
 }
 

@@ -112,7 +112,7 @@ async function findTargets(cluster: Cluster, options: StopOptions): Promise<read
     const process = await inspectNode(cluster, pid);
     if (isLive(process)) targets.push({ pid, process });
     else if (process.kind === 'stale') throw staleSignalError(pid, process.problem);
-    else options.onStep?.(`node ${pid} was down already`);
+    else options.onStep?.(`node ${pid} was already down`);
   }
   return targets;
 }
@@ -122,13 +122,13 @@ export async function killProcesses(identities: readonly ProcessIdentity[]): Pro
   await Promise.all(identities.map((identity) => signalProcess(identity, 'SIGKILL')));
   for (const identity of identities) {
     if (await waitUntilGone(identity, KILL_TIMEOUT_MS)) continue;
-    const message = `process ${identity.osPid} was killed and has not ended: it waits for a disk`;
+    const message = `process ${identity.osPid} was killed but has not exited: it is waiting for a disk`;
     throw new OmnikvError('OMNIKV_IO', message, { suggestions: [HUNG_DISK_ADVICE] });
   }
 }
 
 export function staleSignalError(pid: number, problem: string): OmnikvError {
-  return new OmnikvError('OMNIKV_IDENTITY_MISMATCH', `node ${pid} is not signalled: ${problem}`, {
+  return new OmnikvError('OMNIKV_IDENTITY_MISMATCH', `node ${pid} was not signalled: ${problem}`, {
     suggestions: STALE_ADVICE,
   });
 }
