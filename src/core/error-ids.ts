@@ -40,7 +40,8 @@ const registry = {
   },
   OMNIKV_VALUE_TOO_LARGE: {
     exit: EXIT.usage,
-    meaning: 'The value is larger than 1 MiB, or the request exceeds its size limit. Nothing was sent.',
+    meaning:
+      'The value is larger than 1 MiB, or the request exceeds its size limit. Nothing was sent.',
     next: 'Split the value over several keys, or put less into one request.',
   },
   OMNIKV_INVALID_ENTRY: {
@@ -56,7 +57,8 @@ const registry = {
   },
   OMNIKV_NOT_A_CLUSTER: {
     exit: EXIT.usage,
-    meaning: 'Neither this directory nor any parent directory contains a cluster (config/cluster.toml).',
+    meaning:
+      'Neither this directory nor any parent directory contains a cluster (config/cluster.toml).',
     next: 'omnikv init creates a cluster here; --dir DIR names another directory, and omnikv clusters lists the running clusters.',
   },
   OMNIKV_CLUSTER_EXISTS: {
@@ -161,13 +163,13 @@ const registry = {
   },
   OMNIKV_PROCESS_LIMIT: {
     exit: EXIT.ioError,
-    meaning:
-      'The limit on open files (ulimit -n) or on file size (ulimit -f) is too low.',
+    meaning: 'The limit on open files (ulimit -n) or on file size (ulimit -f) is too low.',
     next: 'ulimit -n 4096; ulimit -f unlimited; then start the nodes from the same shell.',
   },
   OMNIKV_OUTPUT: {
     exit: EXIT.ioError,
-    meaning: 'Standard output cannot be written, for example because the disk is full. Nothing was changed.',
+    meaning:
+      'Standard output cannot be written, for example because the disk is full. Nothing was changed.',
     next: 'Free space where the output goes, or write it elsewhere; then run the command again.',
   },
   OMNIKV_ANSWER_LOST: {
@@ -211,7 +213,8 @@ const registry = {
   },
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
-    meaning: 'The cluster has a leader, but some nodes are down, paused, cut off or out of disk space.',
+    meaning:
+      'The cluster has a leader, but some nodes are down, paused, cut off or out of disk space.',
     next: 'omnikv status names the command that helps: recover for nodes that are down, resume for paused ones, heal for cut links.',
   },
   OMNIKV_NOT_LEADER: {
@@ -242,7 +245,8 @@ const registry = {
   },
   OMNIKV_NOT_HANDED_OVER: {
     exit: EXIT.failed,
-    meaning: 'The leadership was not transferred: no follower was up to date and responded in time.',
+    meaning:
+      'The leadership was not transferred: no follower was up to date and responded in time.',
     next: 'omnikv wait --for synced, then try again; omnikv status shows which nodes lag or are cut off.',
   },
   OMNIKV_NODE_DOWN: {
@@ -264,7 +268,8 @@ const registry = {
   },
   OMNIKV_OVERLOADED: {
     exit: EXIT.unavailable,
-    meaning: 'Too many requests are waiting to be decided. This one was rejected before it was proposed.',
+    meaning:
+      'Too many requests are waiting to be decided. This one was rejected before it was proposed.',
     next: 'Send fewer requests at once, and try again.',
   },
   OMNIKV_TOO_MANY_CLIENTS: {
@@ -402,7 +407,8 @@ const registry = {
   },
   OMNIKV_STATES_DIFFER: {
     exit: EXIT.failed,
-    meaning: 'Nodes that have applied the same entries hold different states. This should never happen.',
+    meaning:
+      'Nodes that have applied the same entries hold different states. This should never happen.',
     next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, stop the other nodes, then omnikv member replace them.',
   },
   OMNIKV_NOT_LINEARIZABLE: {
@@ -434,7 +440,8 @@ const registry = {
   },
   OMNIKV_OPERATIONS_FAILED: {
     exit: EXIT.failed,
-    meaning: 'Some operations of a batch or shell failed, for different reasons. The others succeeded.',
+    meaning:
+      'Some operations of a batch or shell failed, for different reasons. The others succeeded.',
     next: 'See the error and the line number of each failed operation.',
   },
   OMNIKV_INTERRUPTED: {

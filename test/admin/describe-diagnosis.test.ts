@@ -223,7 +223,7 @@ describe('the sentence', () => {
 
 it.each([
   [{ noRoomForBytes: 32e6 }, 'node 2 needs a snapshot of 32.0 MB and is waiting for disk space'],
-  [{ fetched: 0 }, 'node 2 is fetching a snapshot (0%)'],
+  [{ fetched: 0 }, 'node 2 is fetching a snapshot and has 0% of the log'],
   [{ fetched: null, isLoading: true }, 'node 2 is loading a snapshot'],
 ])('a member that says %o is not called well', (says, words) => {
   const picture = labPicture({ nodes: 3, leader: 1, says: { 2: says } });

@@ -241,9 +241,13 @@ class Chaos {
   async #died(pid: number, when: string): Promise<OmnikvError> {
     const failure = await findFailure(this.#cluster, pid);
     const cause = failure === undefined ? '' : `: ${failure.message}`;
-    return new OmnikvError('OMNIKV_NODE_EXITED', `node ${pid} exited unexpectedly ${when}${cause}`, {
-      suggestions: [`omnikv logs ${pid}`],
-    });
+    return new OmnikvError(
+      'OMNIKV_NODE_EXITED',
+      `node ${pid} exited unexpectedly ${when}${cause}`,
+      {
+        suggestions: [`omnikv logs ${pid}`],
+      },
+    );
   }
 
   #reportProblem(pid: number, error: unknown): void {

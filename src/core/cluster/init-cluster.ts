@@ -164,7 +164,10 @@ function requireNoCluster(
   if (isCluster) {
     const message = `${layout.directory} is already a cluster (format ${CLUSTER_FORMAT}, nodes ${layout.pids().join(', ')})`;
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
-      suggestions: ['omnikv start', `${typed} --force moves its data aside and creates a new cluster`],
+      suggestions: [
+        'omnikv start',
+        `${typed} --force moves its data aside and creates a new cluster`,
+      ],
     });
   }
   if (found.length === 0) return;
@@ -216,7 +219,9 @@ async function requireNoneRunning(cluster: Cluster): Promise<void> {
   for (const pid of new Set(pids.filter((candidate) => candidate > 0))) {
     const node = await inspectNode(cluster, pid);
     if (node.kind === 'down') continue;
-    const what = isLive(node) ? `is running (process ${node.osPid})` : `may be running: ${node.problem}`;
+    const what = isLive(node)
+      ? `is running (process ${node.osPid})`
+      : `may be running: ${node.problem}`;
     throw new OmnikvError(
       'OMNIKV_CLUSTER_RUNNING',
       `node ${pid} of this directory ${what}; its data cannot be moved`,

@@ -66,8 +66,8 @@ FROM\\TO  1        2        3
 2        ok       ·        cut
 3        ok       cut      ·
 
-node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients through
-node 1; may not survive another node failure
+node 2 leads in ballot 4; node 3 does not hear the leader and serves its clients
+through node 1; may not survive another node failure
 `);
   });
 
@@ -124,7 +124,7 @@ FROM\\TO  1        2        3        4        5        6        7
 
 node 1 leads in ballot 4; node 4 is cut off from all others; node 5 is down;
 node 6 is paused; node 7 does not answer; link 1-2 is slow or lossy (omnikv heal
-makes it whole); may not survive another node failure
+repairs it); may not survive another node failure
 `);
   });
 

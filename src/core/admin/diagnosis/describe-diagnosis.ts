@@ -112,7 +112,7 @@ function describeSnapshotStep(step: SnapshotStep): string {
     case 'noRoom':
       return `node ${step.pid} needs a snapshot of ${formatDiskSpace(step.sizeBytes)} and is waiting for disk space`;
     case 'fetches':
-      return `node ${step.pid} is fetching a snapshot (${Math.floor(step.learned * 100)}%)`;
+      return `node ${step.pid} is fetching a snapshot and has ${Math.floor(step.learned * 100)}% of the log`;
     case 'loads':
       return `node ${step.pid} is loading a snapshot`;
   }

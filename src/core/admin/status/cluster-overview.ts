@@ -80,7 +80,7 @@ export interface NonMemberOverview {
 /** The progress of a node, member or not, that is catching up from a snapshot. */
 export type SnapshotStep =
   | { readonly kind: 'noRoom'; readonly pid: number; readonly sizeBytes: number }
-  /** `learned` is the progress of the transfer, from 0 to 1. */
+  /** `learned` is the fraction of the log that the transfer has covered, from 0 to 1. */
   | { readonly kind: 'fetches'; readonly pid: number; readonly learned: number }
   | { readonly kind: 'loads'; readonly pid: number };
 

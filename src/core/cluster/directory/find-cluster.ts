@@ -25,7 +25,7 @@ export interface ClusterEnvironment {
   readonly temporaryDirectory: string;
   /** The program that a node runs; default: the server of this package. */
   readonly serverEntry?: string | undefined;
-  /** Default: `process.platform`. */
+  /** Default: the platform of the current process. */
   readonly platform?: string | undefined;
 }
 

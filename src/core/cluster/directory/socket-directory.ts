@@ -68,7 +68,9 @@ async function problemOfRunDirectory({ layout }: PlacedCluster): Promise<string 
     return `sockets in ${runDirectory} would have names of more than ${maxSocketPathBytes} bytes`;
   }
   const refusal = await socketRefusal(runDirectory);
-  return refusal && `${runDirectory} is on a file system that does not support sockets (${refusal})`;
+  return (
+    refusal && `${runDirectory} is on a file system that does not support sockets (${refusal})`
+  );
 }
 
 function chooseDirectory(cluster: PlacedCluster, problem: string): string {

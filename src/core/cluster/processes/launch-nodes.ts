@@ -77,7 +77,9 @@ async function launchOne(
   if (isLive(process)) {
     const { osPid, identity } = process;
     const isPaused = process.kind === 'paused';
-    options.onStep?.(`node ${pid} ${isPaused ? 'is paused' : 'is already running'} (process ${osPid})`);
+    options.onStep?.(
+      `node ${pid} ${isPaused ? 'is paused' : 'is already running'} (process ${osPid})`,
+    );
     const kind = isPaused ? 'paused' : 'alreadyRunning';
     return { kind, pid, identity, spawned: undefined };
   }

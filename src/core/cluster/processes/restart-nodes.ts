@@ -75,6 +75,9 @@ async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
   if (others.length < needed || others.length - missing.length >= needed) return;
   const message = `without node ${pid} there would be no quorum: node ${missing.join(', ')} is not running`;
   throw new OmnikvError('OMNIKV_DEGRADED', message, {
-    suggestions: ['omnikv restart --rolling starts with the nodes that are not running', 'omnikv status'],
+    suggestions: [
+      'omnikv restart --rolling starts with the nodes that are not running',
+      'omnikv status',
+    ],
   });
 }

@@ -92,7 +92,11 @@ export function requireNoneRunning(launched: readonly LaunchedNode[]): void {
   );
   if (running.length === 0) return;
   const pids = running.map((node) => node.pid).join(', ');
-  throw new OmnikvError('OMNIKV_CLUSTER_RUNNING', `node ${pids} is already running in the background`, {
-    suggestions: ['omnikv stop', 'omnikv start without --foreground leaves it running'],
-  });
+  throw new OmnikvError(
+    'OMNIKV_CLUSTER_RUNNING',
+    `node ${pids} is already running in the background`,
+    {
+      suggestions: ['omnikv stop', 'omnikv start without --foreground leaves it running'],
+    },
+  );
 }
