@@ -6,6 +6,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { connect } from '../../src/core/api/index.js';
+import type { KeyListing } from '../../src/core/dashboard/key-listing.js';
 import type { ActionRecord, Scene, ScenesAnswer } from '../../src/core/dashboard/scene.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -102,6 +104,35 @@ describe('the dashboard', () => {
     expect((await run.do(...putWords(2, '--text', '-5'))).state).toBe('done');
     expect(await run.do(...getWords(3, '--text'))).toMatchObject({ answer: '-5' });
     expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
+  });
+
+  it('lists keys with TTLs and locks to its own pages, and says when the cluster cannot', async () => {
+    const run = new Run(['--no-open']);
+    const list = async () => await run.ask<KeyListing>('POST', '/api/keys', { prefix: 'app/' });
+    const kv = await connect({ dir: cluster.directory });
+    try {
+      await kv.put('app/large', 'x'.repeat(100_000));
+      const { version } = await kv.put('app/session', 7n, { ttlMs: 600_000 });
+      const lock = await kv.lock('app/job', { label: 'worker 1', ttlMs: 600_000 });
+      const { keys, locks } = await list();
+      expect(keys).toMatchObject([
+        { key: 'app/large', value: { text: 'x'.repeat(200), sizeBytes: 100_000 } },
+        { key: 'app/session', value: { text: '7' }, version, ttlMs: expect.any(Number) },
+      ]);
+      const tickets = [{ label: 'worker 1', fence: lock.fence }];
+      expect(locks).toMatchObject([{ name: 'app/job', tickets }]);
+      await lock.release();
+    } finally {
+      await kv.close();
+    }
+    const [address = ''] = (await run.url()).split('/#');
+    const headers = { Origin: address, 'Content-Type': 'application/json' };
+    const withoutToken = { method: 'POST', headers, body: '{"prefix":""}' };
+    expect((await fetch(`${address}/api/keys`, withoutToken)).status).toBe(403);
+    await run.do('crash', '1', '2');
+    expect(await list()).toEqual({ error: expect.objectContaining({ id: expect.any(String) }) });
+    await run.do('recover');
+    await until(async () => 'keys' in (await list()), 'the keys are listed again');
   });
 
   it('has writers that are bound to their nodes, and takes their keys along', async () => {

@@ -11,7 +11,7 @@ import type { Server } from 'node:http';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-import { openHandle } from '../client/index.js';
+import { openHandle, type Client } from '../client/index.js';
 import { hasCode } from '../cluster/directory/cluster-files.js';
 import { manage, type Cluster } from '../cluster/index.js';
 import { watchCluster } from '../admin/index.js';
@@ -27,8 +27,9 @@ import {
   type Answer,
   type Routes,
 } from './http.js';
+import { KeyBrowser } from './key-browser.js';
 import { readLastRun, writeLastRun } from './last-run.js';
-import { readCode, readNodes, readWords } from './requests.js';
+import { readCode, readKeyQuery, readNodes, readWords } from './requests.js';
 import { runOmnikv } from './run-omnikv.js';
 import type { ActionRecord, TokenResponse } from './scene.js';
 import { Scenes } from './scenes.js';
@@ -74,6 +75,7 @@ export class Dashboard {
   readonly #guard: Guard;
   readonly #server: Server;
   readonly #writers: Writers;
+  readonly #keyClient: Client;
   readonly #end = new AbortController();
   readonly #run = newSecret();
 
@@ -81,7 +83,7 @@ export class Dashboard {
   static async open(options: DashboardOptions): Promise<Dashboard> {
     const last = await readLastRun(options.cluster);
     if (last?.isRunning === true) {
-      const message = `process ${last.osPid} shows this cluster at ${urlOf(last.port, last.token)}`;
+      const message = `process ${last.osPid} already serves this cluster's dashboard at ${urlOf(last.port, last.token)}`;
       throw new OmnikvError('OMNIKV_DASHBOARD_RUNS', message);
     }
     const server = await listen(options.port, last?.port);
@@ -106,7 +108,9 @@ export class Dashboard {
       writeLastRun(cluster, { port: this.port, token, writers });
     };
     remember(left);
-    this.#writers = new Writers({ connect: connector(cluster), onKeys: remember, left });
+    const connect = connector(cluster);
+    this.#keyClient = connect(undefined);
+    this.#writers = new Writers({ connect, onKeys: remember, left });
     const actions = new ActionRunner({
       run: async (words) => await runOmnikv({ entry, directory }, words),
       nowMs: Date.now,
@@ -131,6 +135,7 @@ export class Dashboard {
     if (isDemo) void this.#writers.set(cluster.pids.slice(0, 2));
     serveRoutes(server, this.#guard, {
       ...pageRoutes(options.pageDirectory),
+      ...keyRoutes(this.#keyClient),
       ...this.#routes(options, { actions, timeline }),
     });
   }
@@ -147,6 +152,7 @@ export class Dashboard {
     this.#end.abort();
     this.#server.close();
     this.#server.closeAllConnections();
+    this.#keyClient.close();
     return await this.#writers.close(CLEANUP_TIMEOUT_MS);
   }
 
@@ -183,7 +189,7 @@ export class Dashboard {
       [`POST ${TOKEN_PATH}`]: async ({ body }) => {
         const token = this.#guard.tokenFor(readCode(body));
         if (token === undefined) {
-          throw new HttpError(403, 'OMNIKV_FORBIDDEN', 'the address was used before');
+          throw new HttpError(403, 'OMNIKV_FORBIDDEN', 'this address has already been used');
         }
         const answer: TokenResponse = { token };
         return await json(JSON.stringify(answer));
@@ -222,6 +228,22 @@ function pageRoutes(pageDirectory: string): Routes {
     return [`GET /${name === 'index.html' ? '' : name}`, read] as const;
   });
   return Object.fromEntries(files);
+}
+
+/** The query is a POST body, because two percent-encoded keys could exceed the header limit. */
+function keyRoutes(client: Client): Routes {
+  const browser = new KeyBrowser({ client, nowMs: () => performance.now() });
+  return {
+    'POST /api/keys': async ({ body }) => {
+      const query = readKeyQuery(body);
+      try {
+        return await json(JSON.stringify(await browser.list(query)));
+      } catch (error) {
+        if (!(error instanceof OmnikvError)) throw error;
+        throw new HttpError(503, error.code, error.message, { suggestions: error.suggestions });
+      }
+    },
+  };
 }
 
 async function json(body: string): Promise<Answer> {

@@ -1,11 +1,14 @@
 /** Validates request bodies, which may contain anything, against the types in scene.ts. */
 
 import { OmnikvError } from '../errors.js';
+import { MAX_KEY_BYTES } from '../limits.js';
+import { utf8ByteLength } from '../text.js';
+import type { KeyQuery } from './key-listing.js';
 
 export function readWords(body: unknown): readonly string[] {
   const words = fieldOf(body, 'words');
   const isFine = Array.isArray(words) && words.every((word) => typeof word === 'string');
-  return isFine ? words : reject('words', 'a list of texts');
+  return isFine ? words : reject('words', 'a list of strings');
 }
 
 /** Returns the node ids without duplicates. Throws OMNIKV_UNKNOWN_NODE. */
@@ -19,7 +22,23 @@ export function readNodes(body: unknown, known: readonly number[]): readonly num
 
 export function readCode(body: unknown): string {
   const code = fieldOf(body, 'code');
-  return typeof code === 'string' ? code : reject('code', 'a text');
+  return typeof code === 'string' ? code : reject('code', 'a string');
+}
+
+export function readKeyQuery(body: unknown): KeyQuery {
+  const hasAfter = fieldOf(body, 'after') !== undefined;
+  return {
+    prefix: readKeyText(body, 'prefix'),
+    after: hasAfter ? readKeyText(body, 'after') : undefined,
+  };
+}
+
+function readKeyText(body: unknown, name: string): string {
+  const text = fieldOf(body, name);
+  if (typeof text !== 'string') return reject(name, 'a string');
+  const sizeBytes = utf8ByteLength(text);
+  if (sizeBytes < 0) return reject(name, 'valid Unicode');
+  return sizeBytes <= MAX_KEY_BYTES ? text : reject(name, `at most ${MAX_KEY_BYTES} bytes long`);
 }
 
 function fieldOf(body: unknown, name: string): unknown {
@@ -28,5 +47,5 @@ function fieldOf(body: unknown, name: string): unknown {
 }
 
 function reject(name: string, kind: string): never {
-  throw new OmnikvError('OMNIKV_USAGE', `"${name}" of the request is ${kind}`);
+  throw new OmnikvError('OMNIKV_USAGE', `"${name}" in the request must be ${kind}`);
 }

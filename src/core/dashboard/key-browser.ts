@@ -1,0 +1,158 @@
+/**
+ * Reads one page of keys and locks for the dashboard's key browser.
+ *
+ * Pages poll instead of watching, because the cost of a poll depends on neither the number of keys
+ * nor the write rate, and because nodes without watches can answer it. All reads are linearizable.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import type { Client, ResponseTo, ScanItem, Value } from '../client/index.js';
+import { OmnikvError } from '../errors.js';
+import type { KeyListing, KeyQuery, KeyRow, LockRow, ValuePreview } from './key-listing.js';
+
+/** A page is shorter if its values are large, because a node ends a scan at about 1 MiB. */
+const KEYS_PER_PAGE = 50;
+const MAX_LOCKS = 50;
+/** Applies separately to the holders and to the waiters of each lock. */
+const MAX_TICKETS_PER_LOCK = 5;
+const PREVIEW_CHARACTERS = 200;
+const PREVIEW_BYTES = 32;
+/** The minimum time between the starts of two reads, for all open pages together. */
+const READ_INTERVAL_MS = 200;
+const MAX_PENDING_READS = 16;
+const SEND_OPTIONS = { deadlineMs: 2_000 };
+const consistency = 'linearizable';
+
+type Tickets = ResponseTo<{ kind: 'locks'; prefix: string; consistency: typeof consistency }>;
+
+export interface KeyBrowserOptions {
+  readonly client: Pick<Client, 'send'>;
+  /** A monotonic clock. */
+  readonly nowMs: () => number;
+  readonly sleep?: (durationMs: number) => Promise<void>;
+}
+
+export class KeyBrowser {
+  readonly #options: KeyBrowserOptions;
+  /** The reads that are waiting or running, by query. Equal queries share one read. */
+  readonly #pending = new Map<string, Promise<KeyListing>>();
+  #nextStartMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: KeyBrowserOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with the client's error if the cluster cannot answer, or with OMNIKV_OVERLOADED. */
+  async list(query: KeyQuery): Promise<KeyListing> {
+    const id = JSON.stringify([query.prefix, query.after]);
+    let listing = this.#pending.get(id);
+    if (listing === undefined) {
+      if (this.#pending.size >= MAX_PENDING_READS) {
+        const message = `the dashboard is already reading ${MAX_PENDING_READS} pages of keys`;
+        throw new OmnikvError('OMNIKV_OVERLOADED', message);
+      }
+      listing = this.#read(query).finally(() => this.#pending.delete(id));
+      this.#pending.set(id, listing);
+    }
+    return await listing;
+  }
+
+  async #read({ prefix, after }: KeyQuery): Promise<KeyListing> {
+    const { client } = this.#options;
+    await this.#throttle();
+    const range = {
+      prefix,
+      // The successor of a key is that key with a zero byte appended.
+      from: after === undefined ? undefined : `${after}\0`,
+      to: undefined,
+      limit: KEYS_PER_PAGE,
+      isReverse: false,
+      isKeysOnly: false,
+    };
+    const { items, hasMore } = await client.send(
+      { kind: 'scan', range, consistency },
+      SEND_OPTIONS,
+    );
+    const [keys, tickets] = await Promise.all([
+      this.#withTtls(items),
+      ifSupported(client.send({ kind: 'locks', prefix, consistency }, SEND_OPTIONS)),
+    ]);
+    const locks = tickets && locksOf(tickets);
+    return {
+      keys,
+      next: hasMore ? items.at(-1)?.key : undefined,
+      locks: locks?.slice(0, MAX_LOCKS),
+      hasMoreLocks: tickets?.hasMore === true || (locks?.length ?? 0) > MAX_LOCKS,
+    };
+  }
+
+  async #throttle(): Promise<void> {
+    const nowMs = this.#options.nowMs();
+    const startMs = Math.max(nowMs, this.#nextStartMs);
+    this.#nextStartMs = startMs + READ_INTERVAL_MS;
+    if (startMs > nowMs) await (this.#options.sleep ?? sleep)(startMs - nowMs);
+  }
+
+  /** A scan has no TTLs, so a second read fetches them. A key that is gone by then is omitted. */
+  async #withTtls(items: readonly ScanItem[]): Promise<readonly KeyRow[]> {
+    if (items.length === 0) return [];
+    const keys = items.map(({ key }) => key);
+    const request = { kind: 'getMany', keys, consistency, omitsValues: true } as const;
+    const current = await ifSupported(this.#options.client.send(request, SEND_OPTIONS));
+    return items.flatMap(({ key, value, version }, index) => {
+      const found = current?.found[index];
+      if (current !== undefined && found === undefined) return [];
+      return [{ key, value: previewOf(value), version, ttlMs: found?.ttlMs }];
+    });
+  }
+}
+
+/** Resolves with undefined if the node is too old to know the request. */
+async function ifSupported<Response>(response: Promise<Response>): Promise<Response | undefined> {
+  try {
+    return await response;
+  } catch (error) {
+    if (error instanceof OmnikvError && error.code === 'OMNIKV_UPGRADE_PENDING') return undefined;
+    throw error;
+  }
+}
+
+function previewOf({ kind, value }: Value): ValuePreview {
+  switch (kind) {
+    case 'u64':
+      return { kind, text: value.toString(), isTruncated: false, sizeBytes: 8 };
+    case 'text': {
+      // Do not end in the first half of a surrogate pair.
+      const text = value.slice(0, PREVIEW_CHARACTERS).replace(/[\ud800-\udbff]$/, '');
+      const isTruncated = text.length < value.length;
+      return { kind, text, isTruncated, sizeBytes: Buffer.byteLength(value) };
+    }
+    case 'bytes': {
+      const text = Buffer.from(value.subarray(0, PREVIEW_BYTES)).toString('hex');
+      return { kind, text, isTruncated: value.length > PREVIEW_BYTES, sizeBytes: value.length };
+    }
+  }
+}
+
+function locksOf({ tickets, hasMore }: Tickets): readonly LockRow[] {
+  const queues = new Map<string, Tickets['tickets'][number][]>();
+  for (const ticket of tickets) {
+    const queue = queues.get(ticket.name);
+    if (queue === undefined) queues.set(ticket.name, [ticket]);
+    else queue.push(ticket);
+  }
+  return Array.from(queues, ([name, queue]) => {
+    const holders = queue.filter(({ fence }) => fence !== undefined);
+    const waiters = queue.filter(({ fence }) => fence === undefined);
+    const shown = [holders, waiters].flatMap((group) => group.slice(0, MAX_TICKETS_PER_LOCK));
+    return {
+      name,
+      limit: queue[0]!.limit,
+      tickets: shown.map(({ id, label, fence, timeLeftMs }) => ({ id, label, fence, timeLeftMs })),
+      holderCount: holders.length,
+      waiterCount: waiters.length,
+      isPartial: hasMore && name === tickets.at(-1)?.name,
+    };
+  });
+}

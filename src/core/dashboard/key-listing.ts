@@ -1,0 +1,56 @@
+/** The JSON of `POST /api/keys`. Like scene.ts, this file has only types, which the page shares. */
+
+export interface KeyQuery {
+  /** Selects both keys and lock names. */
+  readonly prefix: string;
+  /** Lists only the keys that sort after this one. */
+  readonly after?: string | undefined;
+}
+
+export interface KeyListing {
+  readonly keys: readonly KeyRow[];
+  /** The `after` of the next page, or undefined on the last page. */
+  readonly next: string | undefined;
+  /** Undefined if the nodes run a version of omnikv that has no locks. */
+  readonly locks: readonly LockRow[] | undefined;
+  readonly hasMoreLocks: boolean;
+}
+
+export interface KeyRow {
+  readonly key: string;
+  readonly value: ValuePreview;
+  readonly version: number;
+  /** The remaining time, or undefined if the key does not expire. */
+  readonly ttlMs: number | undefined;
+}
+
+export interface ValuePreview {
+  readonly kind: 'u64' | 'text' | 'bytes';
+  /** The start of the value. A number is decimal, and bytes are hexadecimal. */
+  readonly text: string;
+  readonly isTruncated: boolean;
+  /** The size of the whole value. */
+  readonly sizeBytes: number;
+}
+
+export interface LockRow {
+  readonly name: string;
+  /** How many clients may hold the lock at once: more than one for a semaphore. */
+  readonly limit: number;
+  /** The first holders and the first waiters, in order of arrival. */
+  readonly tickets: readonly TicketRow[];
+  readonly holderCount: number;
+  readonly waiterCount: number;
+  /** The cluster's list ended at this lock, so the counts may be too low. */
+  readonly isPartial: boolean;
+}
+
+export interface TicketRow {
+  readonly id: number;
+  /** The text with which the client identified itself. */
+  readonly label: string;
+  /** The fencing token of a holder, or undefined for a waiter. */
+  readonly fence: number | undefined;
+  /** The time until the ticket expires unless its client renews it. */
+  readonly timeLeftMs: number;
+}

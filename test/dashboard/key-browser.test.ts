@@ -1,0 +1,142 @@
+/** The key browser reads a bounded page at a bounded rate, from current and older nodes. */
+
+import { expect, it } from 'vitest';
+import type { Client, Request, Value } from '../../src/core/client/index.js';
+import { KeyBrowser } from '../../src/core/dashboard/key-browser.js';
+import { readKeyQuery } from '../../src/core/dashboard/requests.js';
+import { OmnikvError } from '../../src/core/errors.js';
+import type { ListedTicket } from '../../src/core/wire/client-messages.js';
+
+/** Answers the three requests of the key browser. Its clock stands still. */
+class FakeCluster {
+  readonly values = new Map<string, Value>();
+  readonly ttls = new Map<string, number>();
+  readonly deletedAfterScan = new Set<string>();
+  readonly failures = new Map<Request['kind'], OmnikvError>();
+  readonly sleeps: number[] = [];
+  tickets: readonly ListedTicket[] = [];
+  hasMoreTickets = false;
+  scanCount = 0;
+
+  readonly browser = new KeyBrowser({
+    client: {
+      send: (async (request: Request) =>
+        this.#respond(await Promise.resolve(request))) as Client['send'],
+    },
+    nowMs: () => 0,
+    sleep: async (durationMs) => await Promise.resolve(void this.sleeps.push(durationMs)),
+  });
+
+  #respond(request: Request): object {
+    const failure = this.failures.get(request.kind);
+    if (failure !== undefined) throw failure;
+    if (request.kind === 'locks') return { tickets: this.tickets, hasMore: this.hasMoreTickets };
+    if (request.kind === 'getMany') {
+      const found = request.keys.map((key) => {
+        return this.deletedAfterScan.has(key) ? undefined : { ttlMs: this.ttls.get(key) };
+      });
+      return { found };
+    }
+    if (request.kind !== 'scan') throw new Error(`unexpected request ${request.kind}`);
+    this.scanCount += 1;
+    const { prefix, from = '', limit } = request.range;
+    const all = [...this.values].filter(([key]) => key.startsWith(prefix) && key >= from);
+    const items = all.slice(0, limit).map(([key, value]) => ({ key, value, version: 7 }));
+    return { items, hasMore: all.length > limit };
+  }
+}
+
+const ALL = { prefix: '' };
+const ONE: Value = { kind: 'u64', value: 1n };
+
+function ticket(id: number, name: string, fence?: number): ListedTicket {
+  return { id, name, fence, limit: 1, ttlMs: 9_000, timeLeftMs: 4_000, label: `client ${id}` };
+}
+
+it('pages through the keys of a prefix, 50 at a time, without gaps or repeats', async () => {
+  const { browser, values } = new FakeCluster();
+  const keys = Array.from({ length: 70 }, (_, index) => `a/${100 + index}`);
+  for (const key of [...keys, 'b']) values.set(key, ONE);
+  const first = await browser.list({ prefix: 'a/' });
+  const second = await browser.list({ prefix: 'a/', after: first.next });
+  expect(first.keys).toHaveLength(50);
+  expect([...first.keys, ...second.keys].map(({ key }) => key)).toEqual(keys);
+  expect(second.next).toBeUndefined();
+});
+
+it('cuts long values between characters, and reports their whole size', async () => {
+  const { browser, values } = new FakeCluster();
+  values.set('bytes', { kind: 'bytes', value: new Uint8Array(1_000).fill(171) });
+  values.set('number', { kind: 'u64', value: 2n ** 64n - 1n });
+  values.set('text', { kind: 'text', value: `a${'😀'.repeat(1_000)}` });
+  expect((await browser.list(ALL)).keys.map(({ value }) => value)).toEqual([
+    { kind: 'bytes', text: 'ab'.repeat(32), isTruncated: true, sizeBytes: 1_000 },
+    { kind: 'u64', text: '18446744073709551615', isTruncated: false, sizeBytes: 8 },
+    { kind: 'text', text: `a${'😀'.repeat(99)}`, isTruncated: true, sizeBytes: 4_001 },
+  ]);
+});
+
+it('adds TTLs, and omits a key that expired between the two reads', async () => {
+  const { browser, values, ttls, deletedAfterScan } = new FakeCluster();
+  for (const key of ['a', 'b', 'c']) values.set(key, ONE);
+  deletedAfterScan.add('b');
+  ttls.set('c', 1_500);
+  expect((await browser.list(ALL)).keys).toMatchObject([
+    { key: 'a', ttlMs: undefined },
+    { key: 'c', ttlMs: 1_500 },
+  ]);
+});
+
+it('groups tickets by lock, and counts the waiters that it does not list', async () => {
+  const cluster = new FakeCluster();
+  const waiters = Array.from({ length: 20 }, (_, index) => ticket(10 + index, 'busy'));
+  cluster.tickets = [ticket(1, 'busy', 3), ...waiters, ticket(2, 'last', 2)];
+  cluster.hasMoreTickets = true;
+  const { locks = [], hasMoreLocks } = await cluster.browser.list(ALL);
+  expect(locks).toMatchObject([
+    { name: 'busy', holderCount: 1, waiterCount: 20, isPartial: false },
+    { name: 'last', holderCount: 1, waiterCount: 0, isPartial: true },
+  ]);
+  expect(locks[0]?.tickets.map(({ id }) => id)).toEqual([1, 10, 11, 12, 13, 14]);
+  expect(hasMoreLocks).toBe(true);
+});
+
+it('lists at most 50 locks', async () => {
+  const cluster = new FakeCluster();
+  cluster.tickets = Array.from({ length: 51 }, (_, id) => ticket(id, `lock ${id}`, id));
+  const { locks, hasMoreLocks } = await cluster.browser.list(ALL);
+  expect([locks?.length, hasMoreLocks]).toEqual([50, true]);
+});
+
+it('lists the keys of nodes that have no TTLs or locks, but hides no other error', async () => {
+  const { browser, values, failures } = new FakeCluster();
+  values.set('a', ONE);
+  const tooOld = new OmnikvError('OMNIKV_UPGRADE_PENDING', 'node 1 runs an older omnikv');
+  failures.set('getMany', tooOld).set('locks', tooOld);
+  expect(await browser.list(ALL)).toMatchObject({ keys: [{ key: 'a' }], locks: undefined });
+  failures.set('locks', new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum'));
+  await expect(browser.list(ALL)).rejects.toMatchObject({ code: 'OMNIKV_NO_QUORUM' });
+});
+
+it('shares one read between equal queries, spaces the others, and bounds their queue', async () => {
+  const cluster = new FakeCluster();
+  const { browser } = cluster;
+  const reads = Array.from({ length: 100 }, (_, index) =>
+    browser.list({ prefix: `${index % 16}` }),
+  );
+  await expect(browser.list(ALL)).rejects.toMatchObject({ code: 'OMNIKV_OVERLOADED' });
+  await Promise.all(reads);
+  expect(cluster.scanCount).toBe(16);
+  expect(cluster.sleeps).toEqual(Array.from({ length: 15 }, (_, index) => 200 * (index + 1)));
+  await browser.list({ prefix: '0' });
+  expect(cluster.scanCount).toBe(17);
+});
+
+it.each([
+  [null, '"prefix" in the request must be a string'],
+  [{ prefix: '', after: 5 }, '"after" in the request must be a string'],
+  [{ prefix: 'é'.repeat(513) }, 'must be at most 1024 bytes long'],
+  [{ prefix: '\ud800' }, 'must be valid Unicode'],
+])('rejects malformed query %#', (body, message) => {
+  expect(() => readKeyQuery(body)).toThrow(message);
+});
