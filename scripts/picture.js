@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { openBrowser } from '../build/bench/browser.js';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
-const VIEW = { width: 1280, height: 940 };
+const VIEW = { width: 1366, height: 768 };
 const [MARGIN, TITLE, LINE, LINE_LENGTH] = [20, 72, 22, 92];
 const [READING_MS, MOVING_MS] = [3_600, 900];
 

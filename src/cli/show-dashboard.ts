@@ -47,7 +47,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   output.line(url);
   output.streamItem({ url, port });
   if (options.opensBrowser) await open(dashboard.urlForBrowser(), output);
-  output.note(`Ctrl-C ends it; ${options.exitNote}`);
+  output.note(`Ctrl-C stops the dashboard; ${options.exitNote}`);
   try {
     if (!signal.aborted) await Promise.race([dashboard.watched, once(signal, 'abort')]);
   } finally {
@@ -55,7 +55,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
     const keys = await dashboard.close();
     const remove = commandLine(['omnikv', 'del', ...keys]);
     if (keys.length > 0 && !isDemo) {
-      output.note('keys of its writers are left; this removes them:');
+      output.note('the keys of the writers could not be deleted; to delete them, run:');
       output.note(remove, { isCommand: true });
     }
   }
@@ -76,6 +76,6 @@ async function open(url: string, output: Output): Promise<void> {
     if ((await Promise.race([status, sleep(OPENER_TIMEOUT_MS, 0)])) === 0) return;
   }
   const problem =
-    openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} found none`;
+    openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} failed`;
   output.note(`no browser was opened: ${problem}`);
 }

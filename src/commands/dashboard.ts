@@ -32,7 +32,7 @@ export default class Dashboard extends ClusterCommand {
         opensBrowser: !flags['no-open'],
         root: this.config.root,
         isDemo: false,
-        exitNote: 'the cluster goes on',
+        exitNote: 'the cluster keeps running',
       });
       output.success(answer);
     } finally {

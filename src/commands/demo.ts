@@ -39,7 +39,7 @@ export default class Demo extends BaseCommand {
         cluster: findCluster({ directory: lab.dir }),
         root: this.config.root,
         isDemo: true,
-        exitNote: 'all of it is removed then',
+        exitNote: 'the demo cluster is then removed',
       });
     } finally {
       await lab.close();

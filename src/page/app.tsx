@@ -7,7 +7,9 @@ import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 
 import { ActionsCard } from './draw/actions-card.js';
-import { Header, type PageHealth } from './draw/header.js';
+import { Header } from './draw/header.js';
+import { healthOf, type PageHealth } from './draw/health.js';
+import type { Notice } from './draw/notice-line.js';
 import { leaderShown } from './draw/node-view.js';
 import { SelectionCard } from './draw/selection-card.js';
 import { TimeLine } from './draw/time-line.js';
@@ -15,19 +17,20 @@ import { asSentence, timeText } from './draw/format.js';
 import { WritersCard } from './draw/writers-card.js';
 import { Help } from './help.js';
 import { sceneAt } from './history.js';
-import { useActions, useSize, useTheme, useWatched, type Notice } from './hooks.js';
+import { useActions, useSize, useTheme, useWatched } from './hooks.js';
 import { KeyForm } from './key-form.js';
+import { MainCard } from './main-card.js';
 import type { ClusterOverview, ActionRecord, Scene } from './state/scene.js';
 import { isSame, type Selection } from './state/selection.js';
 import type { Server } from './server.js';
-import { Stage } from './stage.js';
 import { Tour } from './tour-guide.js';
 import { useShortcuts } from './use-shortcuts.js';
 import type { Watched } from './watch.js';
 
-export const AWAY = 'The command has ended; run `omnikv dashboard` again, this page comes back';
+export const AWAY =
+  'The dashboard has stopped. This page reconnects when you run “omnikv dashboard” again';
 export const REFUSED =
-  'This page may not look at the cluster: open the address that `omnikv dashboard` prints';
+  'This page has no valid access token. Open the address that “omnikv dashboard” prints';
 
 export function App({ server }: { readonly server: Server }): JSX.Element {
   const watched = useWatched(server);
@@ -56,11 +59,11 @@ export function App({ server }: { readonly server: Server }): JSX.Element {
 
 function Waiting({ watched }: { readonly watched: Watched }): JSX.Element {
   const { contact, directory } = watched;
-  const sentence = { 'none yet': 'Looking at the cluster', here: 'Looking at the cluster' };
+  const sentence = { 'none yet': 'Connecting to the cluster', here: 'Connecting to the cluster' };
   return (
     <Header
       directory={directory}
-      health={contact === 'lost' || contact === 'refused' ? 'away' : 'changing'}
+      health={contact === 'lost' || contact === 'refused' ? 'away' : 'connecting'}
       sentence={{ ...sentence, lost: AWAY, refused: REFUSED }[contact]}
     />
   );
@@ -98,7 +101,9 @@ function Cluster(props: ClusterProps): JSX.Element {
         {watched.isDemo && (
           <Tour scene={watched.scenes.at(-1) ?? scene} canAct={canAct} act={act} />
         )}
-        <Stage
+        <MainCard
+          server={server}
+          isLive={isLive}
           scene={scene}
           selected={selected}
           notice={notice}
@@ -120,7 +125,7 @@ function Cluster(props: ClusterProps): JSX.Element {
             canSave={watched.contact === 'here'}
           />
         </aside>
-        <div class="wide" ref={ref}>
+        <div class="history" ref={ref}>
           <TimeLine
             scenes={watched.scenes}
             shown={scene}
@@ -151,7 +156,7 @@ function Top({ watched: { contact, directory }, scene, isLive }: TopProps): JSX.
   useEffect(() => {
     document.title = `omnikv ${directory}`;
   }, [directory]);
-  const health: PageHealth = contact === 'here' || !isLive ? scene.health : 'away';
+  const health: PageHealth = contact === 'here' || !isLive ? healthOf(scene) : 'away';
   const present = {
     'none yet': scene.sentence,
     here: scene.sentence,
@@ -164,12 +169,12 @@ function Top({ watched: { contact, directory }, scene, isLive }: TopProps): JSX.
   return (
     <>
       <Header directory={directory} health={health} sentence={sentence}>
-        <button type="button" class="theme" title={`Colours: ${theme}`} onClick={change}>
+        <button type="button" class="theme" title={`Theme: ${theme}`} onClick={change}>
           <svg viewBox="0 0 16 16" aria-hidden="true">
             <circle cx="8" cy="8" r="6" />
             <path d="M 8 2a6 6 0 0 1 0 12Z" />
           </svg>
-          <span class="unseen">{`Colours: ${theme}`}</span>
+          <span class="unseen">{`Theme: ${theme}`}</span>
         </button>
       </Header>
       <Announcer sentence={asSentence(sentence)} />

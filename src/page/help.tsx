@@ -3,20 +3,20 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 
-const KEYS: readonly (readonly [keys: string, meaning: string])[] = [
-  ['Tab', 'enters the list of nodes and links'],
-  ['← →', 'the node or link before, the next one'],
-  ['Enter', 'to the buttons of what is chosen'],
-  ['x', 'crash the node'],
-  ['r', 'recover or resume it'],
-  ['p', 'pause it'],
-  ['i', 'isolate it: cut all its links'],
-  ['l', 'let it lead'],
-  ['c', 'cut the link'],
-  ['h', 'heal all links'],
-  [', .', 'a second back, a second on'],
-  ['Esc', 'back to now'],
-  ['?', 'this list'],
+const SHORTCUTS: readonly (readonly [keys: string, meaning: string])[] = [
+  ['Tab', 'Focus the nodes and links'],
+  ['← →', 'Select the previous or next node or link'],
+  ['Enter', 'Go to the buttons for the selection'],
+  ['x', 'Crash the selected node'],
+  ['r', 'Recover or resume the node'],
+  ['p', 'Pause the node'],
+  ['i', 'Isolate the node by cutting all its links'],
+  ['l', 'Make the node the leader'],
+  ['c', 'Cut the selected link'],
+  ['h', 'Heal all links'],
+  [', .', 'Go one second back or forward in time'],
+  ['Esc', 'Return to the live view'],
+  ['?', 'Show this list'],
 ];
 
 export interface HelpProps {
@@ -31,10 +31,10 @@ export function Help({ isOpen, onClose }: HelpProps): JSX.Element {
     else dialog.current?.close();
   }, [isOpen]);
   return (
-    <dialog ref={dialog} aria-labelledby="keys" onClose={onClose}>
-      <h2 id="keys">Keys</h2>
+    <dialog ref={dialog} aria-labelledby="shortcuts" onClose={onClose}>
+      <h2 id="shortcuts">Keyboard shortcuts</h2>
       <dl>
-        {KEYS.map(([keys, meaning]) => (
+        {SHORTCUTS.map(([keys, meaning]) => (
           <div key={keys}>
             <dt>
               <kbd>{keys}</kbd>

@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
+import type { Notice } from './draw/notice-line.js';
 import type { Field } from './draw/place-nodes.js';
 import type { ActionRecord } from './state/scene.js';
 import type { Server } from './server.js';
@@ -25,12 +26,6 @@ export function useSize<Kind extends Element>() {
     return () => observer.disconnect();
   }, []);
   return { ref, size };
-}
-
-/** A one-line status of the most recent action. */
-export interface Notice {
-  readonly state: ActionRecord['state'];
-  readonly text: string;
 }
 
 export type Act = (words: readonly string[]) => Promise<ActionRecord | undefined>;

@@ -3,6 +3,7 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 
+import { UserText } from './draw/user-text.js';
 import { getWords, putWords } from './state/commands.js';
 import type { Act } from './hooks.js';
 
@@ -30,7 +31,7 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
   return (
     <form
       class="key-form"
-      aria-label={`Keys at node ${pid}`}
+      aria-label={`Put or get a key through node ${pid}`}
       onSubmit={(event) => {
         event.preventDefault();
         void run(putWords(pid, key, value));
@@ -38,6 +39,7 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
     >
       <input
         aria-label="Key"
+        placeholder="key"
         value={key}
         spellcheck={false}
         autocomplete="off"
@@ -45,6 +47,7 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
       />
       <input
         aria-label="Value"
+        placeholder="value"
         value={value}
         spellcheck={false}
         autocomplete="off"
@@ -56,7 +59,9 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
       <button type="button" disabled={!isReady} onClick={() => void run(getWords(pid, key))}>
         Get
       </button>
-      <output>{answer}</output>
+      <output>
+        <UserText text={answer} />
+      </output>
     </form>
   );
 }

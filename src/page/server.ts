@@ -1,5 +1,6 @@
 /** The page's HTTP client for the dashboard server. */
 
+import type { KeyListing, KeyQuery } from '../core/dashboard/key-listing.js';
 import type {
   ActionRecord,
   ActionRequest,
@@ -42,6 +43,11 @@ export class Server {
     return (await response.json()) as ActionRecord;
   }
 
+  async keys(query: KeyQuery): Promise<KeyListing> {
+    const response = await this.#ask('/api/keys', query);
+    return (await response.json()) as KeyListing;
+  }
+
   async writers(request: WritersRequest): Promise<void> {
     await this.#ask('/api/writers', request);
   }
@@ -64,7 +70,7 @@ export class Server {
       if (hadKey) return await this.#ask(path, body);
     }
     const answer = (await response.json().catch(() => undefined)) as ErrorResponse | undefined;
-    const unknown = { id: '', message: `the command answered with status ${response.status}` };
+    const unknown = { id: '', message: `the dashboard responded with status ${response.status}` };
     throw new ResponseError(response.status, answer?.error ?? unknown);
   }
 

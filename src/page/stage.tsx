@@ -11,8 +11,9 @@ import { ActionButtons, type ActionsProps } from './draw/buttons.js';
 import { linkAt, linksCrossed, nodeAt } from './draw/cut-line.js';
 import { Graph, layOut, type GraphLayout } from './draw/graph.js';
 import { ItemList } from './draw/item-list.js';
+import { NoticeLine, type Notice } from './draw/notice-line.js';
 import { distance, type Point } from './draw/place-nodes.js';
-import { useSize, type Notice } from './hooks.js';
+import { useSize } from './hooks.js';
 import type { Scene } from './state/scene.js';
 import type { Selection } from './state/selection.js';
 
@@ -46,7 +47,7 @@ export function Stage(props: StageProps): JSX.Element {
   );
   const isLarge = scene.picture.nodes.length + scene.picture.outsiders.length > 5;
   return (
-    <section class="card stage" aria-label="Cluster">
+    <>
       <div class={isLarge ? 'field large' : 'field'} ref={ref} {...pointer}>
         {size.width > 0 && (
           <Graph
@@ -67,7 +68,7 @@ export function Stage(props: StageProps): JSX.Element {
           onAct={onAct}
         />
       </div>
-    </section>
+    </>
   );
 }
 
@@ -76,25 +77,17 @@ interface MessageProps extends StageProps {
   readonly crossed: readonly string[] | undefined;
 }
 
-const SIGNS = { running: '…', done: '✓', failed: '✕' } as const;
-
 function Message({ crossed, notice, onHelp }: MessageProps): JSX.Element {
   if (crossed !== undefined) {
     const text =
-      crossed.length === 0 ? 'across links, to cut them' : `omnikv cut ${crossed.join(' ')}`;
+      crossed.length === 0 ? 'Drag across links to cut them.' : `omnikv cut ${crossed.join(' ')}`;
     return <p class="message">{text}</p>;
   }
-  if (notice !== undefined) {
-    return (
-      <p class={`message ${notice.state}`} role="status" title={notice.text}>
-        {SIGNS[notice.state]} {notice.text}
-      </p>
-    );
-  }
+  if (notice !== undefined) return <NoticeLine notice={notice} />;
   return (
     <p class="message">
-      Draw a line across links to cut them. Click a node or a link.{' '}
-      <button type="button" class="key" aria-label="Keys" onClick={onHelp}>
+      Click a node or link, or drag across links to cut them.{' '}
+      <button type="button" class="key" aria-label="Keyboard shortcuts" onClick={onHelp}>
         ?
       </button>
     </p>

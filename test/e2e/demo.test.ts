@@ -67,9 +67,9 @@ describe.skipIf(findChromium() === undefined)(`its tour${withoutBrowser()}`, () 
       }
       expect(told).toEqual([
         expect.stringMatching(/^Node \d leads now/),
-        expect.stringMatching(/A neighbour passes its writes on/),
+        expect.stringMatching(/Another node relays its writes/),
         expect.stringMatching(/^Node \d is the only one that still reaches a majority/),
-        expect.stringMatching(/^All five run again/),
+        expect.stringMatching(/^All five nodes are running again/),
       ]);
       expect(await tour.count()).toBe(0);
     } finally {

@@ -99,7 +99,7 @@ async function prepare(): Promise<void> {
 /** A line that no shell needs to read: words and quotes, one command that ends by itself. */
 const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo)[^|&;<>$"]*$/;
 /** What a command says that goes on until Ctrl-C, once it is up. */
-const IS_UP = /nodes run|Ctrl-C ends it/;
+const IS_UP = /nodes run|Ctrl-C stops the dashboard/;
 
 /** The port that an example names may be in use on this machine. */
 async function withFreePort(line: string): Promise<string> {

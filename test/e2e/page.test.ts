@@ -13,6 +13,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
 import type { Lab } from '../support/lab-status.js';
+import { MARKUP } from '../support/made-up-keys.js';
 import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
 import { PageServer } from '../support/page-server.js';
 
@@ -50,7 +51,7 @@ const STATES: Readonly<Record<string, readonly Chapter[]>> = {
   stopped: [{ lab: { nodes: 3, down: [1, 2, 3] }, seconds: 5 }],
 };
 
-const SIZES = { desk: { width: 1440, height: 900 }, phone: { width: 390, height: 844 } };
+const SIZES = { desk: { width: 1366, height: 768 }, phone: { width: 390, height: 844 } };
 
 const ACTIONS = [
   actionOf(1, ['scenario', 'quorum-loss']),
@@ -117,6 +118,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     complaints.length = 0;
     server.done.length = 0;
     server.deeds = [];
+    server.isUnavailable = false;
   });
 
   async function open(options: Parameters<Browser['newPage']>[0] = {}): Promise<Page> {
@@ -153,8 +155,8 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
       server.scenes = [sceneOf(lab, { writesPerSecond: 12_400 })];
       await page.reload();
       await page.locator(`[data-node="${nodes}"]`).waitFor();
-      for (const width of [1440, 390, 320]) {
-        await page.setViewportSize({ width, height: width === 1440 ? 900 : 760 });
+      for (const width of [1366, 390, 320]) {
+        await page.setViewportSize({ width, height: 768 });
         await soon(() => page.evaluate(misplaced), `${nodes} nodes, ${width} px`).toEqual([]);
         await keep(page, `nodes-${nodes}-${width}`);
       }
@@ -194,8 +196,8 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     const press = async (...keys: readonly string[]) => {
       for (const key of keys) await page.keyboard.press(key);
     };
-    // Past the button for colours.
-    await press('Tab', 'Tab', 'ArrowRight', 'ArrowRight', 'p', 'i', 'l', 'x', 'h');
+    // Skip the theme button and the two buttons of the view switch.
+    await press('Tab', 'Tab', 'Tab', 'Tab', 'ArrowRight', 'ArrowRight', 'p', 'i', 'l', 'x', 'h');
     await press('End', 'c', 'Enter', 'Enter');
     const done = [
       'pause 3',
@@ -226,13 +228,60 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.close();
   });
 
+  it.each([false, true])(
+    'the timeline needs no scrolling on a laptop (tour: %s)',
+    async (isDemo) => {
+      server.scenes = tell(STATES.trouble!);
+      server.isDemo = isDemo;
+      const page = await open();
+      server.isDemo = false;
+      // The second height is what a browser's toolbars leave of such a screen.
+      for (const height of [768, 640]) {
+        await page.setViewportSize({ width: 1366, height });
+        const box = (await page.locator('.time-line').boundingBox())!;
+        expect(box.y + box.height).toBeLessThanOrEqual(height);
+        await soon(() => page.evaluate(misplaced)).toEqual([]);
+      }
+      await page.close();
+    },
+  );
+
+  it('the key browser shows keys as text, filters, pages, and reports an outage', async () => {
+    server.scenes = [sceneOf(WELL)];
+    const page = await open();
+    await page.getByRole('button', { name: 'Keys and locks' }).click();
+    const keys = page.locator('.keys tbody th');
+    await soon(() => keys.allTextContents()).toContain(MARKUP);
+    expect(await keys.allTextContents()).toContain('report\\u202efdp.exe');
+    expect(await page.locator('img').count()).toBe(0);
+    for (const size of ['phone', 'desk'] as const) {
+      await page.setViewportSize(SIZES[size]);
+      expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(
+        SIZES[size].width,
+      );
+      for (const theme of ['light', 'dark'] as const)
+        await keep(page, `keys-${size}-${theme}`, theme);
+    }
+    await page.getByRole('button', { name: 'Next' }).click();
+    await soon(() => server.keyQuery).toEqual({ prefix: '', after: MARKUP });
+    // These letters are shortcuts outside the field.
+    await page.getByLabel('Filter by prefix').pressSequentially('xp');
+    await soon(() => server.keyQuery).toEqual({ prefix: 'xp' });
+    expect([server.done, complaints]).toEqual([[], []]);
+    server.isUnavailable = true;
+    await page.getByText('The cluster cannot answer: no quorum.').waitFor();
+    server.isUnavailable = false;
+    await page.locator('.problem').waitFor({ state: 'detached' });
+    await page.close();
+  });
+
   it('the token leaves the address; without one the page says what to open', async () => {
     server.scenes = [sceneOf(WELL)];
     const page = await open();
     expect(page.url()).not.toContain('secret');
     const other = await browser.newPage();
     await other.goto(address.replace('secret', ''));
-    await soon(() => other.locator('.sentence').textContent()).toContain('may not look');
+    await soon(() => other.locator('.sentence').textContent()).toContain('no valid access token');
     await other.close();
     await page.close();
   });

@@ -47,7 +47,7 @@ async function openPage(): Promise<Page> {
 /** The node that serves, as a page shows it. */
 async function leaderOn(shown: Page, otherThan?: number): Promise<number> {
   return await until(async () => {
-    const leads = shown.locator('.node.leads.quorate', { hasText: /leads/ });
+    const leads = shown.locator('.node.leads.quorate', { hasText: /leader/ });
     if ((await leads.count()) !== 1) return undefined;
     const pid = Number(await leads.getAttribute('data-node', { timeout: 1_000 }).catch(() => NaN));
     return Number.isNaN(pid) || pid === otherThan ? undefined : pid;
@@ -135,7 +135,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     await until(async () => (await leaderOn(page, leader)) === hub, 'the hub leads');
     await until(async () => {
       const outcomes = await page.locator('.outcomes').nth(1).getAttribute('aria-label');
-      return outcomes === '30 done, 0 refused, 0 unknown';
+      return outcomes === '30 written, 0 rejected, 0 unknown';
     }, 'the writer at the hub has 30 answers in a row');
     await page.locator('.writers').getByRole('button', { name: 'Stop' }).click();
     await press('Heal');
@@ -159,7 +159,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
   });
 
   it('shows what was, and nothing can be done to it', async () => {
-    await page.getByLabel('Look back').focus();
+    await page.getByLabel('Time shown').focus();
     await page.keyboard.press('Home');
     await until(async () => {
       return /^\d\d:\d\d:\d\d: /.test((await page.locator('.sentence').textContent()) ?? '');
@@ -190,7 +190,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     const nodes = cluster.livingProcesses();
     command.kill('SIGKILL');
     await once(command, 'exit');
-    await page.getByText('The command has ended').first().waitFor();
+    await page.getByText('The dashboard has stopped').first().waitFor();
     expect(cluster.livingProcesses()).toEqual(nodes);
     expect(await runDashboard()).toBe(address);
     await page.locator('.pill.serving').waitFor();

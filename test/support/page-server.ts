@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 
 import { keyOf, RUN_PATH } from '../../src/core/dashboard/guard.js';
 import type { ActionRecord, Scene } from '../../src/core/dashboard/scene.js';
+import { LISTING } from './made-up-keys.js';
 import { actionOf } from './made-up-scenes.js';
 
 const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
@@ -24,6 +25,11 @@ const POLICY =
 export class PageServer {
   scenes: readonly Scene[] = [];
   deeds: readonly ActionRecord[] = [];
+  isDemo = false;
+  /** Makes `/api/keys` fail as it does when the cluster has no quorum. */
+  isUnavailable = false;
+  /** The body of the latest request for keys. */
+  keyQuery: unknown;
   /** What the page asked for, in words. */
   readonly done: string[] = [];
   readonly #server = createServer((request, response) => void this.#answer(request, response));
@@ -60,6 +66,11 @@ export class PageServer {
       response.end(JSON.stringify({ error }));
       return;
     }
+    if (url.pathname === '/api/keys' && this.isUnavailable) {
+      response.statusCode = 503;
+      response.end(JSON.stringify({ error: { id: 'OMNIKV_NO_QUORUM', message: 'no quorum' } }));
+      return;
+    }
     response.end(JSON.stringify(await this.#call(url, request)));
   }
 
@@ -71,7 +82,13 @@ export class PageServer {
         const isSameRun = url.searchParams.get('run') === 'one';
         const after = isSameRun ? Number(url.searchParams.get('after')) : 0;
         const scenes = this.scenes.filter(({ seq }) => seq > after);
-        return { run: 'one', directory: '~/islands', isDemo: false, scenes, deeds: this.deeds };
+        return {
+          run: 'one',
+          directory: '~/islands',
+          isDemo: this.isDemo,
+          scenes,
+          deeds: this.deeds,
+        };
       }
       case '/api/deeds': {
         const { words } = JSON.parse(body) as { readonly words: readonly string[] };
@@ -80,6 +97,9 @@ export class PageServer {
         this.deeds = [...this.deeds, action];
         return action;
       }
+      case '/api/keys':
+        this.keyQuery = JSON.parse(body);
+        return LISTING;
       default:
         this.done.push(`${url.pathname} ${body}`);
         return {};

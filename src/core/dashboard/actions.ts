@@ -99,21 +99,23 @@ export class ActionRunner {
 function checkWords(words: readonly string[]): void {
   const [first = '', second = ''] = words;
   const name = first === 'leader' ? `${first} ${second}` : first;
-  const flags = Object.hasOwn(ALLOWED, name) ? ALLOWED[name]! : reject(`${name} is not for pages`);
+  const flags = Object.hasOwn(ALLOWED, name)
+    ? ALLOWED[name]!
+    : reject(`the dashboard cannot run ${name}`);
   const dashes = words.indexOf('--');
   const flagsGiven = words.slice(0, dashes === -1 ? undefined : dashes);
   for (const word of flagsGiven.filter((word) => word.startsWith('-') && word !== '-')) {
     const flag = word.split('=', 1)[0]!;
-    if (!flags.includes(flag)) reject(`${name} ${flag} is not for pages`);
+    if (!flags.includes(flag)) reject(`the dashboard cannot run ${name} with ${flag}`);
   }
-  if (words.some((word) => word.includes('\0'))) reject('a word of a command has no zero byte');
+  if (words.some((word) => word.includes('\0'))) reject('an argument must not contain a zero byte');
   // A lone dash makes a command read standard input, which is empty here.
-  if (words.includes('-')) reject(`${name} - takes what is typed at a terminal`);
+  if (words.includes('-')) reject('the argument - means standard input, which the dashboard lacks');
 }
 
 function reject(message: string): never {
   throw new OmnikvError('OMNIKV_USAGE', message, {
-    suggestions: [`A page can do this: ${Object.keys(ALLOWED).join(', ')}.`],
+    suggestions: [`The dashboard can run: ${Object.keys(ALLOWED).join(', ')}.`],
   });
 }
 

@@ -129,7 +129,7 @@ async function readJson(request: IncomingMessage, response: ServerResponse): Pro
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
     if (size > MAX_BODY_BYTES) {
-      throw new HttpError(413, 'OMNIKV_USAGE', `a request has ${MAX_BODY_BYTES} bytes at most`);
+      throw new HttpError(413, 'OMNIKV_USAGE', `the request exceeds ${MAX_BODY_BYTES} bytes`);
     }
     chunks.push(chunk);
   }

@@ -53,7 +53,7 @@ const BEGIN = [
   '  const startedMs = Date.now();',
   '  const at = async (ms: number) => await sleep(Math.max(startedMs + ms - Date.now(), 0));',
   '',
-  '  // Somebody writes all the time. A write may fail while nobody leads; none may be lost.',
+  '  // Write continuously. A write may fail during an election, but no acknowledged write may be lost.',
   '  let isOver = false;',
   '  const writes = (async () => {',
   '    while (!isOver) {',

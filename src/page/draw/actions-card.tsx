@@ -4,6 +4,7 @@ import type { JSX } from 'preact';
 
 import type { ActionRecord } from '../state/scene.js';
 import { timeText } from './format.js';
+import { escapeInvisible, UserText } from './user-text.js';
 
 export interface ActionsCardProps {
   readonly actions: readonly ActionRecord[];
@@ -24,20 +25,18 @@ export function ActionsCard({
   return (
     <section class="card actions" aria-labelledby="actions">
       <h2 id="actions">
-        What was done
+        Actions
         <button
           type="button"
           class="small"
           disabled={!canSave || actions.length === 0}
-          title="A test for omnikv/testing that does the same again"
+          title="Download a Vitest file that replays these actions"
           onClick={onSave}
         >
           Save as test
         </button>
       </h2>
-      {actions.length === 0 && (
-        <p class="empty">Nothing yet. Each thing you do here stands here as its command.</p>
-      )}
+      {actions.length === 0 && <p class="empty">Your actions appear here as omnikv commands.</p>}
       <ol>
         {[...actions].reverse().map((action) => (
           <ActionLine
@@ -63,11 +62,13 @@ function ActionLine({ action, isCopied, onCopy }: ActionLineProps): JSX.Element 
   return (
     <li class={state}>
       <time>{timeText(atMs)}</time>
-      <code title={answer}>{command}</code>
+      <code title={answer && escapeInvisible(answer)}>
+        <UserText text={command} />
+      </code>
       <button
         type="button"
         class="copy"
-        aria-label={`Copy ${command}`}
+        aria-label={`Copy ${escapeInvisible(command)}`}
         title="Copy"
         onClick={() => onCopy(action)}
       >
@@ -76,8 +77,16 @@ function ActionLine({ action, isCopied, onCopy }: ActionLineProps): JSX.Element 
         </svg>
       </button>
       {state === 'running' && <p>…</p>}
-      {state === 'failed' && <p>✕ {answer ?? 'failed'}</p>}
-      {state === 'done' && words[0] === 'get' && <p>{answer}</p>}
+      {state === 'failed' && (
+        <p>
+          ✕ <UserText text={answer ?? 'failed'} />
+        </p>
+      )}
+      {state === 'done' && words[0] === 'get' && (
+        <p>
+          <UserText text={answer ?? ''} />
+        </p>
+      )}
     </li>
   );
 }

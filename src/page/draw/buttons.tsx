@@ -12,13 +12,13 @@ export interface ActionsProps {
 export function ActionButtons({ actions, canAct, onAct }: ActionsProps): JSX.Element {
   return (
     <div class="buttons">
-      {actions.map(({ key, label, words, tone }, index) => (
+      {actions.map(({ key, label, description, words, tone }, index) => (
         <button
           key={index}
           type="button"
           class={tone}
           disabled={!canAct || words === undefined}
-          title={words && `omnikv ${words.join(' ')}`}
+          title={[description, words && `omnikv ${words.join(' ')}`].join('\n').trim()}
           aria-keyshortcuts={key}
           onClick={() => words !== undefined && onAct(words)}
         >

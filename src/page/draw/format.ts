@@ -21,7 +21,25 @@ export function asSentence(text: string): string {
   return whole.charAt(0).toUpperCase() + whole.slice(1);
 }
 
+/** Formats a remaining time in at most two units, such as `4 min 59 s`. Rounds up to a second. */
+export function countdownText(remainingMs: number): string {
+  const seconds = Math.max(Math.ceil(remainingMs / 1_000), 0);
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  if (minutes === 0) return `${seconds} s`;
+  if (hours === 0) return `${minutes} min ${seconds % 60} s`;
+  if (hours < 24) return `${hours} h ${minutes % 60} min`;
+  return `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
+
+/** Formats a number of log entries, such as `1 entry` or `1,204 entries`. */
+export function entriesText(count: number): string {
+  return `${countText(count)} ${count === 1 ? 'entry' : 'entries'}`;
+}
+
 /** Formats a size in decimal units, such as `1.2 GB`. */
 export function bytesText(bytes: number): string {
+  if (bytes < 1e3) return `${bytes} B`;
+  if (bytes < 1e6) return `${(bytes / 1e3).toFixed(1)} kB`;
   return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 }

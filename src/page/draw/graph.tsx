@@ -42,7 +42,7 @@ const GAP = 9;
 /** The height in pixels of the two text lines below a node. */
 const TEXT = 34;
 const HALF_TEXT = 36;
-const ASIDE = 14;
+const ASIDE = 24;
 
 export function layOut(scene: Scene, field: Field): GraphLayout {
   const views = nodeViews(scene.picture);

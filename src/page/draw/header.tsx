@@ -1,10 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 
-import type { Scene } from '../state/scene.js';
 import { asSentence } from './format.js';
-
-/** `away` means that the dashboard server is unreachable or rejects this page. */
-export type PageHealth = Scene['health'] | 'away';
+import type { PageHealth } from './health.js';
 
 export interface HeaderProps {
   readonly directory: string;
@@ -15,10 +12,12 @@ export interface HeaderProps {
 
 const PILLS: Readonly<Record<PageHealth, { readonly text: string; readonly sign: string }>> = {
   serving: { text: 'serving', sign: 'M 6 1a5 5 0 1 0 0 10A5 5 0 0 0 6 1Z' },
-  changing: { text: 'new leader', sign: 'M 1 2l5 4-5 4ZM 6 2l5 4-5 4Z' },
-  unavailable: { text: 'no writes', sign: 'M 6 1l5.5 10H.5Z' },
+  degraded: { text: 'degraded', sign: 'M 6 .5 11.5 6 6 11.5.5 6Z' },
+  changing: { text: 'electing a leader', sign: 'M 1 2l5 4-5 4ZM 6 2l5 4-5 4Z' },
+  unavailable: { text: 'writes unavailable', sign: 'M 6 1l5.5 10H.5Z' },
   stopped: { text: 'stopped', sign: 'M 2 2h8v8H2Z' },
-  away: { text: 'no contact', sign: 'M 1 5h10v2H1Z' },
+  connecting: { text: 'connecting', sign: 'M 1 5h10v2H1Z' },
+  away: { text: 'disconnected', sign: 'M 1 5h10v2H1Z' },
 };
 
 export function Header({ directory, health, sentence, children }: HeaderProps): JSX.Element {

@@ -65,7 +65,7 @@ export function faultText(fault: Fault): string {
   if (dropProbability > 0) return percent(dropProbability);
   if (bytesPerSecond !== undefined) return `${countText(bytesPerSecond / 1024)} KiB/s`;
   if (jitterMs > 0) return `± ${jitterMs} ms`;
-  return duplicateProbability > 0 ? 'twice' : 'out of order';
+  return duplicateProbability > 0 ? 'duplicates' : 'reorders';
 }
 
 /** Describes a link for screen readers. */

@@ -13,7 +13,7 @@
  */
 
 import type { ClusterOverview, NodeOverview, NonMemberOverview } from '../state/scene.js';
-import { countText } from './format.js';
+import { entriesText } from './format.js';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';
 
@@ -75,12 +75,12 @@ function labelOf(overview: ClusterOverview, node: NodeOverview, kind: NodeKind):
     case 'down':
       return kind;
     case 'silent':
-      return node.state === 'starting' ? 'starting' : 'no answer';
+      return node.state === 'starting' ? 'starting' : 'no response';
     case 'outside':
       return 'no vote';
     case 'leads':
-      if (!node.isQuorumConnected) return 'leads, no quorum';
-      return node.isServing ? 'leads' : 'takes over';
+      if (!node.isQuorumConnected) return 'leader, no quorum';
+      return node.isServing ? 'leader' : 'taking over';
     case 'connected':
     case 'alone':
       return followerLabel(overview, node);
@@ -88,11 +88,12 @@ function labelOf(overview: ClusterOverview, node: NodeOverview, kind: NodeKind):
 }
 
 function followerLabel(overview: ClusterOverview, node: NodeOverview): string {
-  if (node.isLeader) return 'led before';
-  if (node.relaysThrough !== undefined) return `through ${node.relaysThrough}`;
-  if (node.isQuorumConnected && !hasLeader(overview)) return 'can lead';
+  if (node.isLeader) return 'stale leader';
+  if (node.relaysThrough !== undefined) return `relays via node ${node.relaysThrough}`;
+  if (node.isQuorumConnected && !hasLeader(overview)) return 'candidate';
   if (node.isCutOff) return 'cut off';
-  return node.follows === undefined ? 'no leader' : `follows ${node.follows}`;
+  if (node.follows === undefined) return 'no leader';
+  return node.follows === leaderShown(overview) ? 'follower' : `follows node ${node.follows}`;
 }
 
 /** Whether a leader reaches a quorum, even if it is not serving yet. */
@@ -104,17 +105,17 @@ function hasLeader(overview: ClusterOverview): boolean {
 function noteOf({ decidedIdx, lag = 0, hearsLeader, isLeader }: NodeOverview): string {
   if (decidedIdx === undefined) return '';
   const isBehind = lag >= LAG_TO_SHOW || (lag > 0 && !hearsLeader && !isLeader);
-  return isBehind ? `−${countText(lag)} entries` : `at ${countText(decidedIdx)}`;
+  return isBehind ? `${entriesText(lag)} behind` : `log: ${entriesText(decidedIdx)}`;
 }
 
 function nonMemberView({ pid, standing, learned, state }: NonMemberOverview): NodeView {
   const isJoining = standing === 'joining';
-  const part = learned === undefined ? state : `has ${Math.floor(learned * 100)} %`;
+  const part = learned === undefined ? state : `${Math.floor(learned * 100)} % of the log`;
   return {
     pid,
     kind: 'outside',
     hasQuorum: false,
-    label: isJoining ? 'joins' : 'removed',
+    label: isJoining ? 'joining' : 'removed',
     note: isJoining ? part : state,
   };
 }

@@ -33,7 +33,7 @@ const HALF_TEXT = 36;
 /** The margin to the left and right of the outermost nodes. */
 const ASIDE = 20;
 /** The maximum ratio of the ellipse's width to its height. */
-const STRETCH = 1.3;
+const STRETCH = 1.6;
 const HIGHEST = 230;
 
 export function placeNodes(count: number, field: Field): Places {

@@ -13,7 +13,7 @@ import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
 import { faultText } from './link-view.js';
 import { nodeViews } from './node-view.js';
-import { bytesText, countText } from './format.js';
+import { bytesText, countText, entriesText } from './format.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
   readonly overview: ClusterOverview;
@@ -60,18 +60,18 @@ function linkState({ state, fault, areEndsUp }: LinkOverview): string {
   const set = fault === undefined ? [] : allFaults(fault);
   if (set.length > 0) return set.join(', ');
   if (state === 'works') return 'works';
-  return areEndsUp ? 'nothing arrives' : 'an end does not run';
+  return areEndsUp ? 'no messages arrive' : 'one of the nodes is not running';
 }
 
 function allFaults(fault: NonNullable<LinkOverview['fault']>): readonly string[] {
   if (fault.isCut) return ['cut'];
   const none = { ...fault, delayMs: 0, dropProbability: 0, bytesPerSecond: undefined };
   const parts = [
-    fault.delayMs > 0 && `${faultText({ ...none, delayMs: fault.delayMs })} late`,
+    fault.delayMs > 0 && `${faultText({ ...none, delayMs: fault.delayMs })} delay`,
     fault.dropProbability > 0 &&
-      `loses ${faultText({ ...none, dropProbability: fault.dropProbability })}`,
+      `drops ${faultText({ ...none, dropProbability: fault.dropProbability })}`,
     fault.bytesPerSecond !== undefined &&
-      `at most ${faultText({ ...none, bytesPerSecond: fault.bytesPerSecond })}`,
+      `limited to ${faultText({ ...none, bytesPerSecond: fault.bytesPerSecond })}`,
   ].filter((part) => part !== false);
   return parts.length > 0 ? parts : [faultText(fault)];
 }
@@ -79,18 +79,18 @@ function allFaults(fault: NonNullable<LinkOverview['fault']>): readonly string[]
 function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact[] {
   const { pid, state, reaches, ballot, decidedIdx, lag = 0, disk } = node;
   const view = nodeViews(overview).find((candidate) => candidate.pid === pid);
-  const reach = `reaches ${reaches.length + 1} of ${overview.nodes.length}`;
+  const reach = `reaches ${reaches.length + 1} of ${overview.nodes.length} nodes`;
   const behind = lag > 0 ? `, ${countText(lag)} behind` : '';
-  const unknown = 'not known';
+  const unknown = 'unknown';
   return [
     ['state', node.isAnswering ? `${state}, ${reach}` : (view?.label ?? state)],
     [
       'role',
       ballot === undefined
         ? unknown
-        : `${view?.label.replace(', no quorum', '') ?? ''} in ballot ${ballot.n}`,
+        : `${view?.label.replace(', no quorum', '') ?? ''}, ballot ${ballot.n}`,
     ],
-    ['decided', decidedIdx === undefined ? unknown : `${countText(decidedIdx)}${behind}`],
+    ['log', decidedIdx === undefined ? unknown : `${entriesText(decidedIdx)} decided${behind}`],
     ['disk', disk === undefined ? unknown : diskText(node.isDiskFull, disk.freeBytes)],
   ];
 }
@@ -102,8 +102,8 @@ function diskText(isFull: boolean, freeBytes: number): string {
 function nonMemberFacts({ state, standing, decidedIdx, lag }: NonMemberOverview): readonly Fact[] {
   return [
     ['state', state],
-    ['role', standing === 'joining' ? 'learns, has no vote yet' : 'removed, has no vote'],
-    ['decided', decidedIdx === undefined ? 'not known' : countText(decidedIdx)],
-    ['behind', lag === undefined ? 'not known' : countText(lag)],
+    ['role', standing === 'joining' ? 'joining, has no vote yet' : 'removed, has no vote'],
+    ['log', decidedIdx === undefined ? 'unknown' : `${entriesText(decidedIdx)} decided`],
+    ['behind', lag === undefined ? 'unknown' : entriesText(lag)],
   ];
 }

@@ -27,7 +27,7 @@ export interface TimeLineProps {
   readonly onSeek: (atMs: number | undefined) => void;
 }
 
-const HEIGHT = 52;
+const HEIGHT = 36;
 /** The centre of the slider's thumb stops this many pixels before each end. */
 const INSET = 8;
 
@@ -38,10 +38,10 @@ export function TimeLine(props: TimeLineProps): JSX.Element {
   const seconds = Math.round((toMs - fromMs) / 1_000);
   const seek = (value: number) => onSeek(value >= seconds ? undefined : fromMs + value * 1_000);
   return (
-    <section class="card time-line" aria-label="Time line">
+    <section class="card time-line" aria-label="Timeline">
       <p class="reason">
         {reason === undefined ? (
-          'Nothing has happened yet.'
+          'No events yet. Drag the slider to see an earlier state.'
         ) : (
           <>
             <time>{timeText(reason.atMs)}</time> {asSentence(reason.text)}
@@ -58,7 +58,7 @@ export function TimeLine(props: TimeLineProps): JSX.Element {
           min={0}
           max={seconds}
           value={isLive ? seconds : Math.round((shown.atMs - fromMs) / 1_000)}
-          aria-label="Look back"
+          aria-label="Time shown"
           aria-valuetext={isLive ? 'now' : timeText(shown.atMs)}
           onInput={(event) => seek(Number(event.currentTarget.value))}
         />
@@ -130,7 +130,10 @@ interface BandProps {
 /** Uses the longest label that fits, assuming about 7 pixels per character. */
 function Band({ period: { leader }, from, to, isShown }: BandProps): JSX.Element {
   const width = Math.max(to - from - 2, 1);
-  const texts = leader === undefined ? ['no leader'] : [`node ${leader} leads`, String(leader)];
+  const texts =
+    leader === undefined
+      ? ['no leader']
+      : [`node ${leader} leads`, `node ${leader}`, String(leader)];
   const text = texts.find((candidate) => candidate.length * 7 + 14 <= width);
   const kind = leader === undefined ? 'none' : isShown ? 'shown' : 'other';
   return (

@@ -17,7 +17,7 @@ export function TourCard({ number, step, canAct, onAct, onNext }: TourCardProps)
   const { title, text, isDone, label, commands } = step;
   const isLast = number === STEP_COUNT;
   return (
-    <section class="card wide tour" aria-labelledby="tour">
+    <section class="card tour" aria-labelledby="tour">
       <h2 id="tour">
         <span class="progress">{`Step ${number} of ${STEP_COUNT}`}</span>
         {title}

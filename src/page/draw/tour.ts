@@ -29,10 +29,10 @@ function crash(before: ClusterOverview, { picture: overview, health }: Scene): T
   const old = leaderShown(before) ?? 1;
   const isDone = health === 'serving' && overview.leader !== old;
   return {
-    title: 'Kill the leader',
+    title: 'Crash the leader',
     text: isDone
-      ? `Node ${overview.leader} leads now. Nothing that was acknowledged is lost, and the writers go on.`
-      : `Five processes keep the same data, and all writes go through node ${old}, the one with the star. Kill it, and watch the others choose.`,
+      ? `Node ${overview.leader} leads now. No acknowledged write was lost, and writes continue.`
+      : `Five nodes store the same data. All writes go through the leader, node ${old}. Crash it, and watch the others elect a new one.`,
     isDone,
     label: `Crash node ${old}`,
     commands: [['crash', String(old)]],
@@ -48,10 +48,10 @@ function cut(before: ClusterOverview, { picture: overview, writers, health }: Sc
   const isCut = overview.links.some(({ fault }) => fault?.isCut === true);
   const isDone = isCut && health === 'serving';
   return {
-    title: 'Cut a cable',
+    title: 'Cut a link',
     text: isDone
-      ? `Node ${far} and the leader do not hear each other. A neighbour passes its writes on, and nobody else had to be chosen.`
-      : `Cut the link between the leader and node ${far}. You can also draw a line across it with the mouse.`,
+      ? `Node ${far} cannot reach the leader. Another node relays its writes, so no election was needed.`
+      : `Cut the link between the leader and node ${far}. You can also drag the mouse across it.`,
     isDone,
     label: `Cut ${link}`,
     commands: [['cut', link]],
@@ -62,10 +62,10 @@ function loseQuorum(before: ClusterOverview, { picture: overview, health }: Scen
   const old = leaderShown(before);
   const isDone = health === 'serving' && overview.leader !== old;
   return {
-    title: 'Take away the majority',
+    title: 'Cut the leader off',
     text: isDone
       ? `Node ${overview.leader} is the only one that still reaches a majority, so it leads. One such node is enough.`
-      : 'The killed node comes back, and then nearly all links go: only one node still hears a majority, and it is not the leader. Watch it take over.',
+      : 'Restart the crashed node, then cut most links, so that only one follower still reaches a majority. Watch it take over.',
     isDone,
     label: 'Lose the quorum',
     commands: [['heal'], ['recover'], ['scenario', 'quorum-loss']],
@@ -78,10 +78,10 @@ function heal(_before: ClusterOverview, { picture: overview, health }: Scene): T
     overview.links.every(({ fault }) => fault === undefined);
   const isDone = isWhole && health === 'serving';
   return {
-    title: 'Put it right',
+    title: 'Repair the cluster',
     text: isDone
-      ? 'All five run again, and have the same data. Go on and break what you like; Ctrl-C in the terminal removes it all. `omnikv start` in an empty directory makes a cluster that stays.'
-      : 'Heal the links, and start whatever is down. Nodes fetch what they have missed.',
+      ? 'All five nodes are running again. Try any fault you like; Ctrl-C in the terminal removes the demo. For a permanent cluster, run “omnikv start” in an empty directory.'
+      : 'Heal the links and restart any crashed node. Each node fetches the entries that it missed.',
     isDone,
     label: 'Heal and recover',
     commands: [['heal'], ['recover']],

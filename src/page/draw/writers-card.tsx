@@ -21,6 +21,7 @@ export interface WritersCardProps {
 
 const SHOWN = 30;
 const STEP = 8;
+const OUTCOME_NAMES = { done: 'written', refused: 'rejected', unknown: 'outcome unknown' } as const;
 
 export function WritersCard(props: WritersCardProps): JSX.Element {
   const { writers, places, canAct, onWrite } = props;
@@ -28,7 +29,7 @@ export function WritersCard(props: WritersCardProps): JSX.Element {
   return (
     <section class="card writers" aria-labelledby="writers">
       <h2 id="writers">
-        Writers
+        Test writers
         <button
           type="button"
           class="small"
@@ -50,7 +51,7 @@ export function WritersCard(props: WritersCardProps): JSX.Element {
             <svg viewBox="-5 -5 10 10" aria-hidden="true">
               <Outcome outcome={outcome} />
             </svg>
-            {outcome === 'refused' ? 'refused, no effect' : outcome}
+            {OUTCOME_NAMES[outcome]}
           </span>
         ))}
       </p>
@@ -71,7 +72,7 @@ function PlaceChoice(props: WritersCardProps & { readonly index: number }): JSX.
   };
   return (
     <label>
-      at node{' '}
+      to node{' '}
       <select
         value={places[index]}
         disabled={!canAct}
@@ -90,7 +91,7 @@ function PlaceChoice(props: WritersCardProps & { readonly index: number }): JSX.
 function Outcomes({ outcomes }: { readonly outcomes: readonly WriterOutcome[] }): JSX.Element {
   const shown = outcomes.slice(-SHOWN);
   const count = (wanted: WriterOutcome) => shown.filter((outcome) => outcome === wanted).length;
-  const said = `${count('done')} done, ${count('refused')} refused, ${count('unknown')} unknown`;
+  const said = `${count('done')} written, ${count('refused')} rejected, ${count('unknown')} unknown`;
   const width = SHOWN * STEP;
   return (
     <svg class="outcomes" viewBox={`0 -6 ${width} 12`} role="img" aria-label={said}>

@@ -13,6 +13,8 @@ export interface Action {
   /** The keyboard shortcut. */
   readonly key: string | undefined;
   readonly label: string;
+  /** A sentence for the button's tooltip. */
+  readonly description?: string;
   /** The arguments after `omnikv`, or undefined if the action is not possible now. */
   readonly words: readonly string[] | undefined;
   readonly tone: 'plain' | 'danger' | 'primary';
@@ -22,13 +24,31 @@ export interface Action {
 export function healing(overview: ClusterOverview): Action {
   const isBroken = overview.links.some(({ fault }) => fault !== undefined);
   const tone = isBroken ? 'primary' : 'plain';
-  return { key: 'h', label: 'Heal', words: ['heal'], tone };
+  return {
+    key: 'h',
+    label: 'Heal',
+    description: 'Removes the faults of all links.',
+    words: ['heal'],
+    tone,
+  };
 }
 
 const SCENARIOS = [
-  { label: 'Quorum loss', name: 'quorum-loss' },
-  { label: 'Constrained', name: 'constrained' },
-  { label: 'Chained', name: 'chained' },
+  {
+    name: 'quorum-loss',
+    label: 'Leader loses quorum',
+    description: 'Cuts all links except those of one follower, which must take over.',
+  },
+  {
+    name: 'constrained',
+    label: 'Lagging node must lead',
+    description: 'Isolates the leader. Only a follower whose log is behind still reaches a quorum.',
+  },
+  {
+    name: 'chained',
+    label: 'Leader loses one link',
+    description: 'Cuts the link between the leader and one follower. The leader should stay.',
+  },
 ];
 
 /** Replaces the scenario buttons while all nodes are down. */
@@ -38,9 +58,9 @@ const START: Action = { key: undefined, label: 'Start', words: ['start'], tone: 
 export function scenarios(overview: ClusterOverview): readonly Action[] {
   if (overview.nodes.every(({ state }) => state === 'down')) return [START];
   const isPossible = overview.nodes.length >= 3;
-  return SCENARIOS.map(({ label, name }) => {
+  return SCENARIOS.map(({ name, label, description }) => {
     const words = isPossible ? ['scenario', name] : undefined;
-    return { key: undefined, label, words, tone: 'plain' };
+    return { key: undefined, label, description, words, tone: 'plain' };
   });
 }
 
@@ -83,7 +103,7 @@ function memberActions(
     },
     {
       key: 'l',
-      label: 'Lead',
+      label: 'Make leader',
       tone: canLead ? 'primary' : 'plain',
       words: canLead ? ['leader', 'move', String(pid)] : undefined,
     },
@@ -97,8 +117,8 @@ function linkActions({ a, b }: { readonly a: number; readonly b: number }): read
     { key: 'c', label: 'Cut', words: ['cut', name], tone: 'danger' },
     { ...plain, label: `Cut ${a} → ${b}`, words: ['cut', `${a}>${b}`] },
     { ...plain, label: `Cut ${b} → ${a}`, words: ['cut', `${b}>${a}`] },
-    { ...plain, label: '50 ms late', words: ['link', name, '--delay', '50ms'] },
-    { ...plain, label: 'Lose 5 %', words: ['link', name, '--drop', '5%'] },
+    { ...plain, label: 'Delay 50 ms', words: ['link', name, '--delay', '50ms'] },
+    { ...plain, label: 'Drop 5 %', words: ['link', name, '--drop', '5%'] },
     { ...plain, label: `Heal ${name}`, words: ['heal', name] },
   ];
 }

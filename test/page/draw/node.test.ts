@@ -33,38 +33,43 @@ describe('a node', () => {
       'follows and reaches a quorum',
       FIVE,
       2,
-      'node connected quorate | halo | sign dot | 2 | follows 1 | at 1,204',
+      'node connected quorate | halo | sign dot | 2 | follower | log: 1,204 entries',
     ],
-    ['leads (the star is one for all nodes)', FIVE, 1, 'node leads quorate | 1 | leads | at 1,204'],
+    [
+      'leads (the star is one for all nodes)',
+      FIVE,
+      1,
+      'node leads quorate | 1 | leader | log: 1,204 entries',
+    ],
     [
       'leads without a quorum',
       { ...FIVE, isServing: false, cut: ['1-2', '1-3', '1-4', '1-5'] },
       1,
-      'node leads | 1 | leads, no quorum | at 1,204',
+      'node leads | 1 | leader, no quorum | log: 1,204 entries',
     ],
     [
       'takes over',
       { ...FIVE, isServing: false, phase: 'prepare' },
       1,
-      'node leads quorate | 1 | takes over | at 1,204',
+      'node leads quorate | 1 | taking over | log: 1,204 entries',
     ],
     [
       'reaches no quorum',
       { ...FIVE, cut: ['2-3', '2-4', '2-5'], decided: { 2: 1_180 } },
       2,
-      'node alone | sign ring | 2 | follows 1 | at 1,180',
+      'node alone | sign ring | 2 | follower | log: 1,180 entries',
     ],
     [
       'is cut off, and its log is behind',
       { ...FIVE, cut: ['1-2', '2-3', '2-4', '2-5'], unhappy: [2], decided: { 2: 1_180 } },
       2,
-      'node alone | sign ring | 2 | cut off | −24 entries',
+      'node alone | sign ring | 2 | cut off | 24 entries behind',
     ],
     [
       'serves its clients through another',
       { ...FIVE, cut: ['1-2'], relays: { 2: 3 } },
       2,
-      'node connected quorate | halo | sign dot | 2 | through 3 | at 1,204',
+      'node connected quorate | halo | sign dot | 2 | relays via node 3 | log: 1,204 entries',
     ],
     ['is paused', { ...FIVE, paused: [3] }, 3, 'node paused | sign bars | 3 | paused'],
     ['is down', { ...FIVE, down: [5] }, 5, 'node down | sign bars | 5 | down'],
@@ -72,13 +77,13 @@ describe('a node', () => {
       'does not answer',
       { ...FIVE, silent: [4] },
       4,
-      'node silent quorate | sign question | ? | 4 | no answer',
+      'node silent quorate | sign question | ? | 4 | no response',
     ],
     [
       'led before, and has not noticed',
       { ...FIVE, leader: 2, n: 5, oldLeaders: { 1: 4 }, cut: ['1-2', '1-3', '1-4', '1-5'] },
       1,
-      'node alone | sign ring | 1 | led before | at 1,204',
+      'node alone | sign ring | 1 | stale leader | log: 1,204 entries',
     ],
   ])('%s', (_, lab, pid, expected) => {
     expect(drawn(lab, pid)).toBe(expected);
@@ -97,7 +102,7 @@ describe('a node', () => {
     const removed = { ...joining, pid: 7, state: 'down', standing: 'removed' } as const;
     const views = nodeViews({ ...picture, outsiders: [joining, removed] }).slice(5);
     expect(views.map(({ pid, kind, label, note }) => [pid, kind, label, note])).toEqual([
-      [6, 'outside', 'joins', 'has 41 %'],
+      [6, 'outside', 'joining', '41 % of the log'],
       [7, 'outside', 'removed', 'down'],
     ]);
   });
@@ -105,10 +110,10 @@ describe('a node', () => {
   it('is told to who does not see it', () => {
     const { picture } = sceneOf({ ...FIVE, down: [5], cut: ['3-4'] });
     expect(nodeViews(picture).map((view) => describeNode(picture, view))).toEqual([
-      'node 1, leads, reaches 4 of 5',
-      'node 2, follows 1, reaches 4 of 5',
-      'node 3, follows 1, reaches 3 of 5',
-      'node 4, follows 1, reaches 3 of 5',
+      'node 1, leader, reaches 4 of 5',
+      'node 2, follower, reaches 4 of 5',
+      'node 3, follower, reaches 3 of 5',
+      'node 4, follower, reaches 3 of 5',
       'node 5, down',
     ]);
   });

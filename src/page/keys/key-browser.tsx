@@ -1,0 +1,101 @@
+/** The key browser: a prefix filter, one page of keys, and the locks with the same prefix. */
+
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+
+import { asSentence, timeText } from '../draw/format.js';
+import { UserText } from '../draw/user-text.js';
+import type { Server } from '../server.js';
+import { KeyTable, LockTable } from './key-tables.js';
+import { useKeyListing, type PolledListing } from './use-key-listing.js';
+
+export interface KeyBrowserProps {
+  readonly server: Server;
+  /** False while the rest of the page shows a past scene. Keys have no history. */
+  readonly isLive: boolean;
+  /** The status line of the most recent action. */
+  readonly children: ComponentChildren;
+}
+
+const COUNTDOWN_MS = 250;
+
+export function KeyBrowser({ server, isLive, children }: KeyBrowserProps): JSX.Element {
+  const [prefix, setPrefix] = useState('');
+  // The last key of each page before the current one.
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const after = cursors.at(-1);
+  const { last, problem } = useKeyListing(server, { prefix, after });
+  const isCurrent = last?.query.prefix === prefix && last.query.after === after;
+  const next = isCurrent ? last.listing.next : undefined;
+  const filter = (text: string) => {
+    setPrefix(text);
+    setCursors([]);
+  };
+  return (
+    <>
+      <div class="filter">
+        <input
+          type="search"
+          aria-label="Filter by prefix"
+          placeholder="Filter by prefix"
+          value={prefix}
+          spellcheck={false}
+          autocomplete="off"
+          onInput={(event) => filter(event.currentTarget.value)}
+        />
+        <button
+          type="button"
+          disabled={after === undefined}
+          onClick={() => setCursors(cursors.slice(0, -1))}
+        >
+          Previous
+        </button>
+        <span>{`Page ${cursors.length + 1}`}</span>
+        <button
+          type="button"
+          disabled={next === undefined}
+          onClick={() => next !== undefined && setCursors([...cursors, next])}
+        >
+          Next
+        </button>
+      </div>
+      {problem !== undefined && (
+        <p class="problem" role="status">
+          <UserText text={asSentence(problem)} />
+          {isCurrent && ` The data below is from ${timeText(last.atMs)}.`}
+        </p>
+      )}
+      {!isLive && (
+        <p class="hint">The timeline does not apply to keys. These are the current ones.</p>
+      )}
+      <Tables last={isCurrent || problem === undefined ? last : undefined} problem={problem} />
+      {children}
+    </>
+  );
+}
+
+function Tables({ last, problem }: PolledListing): JSX.Element {
+  const [nowMs, setNowMs] = useState(Date.now());
+  const isStale = problem !== undefined;
+  useEffect(() => {
+    // A cluster that cannot answer may not be expiring keys either, so the countdown stops.
+    if (isStale) return undefined;
+    const timer = setInterval(() => setNowMs(Date.now()), COUNTDOWN_MS);
+    return () => clearInterval(timer);
+  }, [isStale]);
+  if (last === undefined) {
+    return <div class="listing">{!isStale && <p class="empty">Loading…</p>}</div>;
+  }
+  const elapsedMs = isStale ? 0 : Math.max(nowMs - last.atMs, 0);
+  const props = { listing: last.listing, query: last.query, elapsedMs };
+  return (
+    <div class={isStale ? 'listing stale' : 'listing'}>
+      <section class="keys" aria-label="Keys" tabIndex={0}>
+        <KeyTable {...props} />
+      </section>
+      <section class="locks" aria-label="Locks" tabIndex={0}>
+        <LockTable {...props} />
+      </section>
+    </div>
+  );
+}

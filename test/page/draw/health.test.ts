@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+
+import { healthOf } from '../../../src/page/draw/health.js';
+import type { Lab } from '../../support/lab-status.js';
+import { sceneOf } from '../../support/made-up-scenes.js';
+
+it.each<[fault: Partial<Lab>, health: string]>([
+  [{}, 'serving'],
+  [{ down: [5] }, 'degraded'],
+  [{ paused: [5] }, 'degraded'],
+  [{ silent: [5] }, 'degraded'],
+  [{ full: [5] }, 'degraded'],
+  [{ cut: ['4>5'] }, 'degraded'],
+  [{ faults: { '4-5': { delayMs: 50 } } }, 'degraded'],
+  [{ down: [3, 4, 5] }, 'unavailable'],
+])('the badge of five nodes with %j says %s', (fault, health) => {
+  expect(healthOf(sceneOf({ nodes: 5, leader: 1, ...fault }))).toBe(health);
+});

@@ -1,0 +1,57 @@
+/** The key browser's tables count TTLs down, and make invisible characters visible. */
+
+import { h } from 'preact';
+import { expect, it } from 'vitest';
+
+import { countdownText } from '../../src/page/draw/format.js';
+import { escapeInvisible, UserText } from '../../src/page/draw/user-text.js';
+import { KeyTable, LockTable } from '../../src/page/keys/key-tables.js';
+import { LISTING } from '../support/made-up-keys.js';
+import { markupOf, textOf } from '../support/markup.js';
+
+const PROPS = { listing: LISTING, query: { prefix: '' }, elapsedMs: 2_000 };
+
+it('subtracts the age of the listing from every TTL', () => {
+  const text = textOf(h(KeyTable, PROPS)).join(' | ');
+  expect(text).toContain('counter | 5 | 12 | never');
+  expect(text).toContain('session/ada | "5" | 1204 | 28 s');
+});
+
+it('shows the holder with its fence, and the waiters in order', () => {
+  expect(textOf(h(LockTable, PROPS)).slice(4, 14)).toEqual([
+    'nightly-report',
+    'held, 7 waiting, 2 shown',
+    'holder',
+    'worker-1',
+    '1180',
+    '7 s',
+    'waiter',
+    'no label',
+    '4 s',
+  ]);
+});
+
+it('distinguishes nodes without locks from a cluster in which none is held', () => {
+  const textWith = (locks: [] | undefined) => {
+    return textOf(h(LockTable, { ...PROPS, listing: { ...LISTING, locks } })).join('');
+  };
+  expect(textWith(undefined)).toContain('older omnikv');
+  expect(textWith([])).toBe('No locks are held.');
+});
+
+it('escapes control, bidirectional and zero-width characters, and no others', () => {
+  expect(escapeInvisible('a\n\0\u007f\u202e\u2066\u200b\u2028\u{e0041} é😀א')).toBe(
+    'a\\n\\u0000\\u007f\\u202e\\u2066\\u200b\\u2028\\u{e0041} é😀א',
+  );
+  expect(markupOf(h(UserText, { text: '\\n\n' }))).toBe('<bdi dir="ltr">\\n<mark>\\n</mark></bdi>');
+});
+
+it.each([
+  [-300, '0 s'],
+  [1, '1 s'],
+  [59_001, '1 min 0 s'],
+  [3_725_000, '1 h 2 min'],
+  [90_000_000, '1 d 1 h'],
+])('a remaining time of %i ms is %s', (remainingMs, text) => {
+  expect(countdownText(remainingMs)).toBe(text);
+});
