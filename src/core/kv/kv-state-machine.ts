@@ -32,7 +32,7 @@ interface Tables {
   readonly oneShots: OneShotTable;
 }
 
-/** About what a free row takes in a snapshot from level 2 on. */
+/** The approximate size of a free row in a snapshot, from feature level 2 on. */
 const SPARSE_ROW_BYTES = 3;
 const CONFIGURED: CommandReply = { kind: 'configured' };
 
@@ -54,7 +54,9 @@ export class KvStateMachine {
    */
   #configuration: Configuration | undefined;
 
-  /** `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state. */
+  /**
+   * `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state.
+   */
   constructor(hashSeed?: number) {
     this.#hashSeed = hashSeed;
     this.#reset(undefined);

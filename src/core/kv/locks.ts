@@ -2,8 +2,8 @@
  * The locks and semaphores: for each name, a queue of tickets in order of arrival.
  *
  * Invariants: at most `limit` tickets of a name hold it; a ticket waits only while `limit` tickets
- * hold it; tickets begin to hold in the order of their ids; and a fence is the index of the entry at
- * which its ticket began to hold (B1).
+ * hold it; tickets begin to hold in the order of their ids; and a fence is the index of the entry
+ * at which its ticket began to hold (B1).
  */
 
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';

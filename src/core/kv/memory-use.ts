@@ -6,7 +6,9 @@
 import type { Locks } from './locks.js';
 import type { Store } from './store.js';
 
-/** A row's record, its slot in the hash table, its place in the key order and the space to sort it. */
+/**
+ * A row's record, its slot in the hash table, its place in the key order and the space to sort it.
+ */
 export const ROW_MEMORY_BYTES = 80;
 /** A row's expiry, and its place in the heap of deadlines, which grows by doubling. */
 const EXPIRY_MEMORY_BYTES = 40;
@@ -27,7 +29,8 @@ export function estimateMemory(store: Store, locks: Locks, replyBytes: number): 
   // A ticket is a few objects and two strings.
   const lockBytes = 2 * locks.usedBytes;
   const expiryBytes = store.expiries.size * EXPIRY_MEMORY_BYTES;
-  // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free space.
+  // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free
+  // space.
   const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;
   const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
   return {

@@ -39,7 +39,9 @@ export class SessionTable {
   #replyBytes = 0;
   /** The sum of `replySizeBytes`. Unlike the memory estimate, it is part of the format. */
   #storedBytes = 0;
-  /** Candidates for eviction, the oldest last, each with its `lastCommittedIdx` when it was listed. */
+  /**
+   * Candidates for eviction, the oldest last, each with its `lastCommittedIdx` when it was listed.
+   */
   #oldest: (readonly [Session, number])[] = [];
 
   constructor(limit: number) {
@@ -142,9 +144,9 @@ export class SessionTable {
   }
 
   /**
-   * An entry belongs to one session at most, so all nodes agree on the oldest (C3). A session that was
-   * used or registered after the candidates were listed is newer than all of them, so one sort serves
-   * many evictions.
+   * An entry belongs to one session at most, so all nodes agree on the oldest (C3). A session that
+   * was used or registered after the candidates were listed is newer than all of them, so one sort
+   * serves many evictions.
    */
   #evict(): void {
     for (;;) {

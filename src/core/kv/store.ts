@@ -1,8 +1,8 @@
 /**
  * The keys, with their values, versions and expiries.
  *
- * A version is the log index of the entry that last wrote the value. The store copies the bytes that
- * it is given, and never changes a value that it has returned.
+ * A version is the log index of the entry that last wrote the value. The store copies the bytes
+ * that it is given, and never changes a value that it has returned.
  */
 
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';

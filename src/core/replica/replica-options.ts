@@ -54,7 +54,10 @@ export interface ReplicaOptions {
   readonly canRelayTo?: (pid: number) => boolean;
   /** Returns false while a snapshot chunk would delay heartbeats to the peer. Default: true. */
   readonly canSendChunkTo?: (pid: number) => boolean;
-  /** The protocol version of a connected peer. Default: every peer is current, and the level is raised on first need. */
+  /**
+   * The protocol version of a connected peer. Default: every peer is current, and the level is
+   * raised on first need.
+   */
   readonly versionOf?: (pid: number) => number;
   /** The Unix time, which clock entries record for restores. Default: 0. */
   readonly wallMs?: () => number;

@@ -278,7 +278,10 @@ export class Replica {
     }
   }
 
-  /** Handles a peer's message that is not part of the protocol: a relay (X7) or a snapshot transfer (X9). */
+  /**
+   * Handles a peer's message that is not part of the protocol: a relay (X7) or a snapshot transfer
+   * (X9).
+   */
   handleSideMessage(from: number, message: ReceivedSideMessage): void {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
@@ -349,7 +352,10 @@ export class Replica {
     this.#beginHandOver(request, done);
   }
 
-  /** Proposes new members (M6), or returns why not. The current configuration shows whether they were decided. */
+  /**
+   * Proposes new members (M6), or returns why not. The current configuration shows whether they
+   * were decided.
+   */
   reconfigure(change: Reconfiguration): Refusal | undefined {
     let refusal: Refusal | undefined = { ...SHUTTING_DOWN, leader: this.leaderHint };
     if (this.#state !== 'running' || this.#isLeaving) return refusal;

@@ -6,9 +6,13 @@ import { getHeapStatistics } from 'node:v8';
 import type { MemoryBudget } from '../replica/requests/memory-guard.js';
 
 const MiB = 1_024 * 1_024;
-/** V8's heap limit includes three semi-spaces, of 8 MiB each in a node. They hold no lasting data. */
+/**
+ * V8's heap limit includes three semi-spaces, of 8 MiB each in a node. They hold no lasting data.
+ */
 const YOUNG_HEAP_BYTES = 24 * MiB;
-/** What a busy node needs without any data: code, requests, the tail of the log, idempotency keys. */
+/**
+ * What a busy node needs without any data: code, requests, the tail of the log, idempotency keys.
+ */
 const BASE_HEAP_BYTES = 32 * MiB;
 const BASE_PROCESS_BYTES = 128 * MiB;
 /**

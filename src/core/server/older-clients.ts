@@ -1,6 +1,7 @@
 /**
- * Translates responses for clients from before the quota existed. Such a client closes its connection
- * over an error id or a reply that it does not know, and would then report an unknown outcome (O6).
+ * Translates responses for clients from before the quota existed. Such a client closes its
+ * connection over an error id or a reply that it does not know, and would then report an unknown
+ * outcome (O6).
  */
 
 import type { ServerReplyBody } from '../wire/client-messages.js';
@@ -15,9 +16,9 @@ export const OVER_QUOTA: ServerReplyBody = {
 };
 
 /**
- * The gateway rejects most writes beyond the quota with `OVER_QUOTA` before they are proposed. One that
- * reaches the log has used up its session's sequence number, so it needs a reply and not a rejection.
- * `overflow` is the closest reply that older clients know to have had no effect.
+ * The gateway rejects most writes beyond the quota with `OVER_QUOTA` before they are proposed. One
+ * that reaches the log has used up its session's sequence number, so it needs a reply and not a
+ * rejection. `overflow` is the closest reply that older clients know to have had no effect.
  */
 export function forOlderClient(body: ServerReplyBody): ServerReplyBody {
   if (body.kind !== 'executed' || body.reply.kind !== 'executed') return body;

@@ -18,8 +18,9 @@ export interface MemoryStorageOptions<T> {
   /** Returns the encoded size of an entry in bytes. By default the size is estimated. */
   readonly sizeOf?: (entry: T) => number;
   /**
-   * Returns a deep copy of an entry. The default copies plain objects, arrays, bytes, dates, maps, sets and instances
-   * of classes without methods. It stores any other instance by reference, because a copy would lose private fields.
+   * Returns a deep copy of an entry. The default copies plain objects, arrays, bytes, dates, maps,
+   * sets and instances of classes without methods. It stores any other instance by reference,
+   * because a copy would lose private fields.
    */
   readonly copyEntry?: (entry: T) => T;
 }

@@ -5,7 +5,10 @@ import { isFailure, operationReplyBytes, type StatementReply } from '../operatio
 import { executeStatement } from './execute-statement.js';
 import type { Overlay } from './overlay.js';
 
-/** Runs a transaction on an overlay. The caller commits the overlay only if the reply is `committed`. */
+/**
+ * Runs a transaction on an overlay. The caller commits the overlay only if the reply is
+ * `committed`.
+ */
 export function executeTransaction(
   overlay: Overlay,
   { checks, statements, onError }: Transaction,

@@ -37,7 +37,11 @@ export const MAX_TICKETS = 65_536;
 export const MAX_TICKETS_PER_OPERATION = 1_024;
 export const MAX_LABEL_BYTES = 256;
 
-/** What a key costs under the quota, besides its UTF-8 bytes and those of a string or binary value. */
+/**
+ * What a key costs under the quota, besides its UTF-8 bytes and those of a string or binary value.
+ */
 export const KEY_OVERHEAD_BYTES = 96;
-/** What a ticket costs under the quota, besides the UTF-8 bytes of its lock's name and its label. */
+/**
+ * What a ticket costs under the quota, besides the UTF-8 bytes of its lock's name and its label.
+ */
 export const TICKET_OVERHEAD_BYTES = 256;

@@ -1,8 +1,10 @@
-/** The parts of a row's record that the snapshot format depends on. kv/table/rows.ts has the layout. */
+/**
+ * The parts of a row's record that the snapshot format depends on. kv/table/rows.ts has the layout.
+ */
 
 export const RECORD_BYTES = 32;
 export const KEY_LENGTH_AT = 16;
-/** The key length of a free record. The record is otherwise zero, but for the next free row at offset 0. */
+/** The key length of a free record. Offset 0 then holds the next free row; the rest is zero. */
 export const FREE = 255;
 
 /** Counts the records that have a key. */

@@ -31,7 +31,9 @@ export function stateOfTicket(found: Ticket | undefined): TicketState {
   return found.fence === undefined ? { kind: 'waiting' } : { kind: 'held', fence: found.fence };
 }
 
-/** The encoding of a ticket without its expiry, which snapshots and responses express differently. */
+/**
+ * The encoding of a ticket without its expiry, which snapshots and responses express differently.
+ */
 export const TICKET_FIELDS: Fields<Omit<Ticket, 'expiry'>> = {
   id: uint,
   name: keyField,

@@ -1,8 +1,8 @@
 /**
  * The entries of the log.
  *
- * A command is decided first and evaluated afterwards. Only the state machine says that a request is
- * stale or has expired, because a server may still have entries to apply (C2).
+ * A command is decided first and evaluated afterwards. Only the state machine says that a request
+ * is stale or has expired, because a server may still have entries to apply (C2).
  */
 
 import type { Configuration } from '../../membership.js';
@@ -10,7 +10,9 @@ import type { Operation } from './index.js';
 
 export type { CommandReply, OperationReply } from './replies.js';
 
-/** The only commands that a client may send. A client that sent `clock` could end every lock (O9). */
+/**
+ * The only commands that a client may send. A client that sent `clock` could end every lock (O9).
+ */
 export type ClientCommand =
   /** The session remembers the 16 random bytes of `nonce`, so that a retry finds it. */
   | { readonly kind: 'register'; readonly nonce: Uint8Array }

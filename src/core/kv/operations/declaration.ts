@@ -22,8 +22,8 @@ export interface Encoding<O> {
 export interface Declaration<O extends { readonly kind: string }> {
   readonly encodings: readonly Encoding<O>[];
   /**
-   * The oldest encoding that can express the operation, so that equal operations have equal bytes and
-   * a plain put stays readable by older nodes (O2). A declaration with one encoding omits it.
+   * The oldest encoding that can express the operation, so that equal operations have equal bytes
+   * and a plain put stays readable by older nodes (O2). A declaration with one encoding omits it.
    */
   encodingOf?(operation: O): Encoding<O>;
   keysOf(operation: O): readonly string[];
@@ -76,7 +76,9 @@ export class OperationTable<O extends { readonly kind: string }> {
   }
 }
 
-/** A decoder rejects whatever an encoder would reject, so that all nodes accept the same entries. */
+/**
+ * A decoder rejects whatever an encoder would reject, so that all nodes accept the same entries.
+ */
 export function decoded<O>(operation: O, violation: Violation | undefined): O {
   if (violation !== undefined) throw new DecodeFailure(violation.message);
   return operation;

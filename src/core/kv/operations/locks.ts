@@ -1,4 +1,6 @@
-/** acquire creates a ticket in a lock's queue, renew restarts the TTL of tickets, release ends them. */
+/**
+ * acquire creates a ticket in a lock's queue, renew restarts the TTL of tickets, release ends them.
+ */
 
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { utf8SizeBytes } from '../../codec/utf8.js';

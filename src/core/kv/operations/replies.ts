@@ -81,7 +81,9 @@ export function isFailure(reply: StatementReply): reply is StatementFailure {
   return IS_FAILURE[reply.kind];
 }
 
-/** An upper bound for the encoding of one element of a list in a reply. It is part of the format. */
+/**
+ * An upper bound for the encoding of one element of a list in a reply. It is part of the format.
+ */
 const ELEMENT_BYTES = 32;
 
 /**

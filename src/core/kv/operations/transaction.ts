@@ -1,6 +1,7 @@
 /**
- * A transaction is one log entry: checks against the state before it, then statements in order, each
- * seeing the effects of those before it. Every key that it writes gets the entry's index as version.
+ * A transaction is one log entry: checks against the state before it, then statements in order,
+ * each seeing the effects of those before it. Every key that it writes gets the entry's index as
+ * version.
  */
 
 import type { ByteReader } from '../../codec/byte-reader.js';
@@ -37,7 +38,9 @@ export interface Transaction {
   readonly kind: 'transaction';
   readonly checks: readonly Check[];
   readonly statements: readonly Statement[];
-  /** If a statement fails, `abort` discards all changes, and `continue` skips that statement alone. */
+  /**
+   * If a statement fails, `abort` discards all changes, and `continue` skips that statement alone.
+   */
   readonly onError: 'abort' | 'continue';
 }
 

@@ -1,9 +1,9 @@
 /**
  * A binary min-heap of small integers, such as rows, ordered by (deadline, item).
  *
- * The heap knows where each item is, so a renewal moves the item and leaves no stale copy. Its content
- * is therefore a function of the state: a node that loaded a snapshot expires the same keys in the
- * same order as one that replayed the log (V5).
+ * The heap knows where each item is, so a renewal moves the item and leaves no stale copy. Its
+ * content is therefore a function of the state: a node that loaded a snapshot expires the same keys
+ * in the same order as one that replayed the log (V5).
  */
 
 const FIRST_CAPACITY = 64;

@@ -9,7 +9,9 @@
 
 import type { Rows } from './rows.js';
 
-/** A word holds four characters below U+00FF, or two of any kind. 0 stands for the end of the key. */
+/**
+ * A word holds four characters below U+00FF, or two of any kind. 0 stands for the end of the key.
+ */
 const NARROW_BITS = 8;
 const WIDE_BITS = 16;
 const WORD_BITS = 32;
@@ -20,7 +22,9 @@ const STEP_ROWS = 4_096;
 /** Reading a key usually misses the cache, so it costs about as much as moving this many rows. */
 const KEY_READ_COST = 8;
 
-/** A range that is in the order of its words. Runs of equal words from `from` on are still unsorted. */
+/**
+ * A range that is in the order of its words. Runs of equal words from `from` on are still unsorted.
+ */
 interface Range {
   from: number;
   readonly to: number;
@@ -71,7 +75,9 @@ export class KeySort {
     return order;
   }
 
-  /** Works depth first until it meets a long run or has done the work of one step. Returns the cost. */
+  /**
+   * Works depth first until it meets a long run or has done the work of one step. Returns the cost.
+   */
   #sortShortRuns(ranges: Range[]): number {
     let cost = 0;
     while (ranges.length > 0 && cost < STEP_ROWS) {

@@ -32,7 +32,9 @@ const APPEND_COST = 8;
 
 interface Rebuild {
   readonly steps: SortSteps;
-  /** 1 for a row that got a key after the rebuild began. The rebuild skips it, because it is noted. */
+  /**
+   * 1 for a row that got a key after the rebuild began. The rebuild skips it, because it is noted.
+   */
   readonly isChanged: Uint8Array;
 }
 
@@ -155,7 +157,10 @@ export class OrderedKeys {
     }
   }
 
-  /** Rows that arrived during a rebuild do not start another, or a scan could wait forever under load (R11). */
+  /**
+   * Rows that arrived during a rebuild do not start another, or a scan could wait forever under
+   * load (R11).
+   */
   get #isRebuildFaster(): boolean {
     const newCount = this.#notedCount - 2 * this.#leftoverCount;
     const leastCount = Math.max(MIN_REBUILD_ROWS, this.#rows.rowCount / REBUILD_SPEEDUP);

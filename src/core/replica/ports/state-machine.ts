@@ -1,4 +1,6 @@
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 
-/** The public members of the state machine, without its private fields, so that tests can wrap it. */
+/**
+ * The public members of the state machine, without its private fields, so that tests can wrap it.
+ */
 export type StateMachine = Pick<KvStateMachine, keyof KvStateMachine>;

@@ -1,9 +1,10 @@
 /**
  * Raises the feature level of the log.
  *
- * Invariant: no operation is proposed before the level that it needs is applied on the proposing node,
- * and no level is proposed while a member is known to be too old for it (O4, O7). An existing cluster
- * raises its level for the first request that needs it, so an upgrade can be rolled back until then (O8).
+ * Invariant: no operation is proposed before the level that it needs is applied on the proposing
+ * node, and no level is proposed while a member is known to be too old for it (O4, O7). An existing
+ * cluster raises its level for the first request that needs it, so an upgrade can be rolled back
+ * until then (O8).
  */
 
 import { HIGHEST_LEVEL } from '../../kv/model/format-constants.js';
@@ -42,8 +43,8 @@ export class FeatureLevels {
   }
 
   /**
-   * Called in every turn after entries were applied. A cluster without data gets the highest level at
-   * once, so that it can use it later with a node down. Returns true if an entry was appended.
+   * Called in every turn after entries were applied. A cluster without data gets the highest level
+   * at once, so that it can use it later with a node down. Returns true if an entry was appended.
    */
   afterApply(): boolean {
     const { consensus, stateMachine, versionOf } = this.#options;
@@ -60,7 +61,9 @@ export class FeatureLevels {
     return this.#olderPeer() === undefined && this.#raise();
   }
 
-  /** Says whether an operation of this level may be proposed now, and raises the level if necessary. */
+  /**
+   * Says whether an operation of this level may be proposed now, and raises the level if necessary.
+   */
   admit(level: number): 'admitted' | 'wait' | Refusal {
     const { consensus, stateMachine, pid } = this.#options;
     if (level <= stateMachine.level) return 'admitted';

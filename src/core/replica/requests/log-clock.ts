@@ -17,14 +17,19 @@ import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
 /**
- * The leader records its progress at a quarter of the time to the next deadline, within these bounds.
- * An election loses only unrecorded time, so keys still expire if leaders keep changing.
+ * The leader records its progress at a quarter of the time to the next deadline, within these
+ * bounds. An election loses only unrecorded time, so keys still expire if leaders keep changing.
  */
 const MIN_PROGRESS_MS = 250;
 const MAX_PROGRESS_MS = 10_000;
-/** While more keys are due than one entry removes, the leader appends this many entries at a time. */
+/**
+ * While more keys are due than one entry removes, the leader appends this many entries at a time.
+ */
 const BACKLOG_ENTRIES = 4;
-/** A leader with deadlines sleeps at most this long, so that no step of its clock is cut short (V10). */
+/**
+ * A leader with deadlines sleeps at most this long, so that no step of its clock is cut short
+ * (V10).
+ */
 const MAX_QUIET_TICKS = MAX_TICKS_AT_ONCE / 2;
 
 export interface LogClockOptions {
@@ -39,7 +44,9 @@ export interface LogClockOptions {
 
 export class LogClock {
   readonly #options: LogClockOptions;
-  /** A longer gap between two readings means that the process was paused, and counts as this much. */
+  /**
+   * A longer gap between two readings means that the process was paused, and counts as this much.
+   */
   readonly #maxStepMs: number;
   /** The ballot of the leadership period that the following fields belong to. */
   #ballot: Ballot | undefined;
@@ -72,7 +79,9 @@ export class LogClock {
     return this.#hasBacklog && this.#readAtMs !== undefined && !this.#isPending;
   }
 
-  /** Called in every turn, before writes are proposed, so that no write sees an overdue key (V9). */
+  /**
+   * Called in every turn, before writes are proposed, so that no write sees an overdue key (V9).
+   */
   beforeWrites(hasWrites: boolean): void {
     const { nextDeadlineMs, hasUnstartedTtls } = this.#options.stateMachine;
     if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
@@ -87,7 +96,9 @@ export class LogClock {
     else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs) this.#append(logMs, 1);
   }
 
-  /** Starts the TTLs that this turn proposed. Expiry keeps pace with them if it has fallen behind. */
+  /**
+   * Starts the TTLs that this turn proposed. Expiry keeps pace with them if it has fallen behind.
+   */
   afterWrites(ttlCount: number): void {
     if (ttlCount === 0) return;
     const logMs = this.#read();
@@ -102,7 +113,9 @@ export class LogClock {
     return isDue(stateMachine.expiryOf(key), this.#read() ?? 0);
   }
 
-  /** The remaining time of an expiry. It is only shown, and never decides whether a key exists (V7). */
+  /**
+   * The remaining time of an expiry. It is only shown, and never decides whether a key exists (V7).
+   */
   timeLeftMs(expiry: number): number | undefined {
     if (expiry <= 0) return timeLeftMs(expiry, 0);
     return timeLeftMs(expiry, this.#read() ?? this.#options.stateMachine.nowMs);

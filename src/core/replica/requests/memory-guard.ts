@@ -120,7 +120,10 @@ export class MemoryGuard {
     this.#turnBytes = 0;
   }
 
-  /** A session stores the reply, which has the current value of a key that was read or failed a condition. */
+  /**
+   * A session stores the reply, which has the current value of a key that was read or failed a
+   * condition.
+   */
   #replyBytesOf(operation: Operation): number {
     let sizeBytes = 0;
     if (operation.kind === 'transaction') {

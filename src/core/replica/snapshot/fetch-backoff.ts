@@ -1,4 +1,7 @@
-/** Spaces out the attempts to fetch a snapshot that keeps failing. Offers arrive several times a second. */
+/**
+ * Spaces out the attempts to fetch a snapshot that keeps failing. Offers arrive several times a
+ * second.
+ */
 
 import { FETCH_RETRY_MS } from '../../limits.js';
 import type { SnapshotInfo } from '../../omnipaxos/model/messages.js';
@@ -22,7 +25,10 @@ export class FetchBackoff {
     return this.#delay(Math.min(delayMs, FETCH_RETRY_MS), nowMs);
   }
 
-  /** This node cannot store or read the snapshot, and any other would fail too (D35). Returns the delay. */
+  /**
+   * This node cannot store or read the snapshot, and any other would fail too (D35). Returns the
+   * delay.
+   */
   unusable(nowMs: number): number {
     this.#failedDigest = undefined;
     return this.#delay(FETCH_RETRY_MS, nowMs);

@@ -58,7 +58,7 @@ export class SnapshotFetcher {
   /** The chunks that have arrived and wait to be written in order. */
   readonly #early = new Map<number, Uint8Array>();
   readonly #without = new Set<number>();
-  /** The peers that timed out and have sent nothing since, ordered by when they last timed out. */
+  /** The peers that have sent nothing since a timeout, in the order of their latest timeouts. */
   readonly #silent = new Set<number>();
   /** The increased timeouts of slow peers. On a slow link, a retry would only add more delay. */
   readonly #patienceMs = new Map<number, number>();

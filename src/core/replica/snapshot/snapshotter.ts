@@ -86,7 +86,10 @@ interface Mark {
   readonly loggedBytes: number;
 }
 
-/** Deletes come in bursts. Waiting for the end of one saves snapshots, and the nodes pick the same index. */
+/**
+ * Deletes come in bursts. Waiting for the end of one saves snapshots, and the nodes pick the same
+ * index.
+ */
 export const RECLAIM_DELAY_MS = 1_000;
 
 const START: Mark = { idx: 0, loggedBytes: 0 };
@@ -190,7 +193,9 @@ export class Snapshotter {
     if (this.#requests.length > 0) this.#begin();
   }
 
-  /** Whether the last snapshot holds the entries below this index, and is not known to be damaged. */
+  /**
+   * Whether the last snapshot holds the entries below this index, and is not known to be damaged.
+   */
   covers(idx: number): boolean {
     return idx <= this.#lastIdx && !this.#isDamaged;
   }
@@ -240,7 +245,10 @@ export class Snapshotter {
     this.#begin();
   }
 
-  /** Halving bounds the cost: all these snapshots together are smaller than the one they started from. */
+  /**
+   * Halving bounds the cost: all these snapshots together are smaller than the one they started
+   * from.
+   */
   get #hasShrunk(): boolean {
     const freedBytes = this.#lastSizeBytes - this.#nextSizeBytes;
     return freedBytes >= Math.max(this.#options.distances.pointBytes, this.#lastSizeBytes / 2);

@@ -1,6 +1,6 @@
 /**
- * Reads the chunks of a snapshot file back and verifies each of them (D42). The file was intact when
- * it was written, but it can rot, shrink or disappear while the node runs.
+ * Reads the chunks of a snapshot file back and verifies each of them (D42). The file was intact
+ * when it was written, but it can rot, shrink or disappear while the node runs.
  */
 
 import { crc32OfRange } from '../../codec/checksum.js';
@@ -27,7 +27,10 @@ export class StoredSnapshot {
     this.#options = options;
   }
 
-  /** Reads one chunk at a time. Calls exactly one of `done`, `onDamage` and `onFailure`, unless it is closed first. */
+  /**
+   * Reads one chunk at a time. Calls exactly one of `done`, `onDamage` and `onFailure`, unless it
+   * is closed first.
+   */
   read(number: number, done: (chunk: Uint8Array) => void): void {
     const { info, positions } = this.#snapshot;
     const { onDamage, onFailure } = this.#options;
@@ -63,7 +66,9 @@ export class StoredSnapshot {
   }
 }
 
-/** Checks every byte, including the padding, which no checksum covers but which the loader checks. */
+/**
+ * Checks every byte, including the padding, which no checksum covers but which the loader checks.
+ */
 export function isIntactChunk(bytes: Uint8Array, snapshotIdx: number, number: number): boolean {
   const header = bytes.length < CHUNK_HEADER_BYTES ? undefined : readChunkHeader(bytes);
   if (header?.sizeBytes !== bytes.length) return false;

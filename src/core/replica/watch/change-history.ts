@@ -1,11 +1,12 @@
 /**
  * The recent changes of all keys, in log order, for watches.
  *
- * Every node records them whether or not a client is watching, so that a watch can move to any node.
- * The history is not replicated state: a restart rebuilds it from the log after the last snapshot.
+ * Every node records them whether or not a client is watching, so that a watch can move to any
+ * node. The history is not replicated state: a restart rebuilds it from the log after the last
+ * snapshot.
  *
- * Changes are stored encoded, in reused pages, which costs the garbage collector nothing. Large values
- * have a ring of their own, so that they do not push out the history of other keys.
+ * Changes are stored encoded, in reused pages, which costs the garbage collector nothing. Large
+ * values have a ring of their own, so that they do not push out the history of other keys.
  *
  *     record: a change as in kv/model/change.ts, or
  *             index | 0 | key | page of the value | offset | size
@@ -22,7 +23,9 @@ import { PageRing, type Page } from './page-ring.js';
 const PUT_OF_LARGE_VALUE = 0;
 /** A value with more characters or bytes than this goes to the ring of large values. */
 const MAX_INLINE_LENGTH = 64;
-/** An upper bound for a record without its key. A UTF-16 unit takes at most three bytes of UTF-8. */
+/**
+ * An upper bound for a record without its key. A UTF-16 unit takes at most three bytes of UTF-8.
+ */
 const RECORD_BYTES = 64 + 3 * MAX_INLINE_LENGTH;
 /** The kind and length of a value, and what the writer reserves for a number. */
 const VALUE_HEADER_BYTES = 16;
@@ -103,8 +106,9 @@ export class ChangeHistory {
   }
 
   /**
-   * The selected changes of the entries from `since` on, or the first part of them if there are many.
-   * Returns undefined if one of them may have been dropped. `since` must not exceed `appliedIdx`.
+   * The selected changes of the entries from `since` on, or the first part of them if there are
+   * many. Returns undefined if one of them may have been dropped. `since` must not exceed
+   * `appliedIdx`.
    */
   read(selector: KeySelector, since: number, appliedIdx: number): HistoryRead | undefined {
     if (since < this.#firstIdx) return undefined;
@@ -145,7 +149,9 @@ export class ChangeHistory {
     return done(appliedIdx);
   }
 
-  /** Reads the rest of a record, and outputs it if `key` is given. False if its value was dropped. */
+  /**
+   * Reads the rest of a record, and outputs it if `key` is given. False if its value was dropped.
+   */
   #copyLargePut(reader: ByteReader, index: number, key: Uint8Array | undefined): boolean {
     const pageNumber = reader.uint();
     const offset = reader.uint();

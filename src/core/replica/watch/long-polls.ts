@@ -1,8 +1,8 @@
 /**
  * Serves the requests that wait for the state to change: `watch` for keys, and `ticket` for a lock.
  *
- * Each request gets one response and carries all that is needed to answer it, so any node can answer
- * the next one, and a client that stops reading costs nothing (W3).
+ * Each request gets one response and carries all that is needed to answer it, so any node can
+ * answer the next one, and a client that stops reading costs nothing (W3).
  */
 
 import type { StateObserver } from '../../kv/model/state-observer.js';
@@ -107,7 +107,9 @@ export class LongPolls implements StateObserver {
     for (const poll of polls) this.#dueTickets.push(poll);
   }
 
-  /** This node never applies the entries in the snapshot, so every request is examined again (W6). */
+  /**
+   * This node never applies the entries in the snapshot, so every request is examined again (W6).
+   */
   onLoaded(appliedIdx: number): void {
     this.#history = new ChangeHistory(appliedIdx, this.#sizes);
     this.#progressAtBytes = 0;

@@ -1,23 +1,26 @@
 /**
  * Deep copies of values that cross the boundary of the log library.
  *
- * `structuredClone` does not fit: it turns a Buffer into a Uint8Array, drops prototypes, rejects functions, and copies
- * the whole pool behind a small Buffer.
+ * `structuredClone` does not fit: it turns a Buffer into a Uint8Array, drops prototypes, rejects
+ * functions, and copies the whole pool behind a small Buffer.
  */
 
 /** Maps each object to its copy, so that shared and circular references are preserved. */
 type Copies = Map<object, unknown>;
 
 /**
- * Copies plain objects, arrays, bytes, dates, maps, sets and instances of classes without methods. Returns any other
- * instance itself, because its methods may depend on private state that no copy would have. Deeply frozen objects
- * keep their identity too.
+ * Copies plain objects, arrays, bytes, dates, maps, sets and instances of classes without methods.
+ * Returns any other instance itself, because its methods may depend on private state that no copy
+ * would have. Deeply frozen objects keep their identity too.
  */
 export function copyValue<Value>(value: Value): Value {
   return isObject(value) ? (copyObject(value, undefined) as Value) : value;
 }
 
-/** Unlike `Buffer.prototype.slice`, which returns a view, this always copies. A Buffer stays a Buffer. */
+/**
+ * Unlike `Buffer.prototype.slice`, which returns a view, this always copies. A Buffer stays a
+ * Buffer.
+ */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   // For a plain array the constructor is quicker than `slice`, which looks up the class.
   if (bytes.constructor === Uint8Array) return new Uint8Array(bytes);
@@ -70,7 +73,8 @@ function copyFields(value: object, copy: object, known: Copies | undefined): obj
 
 function copyBuiltIn(value: object, known: Copies | undefined): unknown {
   const Class = value.constructor as new (...parameters: unknown[]) => unknown;
-  // The tag excludes a user's class with a built-in's name, and the name excludes subclasses of a built-in.
+  // The tag excludes a user's class with a built-in's name, and the name excludes subclasses of a
+  // built-in.
   if (Object.prototype.toString.call(value) !== `[object ${Class.name}]`) return value;
   const copies = known ?? new Map<object, unknown>();
   switch (Class.name) {
