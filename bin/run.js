@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // The command line. The plain forms of some verbs need no oclif; all else is in src/cli/main.ts.
-const SHORT_VERBS = ['get', 'put', 'del', 'incr', 'cas'];
+const SHORT_VERBS = ['get', 'put', 'del', 'incr', 'decr', 'cas'];
 
 let argv = process.argv.slice(2);
 if (SHORT_VERBS.includes(argv[0])) {

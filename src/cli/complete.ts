@@ -13,6 +13,8 @@ import { packagePath } from '../core/package-path.js';
 import { splitLine } from './verbs/line-syntax.js';
 import { scanKey } from './terminal/render-value.js';
 import { givenDirectory } from './base/arguments.js';
+import { withCurrentName } from './base/old-names.js';
+import { looksLikeTtl } from './base/units.js';
 
 const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
@@ -48,7 +50,7 @@ export async function completeCommandLine(line: string): Promise<readonly string
     const before = splitLine(line.slice(0, line.length - typed.length));
     const words = (before.at(-1) ?? []).slice(1).map(({ text }) => text);
     const start = typed.replaceAll(/\\(.)/g, '$1');
-    const offered = await offer(words, start);
+    const offered = await offer(withCurrentName(words), start);
     return offered.filter((word) => word.startsWith(start) && scanKey(word) === word);
   } catch {
     return [];
@@ -132,6 +134,11 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
     case 'keys':
     case 'prefix':
       return await findKeys(words, start);
+    case 'duration':
+      // `expire` accepts its key and its duration in either order.
+      return looksLikeTtl(words.at(-1) ?? '') ? await findKeys(words, start) : ['never'];
+    case 'size':
+      return ['none'];
     case 'scenario':
       return typedNames.SCENARIOS;
     case 'word': {

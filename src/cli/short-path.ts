@@ -1,5 +1,5 @@
 /**
- * get, put, del, incr and cas in their plain forms, without oclif: a tenth of a second less.
+ * get, put, del, incr, decr and cas in their plain forms, without oclif: a tenth of a second less.
  *
  * It takes what it understands wholly (keys, values, --dir, --json) and has a quarter of a second. All
  * else is the command's: any other flag, every error, an answer that is late. A change goes on there
@@ -16,9 +16,12 @@ import { commandBegins, endProcess, watchStreams } from './terminal/end-process.
 import { argument } from './verbs/fields.js';
 import { writeAnswer } from './operations/operation-outcome.js';
 import { Output } from './terminal/output.js';
-import { verbOf } from './verbs/index.js';
-import { parseStatement } from './verbs/statement.js';
-import type { Answer, KeyOperation } from './verbs/verb.js';
+import { GET } from './verbs/get.js';
+import { readWords, type Answer, type KeyOperation, type Verb } from './verbs/verb.js';
+import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.js';
+
+/** The table in verbs/index.ts would bring every other verb into the bundle. */
+const SHORT_VERBS: readonly Verb[] = [GET, PUT, DEL, INCR, DECR, CAS];
 
 /** The answers that are errors of a command. */
 const ANSWERS: readonly number[] = [EXIT.notFound, EXIT.conditionFailed];
@@ -27,7 +30,7 @@ const TIMEOUT_MS = 250;
 
 /** What was typed, if all of it is plain. */
 interface PlainCommand {
-  readonly verb: string;
+  readonly verb: Verb;
   readonly words: readonly string[];
   readonly directory: string | undefined;
   readonly isJson: boolean;
@@ -61,7 +64,9 @@ function begin(operation: KeyOperation): void {
   commandBegins(operation.kind === 'change' ? 'changes' : 'reads');
 }
 
-function readPlain([verb = '', ...rest]: readonly string[]): PlainCommand | undefined {
+function readPlain([name, ...rest]: readonly string[]): PlainCommand | undefined {
+  const verb = SHORT_VERBS.find((each) => each.name === name);
+  if (verb === undefined) return undefined;
   let directory = process.env.OMNIKV_DIR;
   let isJson = false;
   const words: string[] = [];
@@ -80,20 +85,23 @@ function readPlain([verb = '', ...rest]: readonly string[]): PlainCommand | unde
 
 /** Undefined if a word is missing, too many or wrong: the command says so. */
 function parsePlain({ verb, words }: PlainCommand): KeyOperation | undefined {
+  const args = Object.values(verb.args);
+  if (words.length < args.filter(({ isRequired }) => isRequired).length) return undefined;
+  if (words.length > args.length && args.at(-1)?.type !== 'keys') return undefined;
   try {
-    return parseStatement([verb, ...words].map(argument));
+    return readWords(verb, words.map(argument));
   } catch (error) {
     if (error instanceof OmnikvError) return undefined;
     throw error;
   }
 }
 
-async function ask({ directory }: PlainCommand, operation: KeyOperation): Promise<Answer> {
+async function ask({ verb, directory }: PlainCommand, operation: KeyOperation): Promise<Answer> {
   const { clusterId, layout } = findCluster({ directory });
   const client = openHandle({ clusterId, nodes: layout.endpoints(), deadlineMs: TIMEOUT_MS });
   try {
     const options = { deadlineMs: TIMEOUT_MS, changesAs: 'oneShots' } as const;
-    return await verbOf(operation).run(client, operation, options);
+    return await verb.run(client, operation, options);
   } finally {
     client.close();
   }

@@ -10,9 +10,10 @@ export default class Batch extends BatchCommand {
   static override summary = 'Run many operations, one a line; answer each in JSON.';
   static override description =
     "A line is an operation as its command has it (put key 5, put greeting 'hello world', " +
-    'get key, del a b, incr counter 2, cas key 5 6, scan user: --limit 10), or a JSON object ' +
+    'get key, del a b, incr counter 2, cas key 5 6, scan user: --limit 10, ' +
+    "transaction 'decr a; incr b'), or a JSON object " +
     '({"op":"put","key":"a","value":5}). # begins a comment. Operations on different keys run side ' +
-    'by side, those on one key in the order of their lines; a scan waits for all before it. Answers ' +
+    'by side, those on one key in the order of their lines; scan and quota wait for all before them. Answers ' +
     'come in the order of the lines.';
   static override examples = [
     '<%= config.bin %> batch operations.txt',

@@ -5,12 +5,13 @@
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { nullFlag } from '../cli/base/flags.js';
-import { argument } from '../cli/verbs/fields.js';
+import { argument, toFlag } from '../cli/verbs/fields.js';
+import { CONDITION_FLAGS } from '../cli/verbs/write-verb.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import type { Client } from '../core/client/index.js';
 import { MAX_KEYS_PER_DELETE } from '../core/limits.js';
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { DEL } from '../cli/verbs/writes.js';
+import { conditionNeedsOneKey, DEL } from '../cli/verbs/writes.js';
 
 type DelFlags = InferredFlags<typeof Del.flags>;
 
@@ -18,10 +19,12 @@ export default class Del extends VerbCommand {
   static override summary = 'Remove keys; print how many of them had a value.';
   static override description =
     `Up to ${MAX_KEYS_PER_DELETE} keys are removed together or not at all; more of them go in ` +
-    'several requests, and an error says how far it came.';
+    'several requests, and an error says how far it came. With a condition, del takes one key, and ' +
+    'the exit status is 5 if the condition does not hold.';
   static override examples = [
     '<%= config.bin %> del key',
     '<%= config.bin %> del key other another --json',
+    '<%= config.bin %> del key --if-version 12',
     '<%= config.bin %> del --prefix user:',
     "printf 'key\\nother\\n' | <%= config.bin %> del --stdin",
   ];
@@ -81,6 +84,9 @@ function checkSources(typed: readonly string[], flags: DelFlags): void {
   if (flags.prefix === '') throw usageError('del', '--prefix is empty: that would be every key');
   const isOneRequest = typed.length > 0 && typed.length <= MAX_KEYS_PER_DELETE;
   if (isOneRequest) return;
+  const conditions = Object.keys(CONDITION_FLAGS).map((name) => flags[toFlag(name).slice(2)]);
+  if (conditions.some((given) => given !== undefined && given !== false))
+    throw conditionNeedsOneKey();
   const wanted = `1 to ${MAX_KEYS_PER_DELETE} KEYS`;
   if (flags.node !== undefined) throw usageError('del', `--node is for one request: ${wanted}`);
   if (flags['request-id'] === undefined) return;

@@ -9,7 +9,7 @@ import { scanPages } from '../core/client/index.js';
 import { commandLine } from '../core/text.js';
 import type { ScanRequest } from '../cli/verbs/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
-import { SCAN } from '../cli/verbs/reads.js';
+import { SCAN } from '../cli/verbs/scan.js';
 import { zeroTerminated } from '../cli/operations/line-reader.js';
 
 export default class Scan extends VerbCommand {

@@ -21,7 +21,8 @@ const PROMPT = 'omnikv> ';
 export default class Shell extends StoreCommand {
   static override summary = 'Type operations on keys one after the other, in one session.';
   static override description =
-    'put, get, del, incr, cas and scan as the commands have them, quotes and # as in a POSIX shell, ' +
+    'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota as the commands have ' +
+    'them, quotes and # as in a POSIX shell, ' +
     '; between operations. help lists them; Ctrl-C abandons a line, Ctrl-D leaves. What is typed is ' +
     'kept in $XDG_STATE_HOME/omnikv/history, but for lines that begin with a blank.';
   static override examples = [

@@ -14,6 +14,7 @@ import {
   healthError,
   loopDelays,
   statusNotes,
+  usageLines,
 } from '../cli/views/render-status.js';
 import { collectOverview, statusToJson } from '../core/admin/index.js';
 
@@ -55,6 +56,7 @@ export default class Status extends ClusterCommand {
         hasLinks: flags.detail || hasOddLink(overview),
       }),
       ...faults.map((fault) => `link ${fault}`),
+      ...usageLines(status, flags.detail),
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(line);

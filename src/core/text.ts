@@ -82,13 +82,18 @@ export function formatPercent(share: number): string {
   return `${Number((share * 100).toPrecision(6))} %`;
 }
 
+/** Formats a size as `100 KiB`. */
+export function formatBytes(sizeBytes: number): string {
+  for (const [unit, power] of Object.entries({ GiB: 30, MiB: 20, KiB: 10 })) {
+    const amount = sizeBytes / 2 ** power;
+    if (amount >= 1) return `${Number(amount.toFixed(2))} ${unit}`;
+  }
+  return `${sizeBytes} B`;
+}
+
 /** Formats a rate as `100 KiB/s`. */
 export function formatByteRate(bytesPerSecond: number): string {
-  for (const [unit, power] of Object.entries({ GiB: 30, MiB: 20, KiB: 10 })) {
-    const amount = bytesPerSecond / 2 ** power;
-    if (amount >= 1) return `${Number(amount.toFixed(2))} ${unit}/s`;
-  }
-  return `${bytesPerSecond} B/s`;
+  return `${formatBytes(bytesPerSecond)}/s`;
 }
 
 /** Escapes control characters, so that a key or file name is safe to print to a terminal. */

@@ -43,9 +43,11 @@ it('wait leader is answered with the flag that it lacks', () => {
 });
 
 it('what omnikv cannot do is said, with what comes near to it', () => {
-  const error = describeUnknown(['ttl', 'key'], commands);
-  expect(error.message).toBe('there is no command "ttl": keys of omnikv do not expire yet');
-  expect(error.suggestions).toEqual(['omnikv del KEY', 'omnikv help']);
+  const error = describeUnknown(['login', 'me'], commands);
+  expect(error.message).toBe(
+    'there is no command "login": omnikv has no users: the rights on its directory decide',
+  );
+  expect(error.suggestions).toEqual(['omnikv help']);
 });
 
 it.each([

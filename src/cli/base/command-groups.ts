@@ -20,7 +20,12 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Keys and values',
     about: 'Store and read, one key or many.',
-    commands: ['put', 'get', 'incr', 'cas', 'del', 'scan', 'shell', 'batch'],
+    commands: ['put', 'get', 'mget', 'incr', 'decr', 'cas', 'del', 'scan', 'shell', 'batch'],
+  },
+  {
+    title: 'Coordinate',
+    about: 'Change several keys together, and let keys expire.',
+    commands: ['transaction', 'expire'],
   },
   {
     title: 'Look',
@@ -44,8 +49,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Keep it running',
-    about: 'Restart nodes and move the lead while clients work.',
-    commands: ['restart', 'leader move', 'wait'],
+    about: 'Restart nodes, move the lead and limit the data while clients work.',
+    commands: ['restart', 'leader move', 'wait', 'quota'],
   },
   {
     title: 'Members',

@@ -15,8 +15,10 @@ const OLD_NAMES: readonly (readonly [old: string, now: string])[] = [
   ['why stuck', 'why'],
 ];
 
+const ALIASES: typeof OLD_NAMES = [['txn', 'transaction']];
+
 export function withCurrentName(argv: readonly string[]): readonly string[] {
-  for (const [old, now] of OLD_NAMES) {
+  for (const [old, now] of [...OLD_NAMES, ...ALIASES]) {
     const words = old.split(' ');
     if (words.every((word, at) => argv[at] === word)) {
       return [...now.split(' '), ...argv.slice(words.length)];

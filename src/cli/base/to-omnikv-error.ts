@@ -8,7 +8,7 @@
 
 import { OmnikvError } from '../../core/errors.js';
 import { systemError } from '../../core/system-error.js';
-import { nearest } from '../terminal/edit-distance.js';
+import { nearest } from '../../core/text.js';
 import { OTHER_FLAGS } from './other-words.js';
 import { printable } from '../../core/text.js';
 import { quoteForMessage } from '../terminal/output.js';

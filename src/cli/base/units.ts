@@ -4,28 +4,60 @@
  */
 
 import { OmnikvError } from '../../core/errors.js';
+import { MAX_TTL_MS } from '../../core/kv/model/format-constants.js';
 import { quoteForMessage } from '../terminal/output.js';
 
-const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
-const MAX_DURATION_MS = 24 * UNIT_MS.h;
+type Units = Readonly<Record<string, number>>;
+
+const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+
+/** The number times its unit, rounded; NaN if the text is not a number and one of the units. */
+function quantityOf(text: string, units: Units): number {
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([A-Za-z]+)$/.exec(text) ?? [];
+  return Object.hasOwn(units, unit) ? Math.round(Number(amount) * units[unit]!) : Number.NaN;
+}
+
+/** The exact form of a positive whole number, in the largest unit that divides it. */
+function formatQuantity(quantity: number, units: Units): string {
+  const [unit, size] = Object.entries(units).findLast(([, each]) => quantity % each === 0)!;
+  return `${quantity / size}${unit}`;
+}
+
+function timeUnitAdvice(text: string): readonly string[] {
+  if (!/^0*[1-9]\d{0,15}$/.test(text)) return [];
+  return [`write ${text}s for seconds, ${text}ms for milliseconds`];
+}
 
 export function parseDuration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text);
-  const amount = Number(match?.[1]);
-  const unit = match?.[2] as keyof typeof UNIT_MS | undefined;
-  const durationMs = unit === undefined ? Number.NaN : Math.round(amount * UNIT_MS[unit]);
-  if (!(durationMs >= 1 && durationMs <= MAX_DURATION_MS)) {
+  const durationMs = quantityOf(text, UNIT_MS);
+  if (!(durationMs >= 1 && durationMs <= UNIT_MS.d)) {
     throw new OmnikvError(
       'OMNIKV_USAGE',
       `${JSON.stringify(text)} is not a duration; write 500ms, 5s or 1m (1ms to 24h)`,
-      {
-        suggestions: /^0*[1-9]\d*$/.test(text)
-          ? [`write ${text}s for seconds, ${text}ms for milliseconds`]
-          : [],
-      },
+      { suggestions: timeUnitAdvice(text) },
     );
   }
   return durationMs;
+}
+
+/** Whether the text has the form of a TTL. It may still be out of range. */
+export function looksLikeTtl(text: string): boolean {
+  return text === 'never' || !Number.isNaN(quantityOf(text, UNIT_MS));
+}
+
+export function parseTtl(text: string): number | 'never' {
+  if (text === 'never') return text;
+  const ttlMs = quantityOf(text, UNIT_MS);
+  if (ttlMs >= 1 && ttlMs <= MAX_TTL_MS) return ttlMs;
+  const message = `${quoteForMessage(text)} is not a TTL from 1ms to ${formatTtl(MAX_TTL_MS)}`;
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: [...timeUnitAdvice(text), 'a TTL looks like 500ms, 30s, 5m, 12h, 7d or never'],
+  });
+}
+
+/** The inverse of `parseTtl`. */
+export function formatTtl(ttlMs: number | 'never'): string {
+  return ttlMs === 'never' ? ttlMs : formatQuantity(ttlMs, UNIT_MS);
 }
 
 /** Returns a share from 0 to 1. */
@@ -47,21 +79,39 @@ const UNIT_BYTES = {
   KB: 1e3,
   MB: 1e6,
   GB: 1e9,
+  TB: 1e12,
   KiB: 2 ** 10,
   MiB: 2 ** 20,
   GiB: 2 ** 30,
+  TiB: 2 ** 40,
 } as const;
-const MAX_BYTES_PER_SECOND = 100 * UNIT_BYTES.GiB;
+const MAX_BYTES_PER_SECOND = 100 * 2 ** 30;
 
 /** Returns whole bytes per second, at least 1. */
 export function parseByteRate(text: string): number {
-  const match = /^(\d{1,12}(?:\.\d{1,9})?)(B|[KMG]i?B)(?:\/s)?$/.exec(text);
-  const unit = match?.[2] as keyof typeof UNIT_BYTES | undefined;
-  const rate = unit === undefined ? Number.NaN : Math.round(Number(match?.[1]) * UNIT_BYTES[unit]);
+  const rate = quantityOf(text.replace(/\/s$/, ''), UNIT_BYTES);
   if (rate >= 1 && rate <= MAX_BYTES_PER_SECOND) return rate;
   const message = `${quoteForMessage(text)} is not a rate; write 500B, 100KiB or 1MiB a second (1B to 100GiB)`;
   const isBare = /^\d{1,12}$/.test(text);
   throw new OmnikvError('OMNIKV_USAGE', message, {
     suggestions: isBare ? [`write ${text}B for bytes, ${text}KiB for 1024 times as many`] : [],
   });
+}
+
+export function parseSize(text: string): number | 'none' {
+  if (text === 'none') return text;
+  const sizeBytes = quantityOf(text, UNIT_BYTES);
+  if (sizeBytes >= 1 && sizeBytes <= 8_000 * UNIT_BYTES.TiB) return sizeBytes;
+  throw new OmnikvError(
+    'OMNIKV_USAGE',
+    `${quoteForMessage(text)} is not a size from 1B to 8000TiB`,
+    {
+      suggestions: ['a size has a unit, as in 4096B, 512MiB or 2GB; none means no limit'],
+    },
+  );
+}
+
+/** The inverse of `parseSize`. */
+export function formatSize(sizeBytes: number | 'none'): string {
+  return sizeBytes === 'none' ? sizeBytes : formatQuantity(sizeBytes, UNIT_BYTES);
 }

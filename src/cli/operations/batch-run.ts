@@ -2,12 +2,14 @@
  * Runs the operations of a batch: many in flight, answers in the order of the lines.
  *
  * Operations on one key are sent one after the other, in the order of their lines; once one of them
- * ended unknown, those behind it are not sent, for they might overtake it. A scan waits for all
- * before it, and all behind it wait for the scan. What is in flight, what waits and what was
+ * ended unknown, those behind it are not sent, for they might overtake it. A transaction is ordered
+ * on each of its keys. An operation that names no key (scan, quota) waits for all before it, and all
+ * later ones wait for it. What is in flight, what waits and what was
  * answered and not yet written are bounded (R1): the input is read no faster than that.
  */
 
 import { EXIT, OmnikvError } from '../../core/errors.js';
+import { valueSizeBytes } from '../../core/kv/model/value.js';
 import { MAX_VALUE_BYTES } from '../../core/limits.js';
 import type { ParsedOperation } from '../verbs/operation-line.js';
 import { outcomeToJson } from './operation-outcome.js';
@@ -16,6 +18,7 @@ import { OutcomeTally } from './outcome-tally.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
 import { keysOf, verbOf, type KeyOperation } from '../verbs/index.js';
+import type { Answer } from '../verbs/verb.js';
 
 export interface BatchLine {
   readonly line: number;
@@ -38,6 +41,8 @@ const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
 const MIN_WINDOW = 1_024;
 /** So many operations in a row that the cluster did not answer end a run: all in flight, at least. */
 const MIN_UNANSWERED = 16;
+/** Stands for the quota among the keys whose last write has an unknown outcome. No key is empty. */
+const NO_KEY = '';
 
 /** The place of a line in the output. */
 interface Slot {
@@ -50,8 +55,11 @@ interface Task {
   readonly slot: Slot;
   readonly operation: KeyOperation;
   readonly keys: readonly string[];
-  /** Of the request, or of the answer as it is expected. */
+  /** The size of the request, or the expected size of the answer if that is larger. */
   sizeBytes: number;
+  readonly requestBytes: number;
+  /** How many values the answer may hold. */
+  readonly readCount: number;
   isRepeated: boolean;
   waitingFor: number;
   readonly next: Task[];
@@ -118,18 +126,17 @@ export class BatchRun {
       return;
     }
     const { operation } = parsed;
-    const isScan = operation.kind === 'scan';
-    if (isScan) await this.#idle();
-    this.#enqueue(slot, operation);
-    if (isScan) await this.#idle();
+    const keys = keysOf(operation);
+    if (keys.length === 0) await this.#idle();
+    this.#enqueue(slot, operation, keys);
+    if (keys.length === 0) await this.#idle();
   }
 
   async #idle(): Promise<void> {
     await this.#until(() => this.#unfinished === 0 || this.#thrown !== undefined);
   }
 
-  #enqueue(slot: Slot, operation: KeyOperation): void {
-    const keys = keysOf(operation);
+  #enqueue(slot: Slot, operation: KeyOperation, keys: readonly string[]): void {
     const sizeBytes = sizeOf(operation);
     slot.sizeBytes += sizeBytes;
     this.#windowBytes += sizeBytes;
@@ -138,6 +145,8 @@ export class BatchRun {
       operation,
       keys,
       sizeBytes,
+      requestBytes: sizeBytes,
+      readCount: readCountOf(operation),
       isRepeated: false,
       waitingFor: 0,
       next: [],
@@ -160,7 +169,7 @@ export class BatchRun {
     let count = 0;
     while (count < this.#ready.length) {
       const task = this.#ready[count]!;
-      if (task.operation.kind === 'get') task.sizeBytes = this.#expectedReadBytes;
+      task.sizeBytes = Math.max(task.requestBytes, task.readCount * this.#expectedReadBytes);
       const isRoom =
         this.#inFlight === 0 || this.#inFlightBytes + task.sizeBytes <= MAX_IN_FLIGHT_BYTES;
       const isFree = this.#inFlight < this.#options.concurrency && isRoom && !this.#isClogged;
@@ -175,7 +184,7 @@ export class BatchRun {
 
   #refusalOf(task: Task): Outcome | undefined {
     const isDoubtful =
-      task.operation.kind === 'scan'
+      task.keys.length === 0
         ? this.#doubtful.size > 0
         : task.keys.some((key) => this.#doubtful.has(key));
     const reason = isDoubtful
@@ -211,18 +220,22 @@ export class BatchRun {
 
   /** A node gives up a client whose answers of one moment are many MiB: so many were not expected. */
   #isWorthRepeating(task: Task, outcome: Outcome): boolean {
-    if (task.operation.kind !== 'get' || this.#stopReason !== undefined) return false;
+    if (task.readCount === 0 || this.#stopReason !== undefined) return false;
     if (outcome.kind === 'ok') {
-      const sizeBytes = sizeOfAnswer(outcome);
+      const sizeBytes = largestValueBytes(outcome.answer);
       this.#expectedReadBytes = Math.max(sizeBytes, this.#expectedReadBytes / 2, MIN_READ_BYTES);
       return false;
     }
     const isLost = exitOf(outcome) === EXIT.unavailable;
-    return isLost && !task.isRepeated && task.sizeBytes < this.#expectedReadBytes;
+    const isRead = task.operation.kind !== 'change';
+    const wasUnderestimated = task.sizeBytes < task.readCount * this.#expectedReadBytes;
+    return isRead && isLost && !task.isRepeated && wasUnderestimated;
   }
 
   #judge(task: Task, outcome: Outcome): void {
-    if (outcome.kind === 'unknown') for (const key of task.keys) this.#doubtful.add(key);
+    if (outcome.kind === 'unknown') {
+      for (const key of task.keys.length === 0 ? [NO_KEY] : task.keys) this.#doubtful.add(key);
+    }
     const isAnswered = outcome.kind !== 'unknown' && exitOf(outcome) !== EXIT.unavailable;
     if (isAnswered) this.#peakInFlight = this.#inFlight;
     this.#unanswered = isAnswered ? 0 : this.#unanswered + 1;
@@ -302,14 +315,21 @@ function sizeOf(operation: KeyOperation): number {
   let sizeBytes = 64;
   for (const field of Object.values(verbOf(operation).valuesOf(operation))) {
     if (field instanceof Array) sizeBytes += 64 * field.length;
+    else if (typeof field === 'string') sizeBytes += field.length;
     else if (typeof field === 'object' && field.kind !== 'u64') sizeBytes += field.value.length;
   }
   return sizeBytes;
 }
 
-function sizeOfAnswer(outcome: Extract<Outcome, { kind: 'ok' }>): number {
-  const value = outcome.answer.found?.value;
-  return value === undefined || value.kind === 'u64' ? MIN_READ_BYTES : value.value.length;
+function readCountOf(request: KeyOperation): number {
+  if (request.kind === 'get') return 1;
+  if (request.kind === 'getMany') return request.keys.length;
+  if (request.kind !== 'change' || request.operation.kind !== 'transaction') return 0;
+  return request.operation.statements.filter(({ kind }) => kind === 'read').length;
+}
+
+function largestValueBytes({ found = [] }: Answer): number {
+  return Math.max(0, ...found.map(({ value }) => valueSizeBytes(value)));
 }
 
 function exitOf(outcome: Outcome): number {

@@ -10,9 +10,14 @@ import type { Client } from '../../core/client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import type { JsonObject, Output } from '../terminal/output.js';
-import { formatOperation } from '../verbs/format-operation.js';
-import { keysOf, verbOf } from '../verbs/index.js';
-import { keyCommand, type Answer, type KeyOperation, type RunOptions } from '../verbs/verb.js';
+import { formatOperation, verbOf } from '../verbs/index.js';
+import {
+  keyCommand,
+  keysOf,
+  type Answer,
+  type KeyOperation,
+  type RunOptions,
+} from '../verbs/verb.js';
 
 export type Outcome =
   | { readonly kind: 'ok'; readonly answer: Answer }
@@ -63,7 +68,7 @@ function unknown(operation: KeyOperation, error: UnknownOutcomeError): Outcome {
 function withReads(error: UnknownOutcomeError, operation: KeyOperation): OmnikvError {
   const suggestions = keysOf(operation).map((key) => keyCommand('get', [key]));
   return new OmnikvError(error.code, error.message, {
-    suggestions: suggestions.slice(0, 3),
+    suggestions: suggestions.length === 0 ? ['omnikv quota'] : suggestions.slice(0, 3),
     cause: error,
   });
 }
@@ -87,7 +92,9 @@ export function outcomeToJson(operation: KeyOperation | undefined, outcome: Outc
 }
 
 function named(operation: KeyOperation): JsonObject {
-  if (operation.kind === 'scan') return {};
+  const kind = operation.kind === 'change' ? operation.operation.kind : operation.kind;
+  if (kind === 'scan' || kind === 'usage' || kind === 'setQuota') return {};
   const keys = keysOf(operation);
+  if (kind === 'getMany' || kind === 'transaction') return { keys };
   return keys.length === 1 ? { key: keys[0] } : { keys };
 }

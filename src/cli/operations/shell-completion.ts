@@ -2,6 +2,7 @@
  * What the tab key offers: verbs, the flags of a verb, and keys of the cluster.
  */
 
+import { looksLikeTtl } from '../base/units.js';
 import { splitLine } from '../verbs/line-syntax.js';
 import { VERBS, VERB_NAMES } from '../verbs/index.js';
 import { toFlag } from '../verbs/fields.js';
@@ -30,7 +31,11 @@ export async function completeLine(
     return offer(Object.keys(verb.flags).map(toFlag), typed);
   }
   const hasManyKeys = Object.values(verb.args).some(({ type }) => type === 'keys');
-  if (words.length > 1 && !hasManyKeys) return [[], typed];
+  if (verb.name === 'transaction') return [[], typed];
+  if (verb.name === 'quota') return offer(words.length === 1 ? ['none'] : [], typed);
+  if (verb.name === 'expire' && words.length === 2) {
+    if (!looksLikeTtl(words[1]!.text)) return offer(['never'], typed);
+  } else if (words.length > 1 && !hasManyKeys) return [[], typed];
   const keys = await findKeys(typed.replaceAll(/\\(.)/g, '$1'));
   // A control character cannot be written without quotes.
   const plain = keys.filter((key) => scanKey(key) === key);

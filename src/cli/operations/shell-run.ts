@@ -97,6 +97,9 @@ export class ShellRun {
     const parsed = parseOperation(line, statement);
     if (parsed.kind === 'bad') {
       await this.#report(number, { column: parsed.column }, undefined, failed(parsed.error));
+      // If the quotes were forgotten, the transaction's other statements would now run one by one.
+      const verbWord = word === 'omnikv' && statement !== 'object' ? statement[1]?.text : word;
+      this.#line.isOver ||= VERBS.get(verbWord ?? '')?.name === 'transaction';
       return true;
     }
     if (parsed.warning !== undefined)
@@ -175,7 +178,7 @@ function failed(error: OmnikvError): Outcome {
 
 function helpOf(name: string): readonly string[] {
   const verb = VERBS.get(name);
-  const shown = verb === undefined ? [...VERBS.values()] : [verb];
+  const shown = verb === undefined ? [...new Set(VERBS.values())] : [verb];
   const lines = shown.map((each) => `${usageOf(each)}\n  ${each.summary}`);
   if (verb !== undefined) return lines;
   return [

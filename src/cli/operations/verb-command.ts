@@ -5,8 +5,9 @@ import { boolean, custom } from '@oclif/core/flags';
 import type { Arg, Flag } from '@oclif/core/interfaces';
 import type { Value } from '../../core/client/index.js';
 import { timeoutFlag } from '../base/flags.js';
-import { FIELD_TYPES, argument, toFlag, type Field } from '../verbs/fields.js';
+import { argument, toFlag, WORD_READERS, type Field } from '../verbs/fields.js';
 import { VERBS } from '../verbs/index.js';
+import type { Word } from '../verbs/line-syntax.js';
 import { readWords, type Verb } from '../verbs/verb.js';
 import { writeAnswer } from './operation-outcome.js';
 import { StoreCommand, type StoreFlags } from './store-command.js';
@@ -36,14 +37,15 @@ export abstract class VerbCommand extends StoreCommand {
 export function readCommand<R>(
   verb: Verb<R>,
   flags: ParsedFlags,
-  words: readonly string[],
+  words: readonly (string | Word)[],
   input?: Value,
 ): R {
   const given = Object.keys(verb.flags).flatMap((name) => {
     const value = flags[toFlag(name).slice(2)] as string | boolean | undefined;
     return value === undefined || value === false ? [] : [[name, argument(String(value))] as const];
   });
-  return readWords(verb, words.map(argument), new Map(given), input);
+  const positional = words.map((word) => (typeof word === 'string' ? argument(word) : word));
+  return readWords(verb, positional, new Map(given), input);
 }
 
 /** `optional` names an argument for which the command has another source. */
@@ -80,7 +82,9 @@ function flagOf({ type, description, placeholder, choices }: Field): unknown {
     ...(choices === undefined ? {} : { options: [...choices], default: choices[0]! }),
     // The value is checked here because oclif adds the name of the flag to the error.
     parse: async (text) => {
-      FIELD_TYPES[type].fromWord(argument(text), { words: [], flags: new Map(), input: undefined });
+      const context = { words: [], flags: new Map(), input: undefined };
+      // What a value means depends on --text, which is not known yet.
+      if (type !== 'value') WORD_READERS[type](argument(text), context);
       return await Promise.resolve(text);
     },
   })();

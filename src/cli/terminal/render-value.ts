@@ -9,9 +9,10 @@ import type { VersionedValue, Value } from '../../core/kv/model/value.js';
 import { escapeControls, printable } from '../../core/text.js';
 import type { JsonObject, Output } from './output.js';
 
-/** Among the fields of an operation; a condition has a kind, too. */
+/** Tells a value from the other fields of an operation. A condition also has `kind` and `value`. */
 export function isValue(field: unknown): field is Value {
-  return typeof field === 'object' && field !== null && 'value' in field;
+  if (typeof field !== 'object' || field === null || !('kind' in field)) return false;
+  return field.kind === 'u64' || field.kind === 'text' || field.kind === 'bytes';
 }
 
 export function valueToJson(value: Value): JsonObject {

@@ -1,32 +1,67 @@
 /** The table of all verbs. */
 
-import { keysOf as keysOfWrite, type Operation } from '../../core/kv/operations/index.js';
-import { GET, SCAN } from './reads.js';
-import type { KeyOperation, Verb } from './verb.js';
-import { CAS, DEL, INCR, PUT } from './writes.js';
+import { assert } from '../../core/assert.js';
+import type { Operation } from '../../core/kv/operations/index.js';
+import { EXPIRE } from './expire.js';
+import { formatRequest } from './format-request.js';
+import { GET } from './get.js';
+import { ACQUIRE, RELEASE, RENEW } from './lock-forms.js';
+import { MGET } from './mget.js';
+import { QUOTA } from './quota.js';
+import { SCAN } from './scan.js';
+import { TRANSACTION } from './transaction.js';
+import type { KeyOperation, PrintedForm, Verb } from './verb.js';
+import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
 
-export type { KeyOperation } from './verb.js';
+export { keysOf, type KeyOperation } from './verb.js';
 
-type VerbKind = Extract<Operation['kind'], 'put' | 'delete' | 'increment' | 'compareAndSet'>;
+/** An operation that users cannot type has only a printed form, for `omnikv entries`. */
+type Row = Verb | PrintedForm<KeyOperation>;
 
-/** An operation that has no verb here does not compile. Help lists the verbs in this order. */
-const VERB_OF: { readonly [K in VerbKind]: Verb & { readonly kind: K } } & Record<
-  Exclude<KeyOperation['kind'], 'change'>,
-  Verb
-> = { put: PUT, get: GET, delete: DEL, increment: INCR, compareAndSet: CAS, scan: SCAN };
+/** An operation that has no row here does not compile. Help lists the verbs in this order. */
+const ROWS: Record<Operation['kind'] | Exclude<KeyOperation['kind'], 'change'>, Row> = {
+  put: PUT,
+  get: GET,
+  getMany: MGET,
+  delete: DEL,
+  increment: INCR,
+  decrement: DECR,
+  compareAndSet: CAS,
+  touch: EXPIRE,
+  scan: SCAN,
+  transaction: TRANSACTION,
+  setQuota: QUOTA,
+  usage: QUOTA,
+  acquire: ACQUIRE,
+  renew: RENEW,
+  release: RELEASE,
+};
 
-export const VERBS: ReadonlyMap<string, Verb> = new Map(
-  Object.values(VERB_OF).map((verb) => [verb.name, verb]),
-);
+const NAMED_VERBS = [...new Set(Object.values(ROWS))].filter(isVerb);
 
-export const VERB_NAMES = [...VERBS.keys()];
+export const VERB_NAMES = NAMED_VERBS.map(({ name }) => name);
+
+/** The verbs by name or alias. */
+export const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
+  ...NAMED_VERBS.map((verb) => [verb.name, verb] as const),
+  ['txn', TRANSACTION],
+]);
 
 export function verbOf(request: KeyOperation): Verb {
-  return VERB_OF[request.kind === 'change' ? (request.operation.kind as VerbKind) : request.kind];
+  const row = rowOf(request);
+  assert(isVerb(row), 'a request that is run was built by a verb');
+  return row;
 }
 
-/** The distinct keys of a request. A scan names none. */
-export function keysOf(request: KeyOperation): readonly string[] {
-  if (request.kind === 'scan') return [];
-  return request.kind === 'get' ? [request.key] : [...new Set(keysOfWrite(request.operation))];
+/** A request as a line. `batch` and `shell` read it back, unless it is an operation on locks. */
+export function formatOperation(request: KeyOperation): string {
+  return formatRequest(rowOf(request), request);
+}
+
+function rowOf(request: KeyOperation): Row {
+  return ROWS[request.kind === 'change' ? request.operation.kind : request.kind];
+}
+
+function isVerb(row: Row): row is Verb {
+  return 'run' in row;
 }

@@ -6,9 +6,12 @@ import type { OmnikvError } from '../../core/errors.js';
 import { LineError } from './line-error.js';
 import { columnOf, splitLine } from './line-syntax.js';
 import type { Statement } from './line-syntax.js';
-import { parseObject } from './operation-object.js';
-import { parseStatement } from './statement.js';
-import type { KeyOperation } from './index.js';
+import { isObjectLine, readObject } from './read-object.js';
+import { backslashWarning, readStatement } from './read-statement.js';
+import { VERBS, VERB_NAMES, type KeyOperation } from './index.js';
+import { nearest } from '../../core/text.js';
+import { COMMAND_GROUPS } from '../base/command-groups.js';
+import { OTHER_WORDS } from '../base/other-words.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 export interface BadLine {
@@ -40,23 +43,46 @@ export function parseOperationLine(line: string): ParsedOperation | undefined {
 /** The statements of a line of the shell, which may have words of their own there. */
 export function splitOperations(line: string): SplitOperations {
   return attempt(line, (): SplitOperations => {
-    // No word of ours begins with a brace.
-    const isObject = /^[ \t]*\{/.test(line);
-    return { kind: 'statements', statements: isObject ? ['object'] : splitLine(line) };
+    return { kind: 'statements', statements: isObjectLine(line) ? ['object'] : splitLine(line) };
   });
 }
 
 export function parseOperation(line: string, statement: Statement | 'object'): ParsedOperation {
   return attempt(line, () => {
-    if (statement === 'object') return { kind: 'operation', operation: parseObject(line) };
+    if (statement === 'object') return { kind: 'operation', operation: readObject(VERBS, line) };
     const operation = parseStatement(statement);
-    const word = statement.find(({ lostBackslashAt }) => lostBackslashAt !== undefined);
-    if (word === undefined) return { kind: 'operation', operation };
-    const warning =
-      `column ${columnOf(line, word.lostBackslashAt!)}: a backslash was dropped, so the word is ` +
-      `${quoteForMessage(word.text)}; to keep it, put the word in single quotes or write \\\\`;
-    return { kind: 'operation', operation, warning };
+    const inner = operation.kind === 'change' ? operation.warning : undefined;
+    const warning = backslashWarning(line, statement) ?? inner;
+    return { kind: 'operation', operation, ...(warning !== undefined && { warning }) };
   });
+}
+
+/** `omnikv put …` is `put …`: what a message tells people to type can be pasted. LineError. */
+function parseStatement(statement: Statement): KeyOperation {
+  const words = statement[0]?.text === 'omnikv' ? statement.slice(1) : statement;
+  const [first] = words;
+  if (first === undefined) {
+    throw new LineError(statement[0]?.at ?? 0, 'an operation is missing', [verbList()]);
+  }
+  const verb = VERBS.get(first.text);
+  if (verb === undefined) {
+    const message = `there is no operation ${quoteForMessage(first.text)}`;
+    throw new LineError(first.at, message, [nextFor(first.text)]);
+  }
+  return readStatement(verb, first, words.slice(1));
+}
+
+function nextFor(word: string): string {
+  const isCommand = COMMAND_GROUPS.some(({ commands }) => commands.includes(word));
+  if (isCommand) return `omnikv ${word} is a command of its own`;
+  const other = OTHER_WORDS.get(word.toLowerCase());
+  if (other !== undefined) return other.next;
+  const guess = nearest(word, VERB_NAMES);
+  return guess === undefined ? verbList() : `did you mean ${guess}?`;
+}
+
+function verbList(): string {
+  return `the operations are ${VERB_NAMES.join(', ')}`;
 }
 
 function attempt<Result>(line: string, work: () => Result): Result | BadLine {

@@ -10,12 +10,13 @@ import type {
   Value,
   VersionedValue,
 } from '../../core/client/index.js';
+import { keysOf as keysOfWrite } from '../../core/kv/operations/index.js';
 import { commandLine } from '../../core/text.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { versionedToJson, writeValue } from '../terminal/render-value.js';
 import {
-  FIELD_TYPES,
   toFlag,
+  WORD_READERS,
   type Field,
   type Fields,
   type FieldValue,
@@ -31,13 +32,29 @@ export interface WriteRequest {
   readonly requestId: string | undefined;
   /** The node to ask first. */
   readonly node: number | undefined;
+  /** Says that a statement inside a transaction is probably not what the user meant. */
+  readonly warning?: string | undefined;
 }
 
 export interface GetRequest {
   readonly kind: 'get';
   readonly key: string;
   readonly fallback: string | undefined;
+  readonly showsMeta?: true | undefined;
   readonly consistency: Consistency;
+  readonly node: number | undefined;
+}
+
+export interface GetManyRequest {
+  readonly kind: 'getMany';
+  readonly keys: readonly string[];
+  readonly consistency: Consistency;
+  readonly node: number | undefined;
+}
+
+/** Reads the usage and the quota. */
+export interface UsageRequest {
+  readonly kind: 'usage';
   readonly node: number | undefined;
 }
 
@@ -53,14 +70,14 @@ export interface ScanRequest {
   readonly node: number | undefined;
 }
 
-export type KeyOperation = WriteRequest | GetRequest | ScanRequest;
+export type KeyOperation = WriteRequest | GetRequest | GetManyRequest | ScanRequest | UsageRequest;
 
 /** The result of a successful operation, ready to be shown. */
 export interface Answer {
   readonly json: JsonObject;
   readonly print?: (output: Output) => void;
-  /** The value that was read or written, if the answer is one value. */
-  readonly found?: VersionedValue;
+  /** The values that were read. */
+  readonly found?: readonly VersionedValue[];
 }
 
 export interface RunOptions {
@@ -70,14 +87,32 @@ export interface RunOptions {
 
 export type Values = Readonly<Record<string, FieldValue | undefined>>;
 
-export interface Verb<R = KeyOperation, A extends Fields = Fields, F extends Fields = Fields> {
+/** What is needed to print a request. */
+export interface PrintedForm<R, A extends Fields = Fields, F extends Fields = Fields> {
   readonly name: string;
-  readonly summary: string;
   readonly args: A;
   readonly flags: F;
-  build(values: ValuesOf<A> & ValuesOf<F>): R;
-  /** The inverse of `build`. */
   valuesOf(request: R): Values;
+}
+
+/** What is needed to print a request and to read it back. */
+export interface Syntax<
+  R,
+  A extends Fields = Fields,
+  F extends Fields = Fields,
+> extends PrintedForm<R, A, F> {
+  /** Puts positional words that may come in another order into the order of `args`. */
+  readonly arrange?: (words: readonly Word[]) => readonly Word[];
+  /** The inverse of `valuesOf`. Throws an OmnikvError if the values do not fit together. */
+  build(values: ValuesOf<A> & ValuesOf<F>): R;
+}
+
+export interface Verb<
+  R = KeyOperation,
+  A extends Fields = Fields,
+  F extends Fields = Fields,
+> extends Syntax<R, A, F> {
+  readonly summary: string;
   /** Throws if the operation did not succeed; an AnsweredError carries additional JSON fields. */
   run(client: Client, request: R, options: RunOptions): Promise<Answer>;
 }
@@ -90,19 +125,51 @@ export const NODE = {
   min: 1,
 } as const;
 
+export const READ_FLAGS = {
+  consistency: {
+    type: 'text',
+    description: 'how fresh the answer must be',
+    choices: ['linearizable', 'local'],
+  },
+  node: NODE,
+} as const;
+
+/** Infers the types of the values that `build` receives from the fields. */
+export function defineVerb<R, const A extends Fields, const F extends Fields>(
+  verb: Verb<R, A, F>,
+): Verb<R, A, F> {
+  return verb;
+}
+
+/** The distinct keys of a request. A request about the whole store, such as a scan, names none. */
+export function keysOf(request: KeyOperation): readonly string[] {
+  switch (request.kind) {
+    case 'get':
+      return [request.key];
+    case 'getMany':
+      return [...new Set(request.keys)];
+    case 'change':
+      return [...new Set(keysOfWrite(request.operation))];
+    case 'scan':
+    case 'usage':
+      return [];
+  }
+}
+
 /** Reads a request from the positional words and the flags of a command or a line. */
 export function readWords<R>(
-  verb: Verb<R>,
-  words: readonly Word[],
+  verb: Syntax<R>,
+  typed: readonly Word[],
   flags: ReadonlyMap<string, Word> = new Map(),
   input?: Value,
 ): R {
+  const words = verb.arrange?.(typed) ?? typed;
   const names = Object.keys(verb.args);
   const context = { words, flags, input };
   const wordOf = (name: string) => flags.get(name) ?? words[names.indexOf(name)];
   const read = (name: string, { type }: Field) => {
     const word = wordOf(name);
-    return word && LineError.within(word.at, () => FIELD_TYPES[type].fromWord(word, context));
+    return word && LineError.within(word.at, () => WORD_READERS[type](word, context));
   };
   return readFields(verb, { read, label: toFlag, placeOf: (name) => wordOf(name)?.at ?? 0 });
 }
@@ -114,7 +181,7 @@ interface FieldSource {
 }
 
 /** Checks the constraints that do not depend on the syntax, and builds the request. */
-export function readFields<R>(verb: Verb<R>, { read, label, placeOf }: FieldSource): R {
+export function readFields<R>(verb: Syntax<R>, { read, label, placeOf }: FieldSource): R {
   const values: Record<string, FieldValue | undefined> = {};
   const isSet = (name: string) => values[name] !== undefined && values[name] !== false;
   const wrong = (name: string, problem: string, next: readonly string[] = []) =>
@@ -127,22 +194,25 @@ export function readFields<R>(verb: Verb<R>, { read, label, placeOf }: FieldSour
       if (typeof value === 'string' && choices?.includes(value) === false) {
         throw wrong(name, `is ${choices.join(' or ')}`, [`${toFlag(name)} ${choices.at(-1)}`]);
       }
-      if (excludes !== undefined && isSet(name) && isSet(excludes)) {
-        throw wrong(name, `and ${label(excludes)} exclude each other`, ['choose one of them']);
+      for (let other = excludes; other !== undefined; other = fields[other]?.excludes) {
+        if (!isSet(name) || !isSet(other)) continue;
+        throw wrong(name, `and ${label(other)} exclude each other`, ['choose one of them']);
       }
     }
   }
-  return verb.build(values);
+  const [firstName = ''] = Object.keys(verb.args);
+  return LineError.within(placeOf(firstName), () => verb.build(values));
 }
 
 /** For example `incr KEY [BY] [--request-id ID] [--node N]`. */
-export function usageOf(verb: Verb): string {
+export function usageOf(verb: PrintedForm<never>): string {
   const args = Object.entries(verb.args).map(([name, { type, isRequired = false }]) => {
     const word = `${name.toUpperCase()}${type === 'keys' ? '…' : ''}`;
     return isRequired ? word : `[${word}]`;
   });
   const flags: string[] = [];
-  for (const [name, { placeholder, choices, excludes }] of Object.entries(verb.flags)) {
+  for (const [name, { placeholder, choices, excludes, notIn }] of Object.entries(verb.flags)) {
+    if (notIn?.includes('help') === true) continue;
     const flag = `${toFlag(name)} ${placeholder ?? choices?.slice(1).join('|') ?? ''}`.trimEnd();
     flags.push(excludes === undefined ? flag : `${flags.pop()}|${flag}`);
   }
@@ -153,7 +223,7 @@ export function valueAnswer(found: VersionedValue): Answer {
   return {
     json: { value: versionedToJson(found) },
     print: (output) => writeValue(output, found.value),
-    found,
+    found: [found],
   };
 }
 
@@ -163,14 +233,9 @@ export function keyCommand(
   words: readonly string[],
   flags: readonly string[] = [],
 ): string {
-  // An argument ends at a zero byte, so only the line syntax can name such a key. It has no --meta.
+  // An argument ends at a zero byte, so only the line syntax can name such a key.
   if (words.some((word) => word.includes('\0'))) {
-    const line = [
-      verb,
-      ...flags.filter((flag) => flag !== '--meta'),
-      '--',
-      ...words.map(quoteWord),
-    ];
+    const line = [verb, ...flags, '--', ...words.map(quoteWord)];
     return commandLine(['omnikv', 'shell', '-c', line.join(' ')]);
   }
   const hasDash = words.some((word) => word.startsWith('-'));

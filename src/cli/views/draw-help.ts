@@ -30,7 +30,6 @@ export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): s
     '',
     paint('All commands', 'bold'),
     ...indented(renderTable(groups)),
-    '',
     'omnikv help says what each does, omnikv COMMAND --help all about one.',
   ];
 }

@@ -8,7 +8,7 @@
 import type { Command } from '../../core/kv/operations/command.js';
 import type { Operation } from '../../core/kv/operations/index.js';
 import { decodeCommand } from '../../core/wire/index.js';
-import { formatOperation } from '../verbs/format-operation.js';
+import { formatOperation } from '../verbs/index.js';
 import type { JsonObject } from '../terminal/output.js';
 import { isValue, valueToJson } from '../terminal/render-value.js';
 
@@ -61,13 +61,13 @@ function commandToJson(command: Command): JsonObject {
   return {
     ...command,
     ...('nonce' in command ? { nonce: Buffer.from(command.nonce).toString('hex') } : {}),
-    ...('operation' in command ? { operation: fieldsToJson(command.operation) } : {}),
+    ...('operation' in command ? { operation: fieldToJson(command.operation) } : {}),
   };
 }
 
-function fieldsToJson(operation: Operation): JsonObject {
-  const fields = Object.entries(operation).map(([name, field]: [string, unknown]) => {
-    return [name, isValue(field) ? valueToJson(field) : (field ?? null)];
-  });
-  return Object.fromEntries(fields) as JsonObject;
+function fieldToJson(field: unknown): unknown {
+  if (isValue(field)) return valueToJson(field);
+  if (Array.isArray(field)) return field.map(fieldToJson);
+  if (typeof field !== 'object' || field === null) return field ?? null;
+  return Object.fromEntries(Object.entries(field).map(([name, each]) => [name, fieldToJson(each)]));
 }

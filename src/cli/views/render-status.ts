@@ -8,11 +8,13 @@ import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overvi
 import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
 import { lacksRoom } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
+import { describeUsage, quotaWarning, storeOf } from '../../core/admin/status/store-usage.js';
 import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
 import { formatDiskSpace } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import { formatDuration, shellQuote } from '../../core/text.js';
+import { counted } from '../terminal/counted.js';
 import { renderTable } from '../terminal/output.js';
 import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
 import { isFault } from '../../core/admin/status/link-overview.js';
@@ -39,6 +41,13 @@ export function loopDelays(status: ClusterStatus): string[] {
     const { p99Ms, maxMs } = node.loopDelay;
     return [`node ${pid}: event loop late by ${p99Ms} ms (p99), ${maxMs} ms at most`];
   });
+}
+
+/** The usage is worth a line only if there is a quota, or if the user asks for details. */
+export function usageLines(status: ClusterStatus, isDetailed: boolean): string[] {
+  const store = storeOf(status);
+  if (store === undefined || (store.quotaBytes === null && !isDetailed)) return [];
+  return [`${counted(store.keyCount, 'key')}, ${describeUsage(store)}`];
 }
 
 /** A cut without an end is said by its cell of the matrix. */
@@ -73,7 +82,9 @@ export function statusNotes(status: ClusterStatus): string[] {
       );
     }
   }
-  return [...notes, ...unappliedFaultNotes(status)];
+  const store = storeOf(status);
+  const warning = store && quotaWarning(store);
+  return [...notes, ...unappliedFaultNotes(status), ...(warning === undefined ? [] : [warning])];
 }
 
 /** An interrupted `cut` or `link` has stored its faults without telling the nodes. */

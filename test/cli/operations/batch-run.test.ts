@@ -67,6 +67,28 @@ function setUp({ concurrency = 4, write, answer }: Setup = {}) {
   return { batch, calls, answers, run, readCount: () => readCount };
 }
 
+it('orders a transaction on each of its keys, and a quota after everything', async () => {
+  const { calls, run } = setUp();
+  const lines = [
+    'put a 1',
+    "txn 'check a 1; put b 2'",
+    'mget c b',
+    'put d 1',
+    'quota 1MiB',
+    'put e 1',
+  ];
+  const done = run(lines);
+  const waves: string[][] = [];
+  while (waves.flat().length < lines.length) {
+    await new Promise((resolve) => setImmediate(resolve));
+    const wave = calls.splice(0);
+    if (wave.length > 0) waves.push(wave.map(({ operation }) => keysOf(operation).join('')));
+    for (const { settle } of wave) settle(DONE);
+  }
+  await done;
+  expect(waves).toEqual([['a', 'd'], ['ab'], ['cb'], [''], ['e']]);
+});
+
 interface Coded {
   readonly code: string;
 }

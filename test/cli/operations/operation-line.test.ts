@@ -4,8 +4,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatOperation } from '../../../src/cli/verbs/format-operation.js';
-import type { KeyOperation } from '../../../src/cli/verbs/index.js';
+import { formatOperation, VERB_NAMES, type KeyOperation } from '../../../src/cli/verbs/index.js';
 import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Operation, Value } from '../../../src/core/client/index.js';
 import { MAX_U64 } from '../../../src/core/client/index.js';
@@ -116,6 +115,24 @@ describe('a line of words', () => {
     ['incr a b', 8, /not a whole number/, /digits/],
     ['scan --limit 0', 14, /at least 1/, /./],
     [`put 'a`, 5, /never closed/, /close it/],
+    ['put a 1 --ttl 30', 15, /not a TTL/, /write 30s/],
+    ['put a 1 --ttl 3651d', 15, /1ms to 3650d/, /30s/],
+    ['put a 1 --ttl 1s --keep-ttl', 18, /exclude/, /one of them/],
+    ['put a 1 --if-absent --if-present', 21, /exclude/, /one of them/],
+    ['del a b --if-version 3', 5, /exactly one KEY/, /transaction/],
+    ['expire a', 8, /one key and one duration/, /KEY 30s/],
+    ['expire a 30', 10, /not a TTL/, /write 30s/],
+    ['expire 30 a', 8, /not a TTL/, /write 30s/],
+    ['expire 5m 30s', 8, /both 5m and 30s/, /expire 5m --ttl 30s/],
+    ['quota 512', 7, /not a size/, /512MiB/],
+    ['quota 0B', 7, /not a size/, /none/],
+    [`txn ''`, 5, /no statements/, /check a 5/],
+    [`txn 'incr a; check a 5'`, 5, /^statement 2: .* come first/, /move the check/],
+    [`txn 'check a; incr a'`, 5, /^statement 1: check needs/, /--absent/],
+    [`txn 'check a 5 --absent'`, 5, /exactly one of/, /--absent/],
+    [`txn 'incr a; scan'`, 5, /^statement 2: .* "scan"/, /check, get, put/],
+    [`txn 'incr a --node 2'`, 5, /no flag "--node"/, /incr KEY/],
+    [`txn '${'incr a;'.repeat(1_025)}'`, 5, /more than 1024 keys/, /Split/],
     ['omnikv', 1, /missing/, /put, get/],
     ['get a --node 0', 14, /not a node/, /status/],
     ['get a --consistency x', 21, /is linearizable or local/, /local/],
@@ -165,8 +182,9 @@ describe('an object', () => {
   });
 
   it('no JSON makes the reader throw', () => {
-    const field = fc.constantFrom('key', 'keys', 'value', 'by', 'old', 'new', 'limit', 'ifVersion');
-    const verb = fc.constantFrom('put', 'get', 'del', 'incr', 'cas', 'scan', 'x');
+    const names = 'key keys value by old new limit ifVersion ifValue ttlMs quotaBytes statements';
+    const field = fc.constantFrom(...names.split(' '));
+    const verb = fc.constantFrom(...VERB_NAMES, 'x');
     fc.assert(
       fc.property(verb, fc.dictionary(field, fc.jsonValue()), (op, fields) => {
         expect(parseOperationLine(JSON.stringify({ op, ...fields }))).toBeDefined();
@@ -179,7 +197,7 @@ describe('an object', () => {
 describe('what is written is read back', () => {
   const key = fc.oneof(
     fc.string({ unit: 'binary', minLength: 1, maxLength: 20 }),
-    fc.constantFrom('--node=2', '--text', '--', '-'),
+    fc.constantFrom('--node=2', '--text', '--', '-', '30s', 'never', '30', 'a;b', '--version'),
   );
   const number = fc.bigInt({ min: 0n, max: MAX_U64 });
   const value: fc.Arbitrary<Value> = fc.oneof(
@@ -187,17 +205,27 @@ describe('what is written is read back', () => {
     fc.string({ unit: 'binary', maxLength: 20 }).map(text),
     fc.uint8Array({ maxLength: 20 }).map((bytes) => ({ kind: 'bytes' as const, value: bytes })),
   );
+  const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
+  const ttlMs = fc.oneof(fc.integer({ min: 1 }), fc.constantFrom(1_000, 7 * 86_400_000));
   const condition = fc.oneof(
-    fc.constant(undefined),
-    fc.constant({ kind: 'absent' as const }),
+    fc.constantFrom({ kind: 'absent' as const }, { kind: 'present' as const }),
     fc.record({ kind: fc.constant('version' as const), version: fc.nat() }),
+    fc.record({ kind: fc.constant('equal' as const), value }),
   );
-  const operation: fc.Arbitrary<Operation> = fc.oneof(
-    fc.record({ kind: fc.constant('put' as const), key, value, condition }),
+  const write = fc.oneof(
+    fc.record({
+      kind: fc.constant('put' as const),
+      key,
+      value,
+      condition: optional(condition),
+      ttlMs: optional(fc.oneof(ttlMs, fc.constant('keep' as const))),
+    }),
     fc.record({
       kind: fc.constant('delete' as const),
       keys: fc.array(key, { minLength: 1, maxLength: 4 }),
     }),
+    fc.record({ kind: fc.constant('delete' as const), keys: key.map((one) => [one]), condition }),
+    fc.record({ kind: fc.constant('decrement' as const), key, by: number }),
     fc.record({ kind: fc.constant('increment' as const), key, by: number }),
     fc.record({
       kind: fc.constant('compareAndSet' as const),
@@ -206,7 +234,39 @@ describe('what is written is read back', () => {
       replacement: value,
     }),
   );
-  const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
+  const operation: fc.Arbitrary<Operation> = fc.oneof(
+    write,
+    fc.record({
+      kind: fc.constant('touch' as const),
+      key,
+      ttlMs: optional(ttlMs),
+      condition: optional(condition),
+    }),
+    fc.record({
+      kind: fc.constant('setQuota' as const),
+      quotaBytes: optional(fc.integer({ min: 1 })),
+    }),
+    fc.record({
+      kind: fc.constant('transaction' as const),
+      checks: fc.array(fc.record({ kind: fc.constant('key' as const), key, condition }), {
+        maxLength: 3,
+      }),
+      statements: fc.array(
+        fc.oneof(
+          write,
+          fc.record({ kind: fc.constant('read' as const), key }),
+          fc.record({
+            kind: fc.constant('touch' as const),
+            key,
+            ttlMs: optional(ttlMs),
+            condition,
+          }),
+        ),
+        { minLength: 1, maxLength: 3 },
+      ),
+      onError: fc.constant('abort' as const),
+    }),
+  );
   const any: fc.Arbitrary<KeyOperation> = fc.oneof(
     fc.record({
       kind: fc.constant('change' as const),

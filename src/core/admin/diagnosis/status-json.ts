@@ -3,6 +3,7 @@
 import type { DirectedFault } from '../../wire/link-fault.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
+import { storeOf } from '../status/store-usage.js';
 import { describeDiagnosis } from './describe-diagnosis.js';
 import { diagnose } from './diagnosis.js';
 
@@ -23,8 +24,17 @@ export function statusToJson(status: ClusterStatus): Json {
     members: status.configuration?.members ?? null,
     configurationId: status.configuration?.configurationId ?? null,
     faults: status.faults.map(faultToJson),
+    store: storeToJson(status),
     nodes: status.nodes.map((node) => nodeToJson(node, status)),
   };
+}
+
+/** Null if no node reports these figures, as is the case before an upgrade. */
+function storeToJson(status: ClusterStatus): Json | null {
+  const store = storeOf(status);
+  if (store === undefined) return null;
+  const { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } = store;
+  return { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes };
 }
 
 type Links = Readonly<Record<string, { readonly state: string }>>;
@@ -79,6 +89,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     isDiskFull: status?.isDiskFull ?? false,
     disk: status?.disk ?? null,
     loopDelay: status?.loopDelay ?? null,
+    longPollCount: status?.store?.longPollCount ?? null,
     problem: node.problem ?? null,
     failure: node.failure ?? null,
     warnings: status?.warnings ?? [],

@@ -1,46 +1,14 @@
-/**
- * The words of a line as an operation: a verb, then words and flags as its command takes them.
- */
+/** Reads the words that follow a verb in a line: arguments and flags, as its command accepts them. */
 
-import { COMMAND_GROUPS } from '../base/command-groups.js';
 import { nearest } from '../../core/text.js';
+import { quoteForMessage } from '../terminal/output.js';
 import { toFlag } from './fields.js';
 import { LineError } from './line-error.js';
-import type { Statement, Word } from './line-syntax.js';
-import { OTHER_WORDS } from '../base/other-words.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { VERBS, VERB_NAMES } from './index.js';
-import { readWords, usageOf, type KeyOperation, type Verb } from './verb.js';
+import { columnOf, type Statement, type Word } from './line-syntax.js';
+import { readWords, usageOf, type Syntax } from './verb.js';
 
-/** `omnikv put …` is `put …`: what a message tells people to type can be pasted. LineError. */
-export function parseStatement(statement: Statement): KeyOperation {
-  const words = statement[0]?.text === 'omnikv' ? statement.slice(1) : statement;
-  const [first] = words;
-  if (first === undefined) {
-    throw new LineError(statement[0]?.at ?? 0, 'an operation is missing', [verbList()]);
-  }
-  const verb = VERBS.get(first.text);
-  if (verb === undefined) {
-    const message = `there is no operation ${quoteForMessage(first.text)}`;
-    throw new LineError(first.at, message, [nextFor(first.text)]);
-  }
-  return readVerb(first, verb, words.slice(1));
-}
-
-function nextFor(word: string): string {
-  const isCommand = COMMAND_GROUPS.some(({ commands }) => commands.includes(word));
-  if (isCommand) return `omnikv ${word} is a command of its own`;
-  const other = OTHER_WORDS.get(word.toLowerCase());
-  if (other !== undefined) return other.next;
-  const guess = nearest(word, VERB_NAMES);
-  return guess === undefined ? verbList() : `did you mean ${guess}?`;
-}
-
-function verbList(): string {
-  return `the operations are ${VERB_NAMES.join(', ')}`;
-}
-
-function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
+/** Throws LineError. */
+export function readStatement<R>(verb: Syntax<R>, verbWord: Word, typed: Statement): R {
   const words: Word[] = [];
   const flags = new Map<string, Word>();
   let areFlagsOver = false;
@@ -77,11 +45,11 @@ function readVerb(verbWord: Word, verb: Verb, typed: Statement): KeyOperation {
 }
 
 /** The JSON spelling, --ifAbsent, is accepted too. */
-function flagName(verb: Verb, flag: string): string | undefined {
+function flagName(verb: Syntax<unknown>, flag: string): string | undefined {
   return Object.keys(verb.flags).find((name) => flag === toFlag(name) || flag === `--${name}`);
 }
 
-function unknownFlag(word: Word, verb: Verb): LineError {
+function unknownFlag(word: Word, verb: Syntax<unknown>): LineError {
   const guess = nearest(word.text, Object.keys(verb.flags).map(toFlag));
   const next = [
     ...(guess === undefined ? [] : [guess]),
@@ -91,7 +59,12 @@ function unknownFlag(word: Word, verb: Verb): LineError {
   return new LineError(word.at, `there is no flag ${quoteForMessage(word.text)} here`, next);
 }
 
-function checkCount(verbWord: Word, verb: Verb, words: readonly Word[], last?: Word): void {
+function checkCount(
+  verbWord: Word,
+  verb: Syntax<unknown>,
+  words: readonly Word[],
+  last?: Word,
+): void {
   const args = Object.entries(verb.args);
   const extra = args.at(-1)?.[1].type === 'keys' ? undefined : words[args.length];
   if (extra !== undefined) {
@@ -109,8 +82,17 @@ function checkCount(verbWord: Word, verb: Verb, words: readonly Word[], last?: W
 }
 
 /** `word` is the last word of the statement. */
-function missing(word: Word, verb: Verb, message: string): LineError {
+function missing(word: Word, verb: Syntax<unknown>, message: string): LineError {
   if (word.isBeforeComment !== true) return new LineError(word.at, message, [usageOf(verb)]);
   const next = "put quotes around a word that begins with #: '#ff0000'";
   return new LineError(word.at, `${message}; # began a comment`, [next, usageOf(verb)]);
+}
+
+export function backslashWarning(line: string, statement: Statement): string | undefined {
+  const word = statement.find(({ lostBackslashAt }) => lostBackslashAt !== undefined);
+  if (word === undefined) return undefined;
+  return (
+    `column ${columnOf(line, word.lostBackslashAt!)}: a backslash was dropped, so the word is ` +
+    `${quoteForMessage(word.text)}; to keep it, put the word in single quotes or write \\\\`
+  );
 }

@@ -1,82 +1,12 @@
-/** The verbs that read. */
-
 import { scanPages, type ScanItem } from '../../core/client/index.js';
-import { OmnikvError } from '../../core/errors.js';
 import { itemToJson, scanLine } from '../terminal/render-value.js';
-import type { Fields } from './fields.js';
-import {
-  KEY,
-  NODE,
-  keyCommand,
-  valueAnswer,
-  type Answer,
-  type GetRequest,
-  type ScanRequest,
-  type Verb,
-} from './verb.js';
+import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from './verb.js';
 
 /** Limits of one answer in a batch or a shell. The scan command streams instead. */
 const MAX_ITEMS = 10_000;
 const MAX_ITEMS_LENGTH = 8 * 1024 * 1024;
 
-const READ_FLAGS = {
-  consistency: {
-    type: 'text',
-    description: 'how fresh the answer must be',
-    choices: ['linearizable', 'local'],
-  },
-  node: NODE,
-} as const;
-
-function readVerb<R, const A extends Fields, const F extends Fields>(
-  verb: Verb<R, A, F>,
-): Verb<R, A, F> {
-  return verb;
-}
-
-export const GET = readVerb({
-  name: 'get',
-  summary: 'print the value of a key',
-  args: { key: KEY },
-  flags: {
-    default: {
-      type: 'text',
-      description: 'print this where the key has no value',
-      placeholder: 'X',
-    },
-    ...READ_FLAGS,
-  },
-  build: ({ key, default: fallback, consistency, node }): GetRequest => {
-    return {
-      kind: 'get',
-      key,
-      fallback,
-      consistency: consistency === 'local' ? 'local' : 'linearizable',
-      node,
-    };
-  },
-  valuesOf: ({ key, fallback, consistency, node }) => ({
-    key,
-    default: fallback,
-    consistency,
-    node,
-  }),
-  run: async (client, { key, fallback, consistency, node }, { deadlineMs }) => {
-    const { found } = await client.send({ kind: 'get', key, consistency }, { node, deadlineMs });
-    if (found !== undefined) return valueAnswer(found);
-    if (fallback !== undefined)
-      return { json: { value: null, default: fallback }, print: (output) => output.line(fallback) };
-    throw new OmnikvError('OMNIKV_KEY_NOT_FOUND', `${JSON.stringify(key)} has no value`, {
-      suggestions: [
-        keyCommand('put', [key, '5']),
-        'omnikv scan',
-        keyCommand('get', [key], ['--default', '0']),
-      ],
-    });
-  },
-});
-
-export const SCAN = readVerb({
+export const SCAN = defineVerb({
   name: 'scan',
   summary: 'list keys and values in the order of the keys',
   args: { prefix: { type: 'text', description: 'only keys that begin with it' } },

@@ -3,18 +3,18 @@
  */
 
 import type { Value } from '../../core/client/index.js';
+import { formatSize, formatTtl } from '../base/units.js';
 import { toJson } from '../terminal/output.js';
 import { isValue, valueToJson } from '../terminal/render-value.js';
-import { toFlag, type FieldValue } from './fields.js';
-import { verbOf, type KeyOperation } from './index.js';
+import { toFlag, type Field, type FieldValue } from './fields.js';
 import { quoteWord } from './line-syntax.js';
+import type { PrintedForm } from './verb.js';
 
 const KIND_FLAGS = { u64: [], text: ['--text'], bytes: ['--base64'] } as const;
 
 /** Returns words, or a JSON object if the operation has values of different kinds. */
-export function formatOperation(operation: KeyOperation): string {
-  const verb = verbOf(operation);
-  const values = verb.valuesOf(operation);
+export function formatRequest<R>(verb: PrintedForm<R>, request: R): string {
+  const values = verb.valuesOf(request);
   const kinds = [
     ...new Set(
       Object.values(values)
@@ -24,16 +24,16 @@ export function formatOperation(operation: KeyOperation): string {
   ];
   if (kinds.length > 1) {
     const fields = Object.entries(values).map(([name, value]) => [
-      name,
+      verb.flags[name]?.jsonName ?? name,
       isValue(value) ? valueToJson(value) : value,
     ]);
     return toJson(Object.fromEntries([['op', verb.name], ...fields]));
   }
-  const words = Object.keys(verb.args).flatMap((name) => toWords(values[name]));
-  const flags = Object.entries(verb.flags).flatMap(([name, { choices }]) => {
+  const words = Object.entries(verb.args).flatMap(([name, field]) => toWords(values[name], field));
+  const flags = Object.entries(verb.flags).flatMap(([name, field]) => {
     const value = values[name];
-    if (value === undefined || value === false || value === choices?.[0]) return [];
-    return value === true ? [toFlag(name)] : [toFlag(name), ...toWords(value)];
+    if (value === undefined || value === false || value === field.choices?.[0]) return [];
+    return value === true ? [toFlag(name)] : [toFlag(name), ...toWords(value, field)];
   });
   flags.unshift(...kinds.flatMap((kind) => KIND_FLAGS[kind]));
   // '--node=2' is a flag even in quotes.
@@ -43,8 +43,10 @@ export function formatOperation(operation: KeyOperation): string {
   );
 }
 
-function toWords(value: FieldValue | undefined): readonly string[] {
+function toWords(value: FieldValue | undefined, { type }: Field): readonly string[] {
   if (value === undefined) return [];
+  if (typeof value === 'number' && type === 'ttl') return [formatTtl(value)];
+  if (typeof value === 'number' && type === 'size') return [formatSize(value)];
   if (value instanceof Array) return value.map(quoteWord);
   return [quoteWord(isValue(value) ? typed(value) : String(value))];
 }

@@ -1,0 +1,98 @@
+import type { Client, VersionedValue } from '../../core/client/index.js';
+import { errorIdOf, OmnikvError } from '../../core/errors.js';
+import { formatDuration } from '../../core/text.js';
+import type { ValueWithTtl } from '../../core/wire/client-messages.js';
+import { renderTable } from '../terminal/output.js';
+import { valueToLine, versionedToJson } from '../terminal/render-value.js';
+import {
+  defineVerb,
+  KEY,
+  keyCommand,
+  READ_FLAGS,
+  valueAnswer,
+  type Answer,
+  type GetRequest,
+} from './verb.js';
+
+export const GET = defineVerb({
+  name: 'get',
+  summary: 'print the value of a key',
+  args: { key: KEY },
+  flags: {
+    default: { type: 'text', description: 'print this if the key has no value', placeholder: 'X' },
+    meta: { type: 'switch', description: 'also print the kind, the version and the remaining TTL' },
+    ...READ_FLAGS,
+  },
+  build: ({ key, default: fallback, meta, consistency, node }): GetRequest => ({
+    kind: 'get',
+    key,
+    fallback,
+    showsMeta: meta === true ? true : undefined,
+    consistency: consistency === 'local' ? 'local' : 'linearizable',
+    node,
+  }),
+  valuesOf: ({ key, fallback, showsMeta, consistency, node }) => ({
+    key,
+    default: fallback,
+    meta: showsMeta,
+    consistency,
+    node,
+  }),
+  run: async (client, request, { deadlineMs }) => {
+    const { key, fallback, showsMeta } = request;
+    const found = await (showsMeta ? readWithTtl : read)(client, request, deadlineMs);
+    if (found !== undefined) return showsMeta ? metaAnswer(found) : valueAnswer(found);
+    if (fallback !== undefined)
+      return { json: { value: null, default: fallback }, print: (output) => output.line(fallback) };
+    throw new OmnikvError('OMNIKV_KEY_NOT_FOUND', `${JSON.stringify(key)} has no value`, {
+      suggestions: [
+        keyCommand('put', [key, '5']),
+        'omnikv scan',
+        keyCommand('get', [key], ['--default', '0']),
+      ],
+    });
+  },
+});
+
+type Found = VersionedValue & Partial<Pick<ValueWithTtl, 'ttlMs'>>;
+
+async function read(
+  client: Client,
+  { key, consistency, node }: GetRequest,
+  deadlineMs: number,
+): Promise<Found | undefined> {
+  return (await client.send({ kind: 'get', key, consistency }, { node, deadlineMs })).found;
+}
+
+async function readWithTtl(
+  client: Client,
+  request: GetRequest,
+  deadlineMs: number,
+): Promise<Found | undefined> {
+  const { key, consistency, node } = request;
+  const query = { kind: 'getMany', keys: [key], consistency, omitsValues: false } as const;
+  try {
+    return (await client.send(query, { node, deadlineMs })).found[0];
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') throw error;
+    // No key can expire in a cluster that still has a node without this request.
+    return await read(client, request, deadlineMs);
+  }
+}
+
+/** `moreRows` are printed below the rest. */
+export function metaAnswer(found: Found, ...moreRows: readonly (readonly string[])[]): Answer {
+  const { value, version, ttlMs } = found;
+  const rows = [
+    ['value', valueToLine(value)],
+    ['kind', value.kind === 'u64' ? 'number' : value.kind],
+    ['version', String(version)],
+    ...(ttlMs === undefined ? [] : [['ttl', formatDuration(ttlMs)]]),
+    ...moreRows,
+  ];
+  return {
+    json: { value: versionedToJson(found), ttlMs: ttlMs ?? null },
+    print: (output) => renderTable(rows).forEach((row) => output.line(row)),
+    found: [found],
+  };
+}

@@ -1,0 +1,178 @@
+/**
+ * The text of a transaction: checks, then statements. Each line has words separated by `;`, or one
+ * JSON object, as in `shell`.
+ */
+
+import { OmnikvError } from '../../core/errors.js';
+import {
+  MAX_TRANSACTION_CHECKS,
+  MAX_TRANSACTION_KEYS,
+} from '../../core/kv/model/format-constants.js';
+import {
+  checkOperation,
+  type Check,
+  type KeyOperation,
+  type Statement,
+  type Transaction,
+} from '../../core/kv/operations/index.js';
+import type { Read } from '../../core/kv/operations/statements.js';
+import { quoteForMessage } from '../terminal/output.js';
+import { EXPIRE } from './expire.js';
+import { formatRequest } from './format-request.js';
+import { LineError } from './line-error.js';
+import { splitLine, type Word } from './line-syntax.js';
+import { isObjectLine, readObject } from './read-object.js';
+import { backslashWarning, readStatement } from './read-statement.js';
+import { KEY, usageOf, type Syntax } from './verb.js';
+import { conditionOf, KIND_FLAGS, type Write } from './write-verb.js';
+import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
+
+type KeyCheck = Extract<Check, { kind: 'key' }>;
+type Part = KeyCheck | Statement;
+
+export const WRITE_OF: Readonly<Record<KeyOperation['kind'], Write>> = {
+  put: PUT.statement,
+  delete: DEL.statement,
+  increment: INCR.statement,
+  decrement: DECR.statement,
+  compareAndSet: CAS.statement,
+  touch: EXPIRE.statement,
+};
+
+const CHECK_ARGS = {
+  key: KEY,
+  value: { type: 'value', description: 'the value that the key must hold' },
+} as const;
+
+const CHECK_FLAGS = {
+  ...KIND_FLAGS,
+  version: { type: 'count', description: 'the version that the key must have', placeholder: 'N' },
+  absent: { type: 'switch', description: 'the key must have no value', excludes: 'version' },
+  present: { type: 'switch', description: 'the key must have a value', excludes: 'absent' },
+} as const;
+
+const CHECK: Syntax<KeyCheck, typeof CHECK_ARGS, typeof CHECK_FLAGS> = {
+  name: 'check',
+  args: CHECK_ARGS,
+  flags: CHECK_FLAGS,
+  build: ({ key, value, version, absent, present }) => {
+    const condition = conditionOf({
+      ifValue: value,
+      ifVersion: version,
+      ifAbsent: absent,
+      ifPresent: present,
+    });
+    const hasFlag = version !== undefined || absent === true || present === true;
+    if (condition !== undefined && (value === undefined || !hasFlag))
+      return { kind: 'key', key, condition };
+    const message = 'check needs exactly one of VALUE, --version N, --absent and --present';
+    throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [usageOf(CHECK)] });
+  },
+  valuesOf: ({ key, condition }) => ({
+    key,
+    value: condition.kind === 'equal' ? condition.value : undefined,
+    version: condition.kind === 'version' ? condition.version : undefined,
+    absent: condition.kind === 'absent',
+    present: condition.kind === 'present',
+  }),
+};
+
+const READ: Syntax<Read, { key: typeof KEY }> = {
+  name: 'get',
+  args: { key: KEY },
+  flags: {},
+  build: ({ key }) => ({ kind: 'read', key }),
+  valuesOf: ({ key }) => ({ key }),
+};
+
+const SYNTAXES: readonly Syntax<Part>[] = [CHECK, READ, ...Object.values(WRITE_OF)];
+const SYNTAX_NAMED = new Map(SYNTAXES.map((syntax) => [syntax.name, syntax]));
+
+const EXAMPLE = "omnikv transaction 'check a 5; incr a; put b 6'";
+
+export interface ParsedScript {
+  readonly operation: Transaction;
+  readonly warning: string | undefined;
+}
+
+/** Throws an OmnikvError that names the statement by its number, counted from 1. */
+export function parseScript(script: string): ParsedScript {
+  const checks: Check[] = [];
+  const statements: Statement[] = [];
+  let warning: string | undefined;
+  const place = () => `statement ${checks.length + statements.length + 1}`;
+  const add = (part: Part): void => {
+    if (part.kind !== 'key') statements.push(failingIfMissing(part));
+    else if (statements.length === 0) checks.push(part);
+    else {
+      const message = 'a check sees the state before the transaction, so checks must come first';
+      throw new LineError(0, message, ['move the check before all other statements']);
+    }
+  };
+  for (const line of script.split(/\r?\n/)) {
+    // The size check below rejects the transaction, whatever the remaining lines hold.
+    if (checks.length > MAX_TRANSACTION_CHECKS || statements.length > MAX_TRANSACTION_KEYS) break;
+    try {
+      if (isObjectLine(line)) add(readObject(SYNTAX_NAMED, line));
+      else {
+        for (const words of splitLine(line)) {
+          const lost = backslashWarning(line, words);
+          if (lost !== undefined) warning ??= `${place()}, ${lost}`;
+          add(readPart(words));
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof LineError)) throw error;
+      const { code, message, suggestions } = error;
+      throw new OmnikvError(code, `${place()}: ${message}`, { suggestions });
+    }
+  }
+  if (checks.length + statements.length === 0) {
+    throw new OmnikvError('OMNIKV_USAGE', 'the transaction has no statements', {
+      suggestions: [EXAMPLE],
+    });
+  }
+  const operation: Transaction = { kind: 'transaction', checks, statements, onError: 'abort' };
+  const violation = checkOperation(operation);
+  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+  return { operation, warning };
+}
+
+function readPart(words: readonly Word[]): Part {
+  const [first, ...rest] = words as readonly [Word, ...Word[]];
+  const syntax = SYNTAX_NAMED.get(first.text);
+  if (syntax === undefined) {
+    throw new LineError(first.at, `a transaction cannot contain ${quoteForMessage(first.text)}`, [
+      `its statements are ${[...SYNTAX_NAMED.keys()].join(', ')}`,
+    ]);
+  }
+  // `check KEY N --version` means `check KEY --version N`.
+  const [key, version, flag, extra] = rest;
+  const isFlagLast = flag?.text === '--version' && !flag.isQuoted && extra === undefined;
+  return readStatement(
+    syntax,
+    first,
+    syntax === CHECK && isFlagLast ? [key!, flag, version!] : rest,
+  );
+}
+
+/** `expire` fails for a missing key, but the state machine treats only a failed condition as a failure. */
+function failingIfMissing(statement: Statement): Statement {
+  if (statement.kind !== 'touch' || statement.condition !== undefined) return statement;
+  return { ...statement, condition: { kind: 'present' } };
+}
+
+/** The inverse of `parseScript`. It also prints what only the client library can send. */
+export function formatScript({ checks, statements, onError }: Transaction): string {
+  const parts = [...checks, ...statements].map(formatPart);
+  if (onError === 'continue') parts.push('# failed statements are skipped');
+  return parts.join(parts.some(isObjectLine) ? '\n' : '; ');
+}
+
+export function formatPart(part: Check | Statement): string {
+  if (part.kind === 'held') return `check --ticket ${part.ticket}`;
+  if (part.kind === 'key') return formatRequest(CHECK, part);
+  return part.kind === 'read'
+    ? formatRequest(READ, part)
+    : formatRequest(WRITE_OF[part.kind], part);
+}
