@@ -28,6 +28,11 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['transaction', 'expire'],
   },
   {
+    title: 'Watch and lock',
+    about: 'Follow changes of keys, and run one command at a time.',
+    commands: ['watch', 'lock', 'lock list'],
+  },
+  {
     title: 'Look',
     about: 'See what the cluster does, and why.',
     commands: ['status', 'top', 'dashboard', 'clusters', 'why', 'explain'],

@@ -31,6 +31,9 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv destroy --help', 'clean drop flushall nuke purge reset uninstall wipe'],
   ['omnikv status', 'describe endpoint health info inspect nodes ping ps stat state stats'],
   ['omnikv top', 'monitor'],
+  ['omnikv watch PREFIX', 'listen notify publish subscribe'],
+  ['omnikv lock NAME -- COMMAND', 'flock mutex semaphore unlock'],
+  ['omnikv lock list', 'locks'],
   ['omnikv dashboard', 'browser gui ui'],
   ['omnikv why', 'debug diagnose doctor'],
   ['omnikv help', 'commands docs man usage'],
@@ -52,12 +55,6 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
 
 /** What is missing, what comes near to it, then the words that ask for it. */
 const MISSING: readonly (readonly [what: string, instead: string, words: string])[] = [
-  [
-    'omnikv cannot tell of changes to keys yet',
-    'omnikv top watches the cluster, not the keys',
-    'listen notify publish subscribe watch',
-  ],
-  ['omnikv has no locks yet', 'omnikv put KEY VALUE --if-absent', 'lock mutex unlock'],
   [
     'a node is a process of this machine, and there is nothing to enter',
     'omnikv logs',

@@ -1,18 +1,12 @@
 /** omnikv lock: runs a command while holding a lock. */
 
 import { string as stringArgument } from '@oclif/core/args';
-import { string } from '@oclif/core/flags';
-import { byDefault, countFlag, durationFlag, timeoutFlag } from '../../cli/base/flags.js';
-import { parseDuration } from '../../cli/base/units.js';
+import { timeoutFlag } from '../../cli/base/flags.js';
+import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
 import { runWhileHeld } from '../../cli/operations/locked-process.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { quoteForMessage } from '../../cli/terminal/output.js';
-import { MIN_LOCK_TTL_MS } from '../../core/client/kv/call-check.js';
-import { KvHandle } from '../../core/client/kv/kv-handle.js';
-import type { Kv, Lock, LockOptions } from '../../core/client/kv/kv.js';
-import { DEFAULT_LOCK_TTL_MS } from '../../core/client/kv/locks.js';
 import { OmnikvError } from '../../core/errors.js';
-import { MAX_TICKETS } from '../../core/kv/model/format-constants.js';
 
 /** The statuses of a shell for a command that it cannot find, and for one that it cannot run. */
 const NOT_FOUND_STATUS = 127;
@@ -44,23 +38,7 @@ export default class LockCommand extends StoreCommand {
     }),
   };
   static override flags = {
-    ttl: durationFlag({
-      description: 'how long the lock outlives this process if it dies',
-      ...byDefault(DEFAULT_LOCK_TTL_MS),
-    }),
-    wait: durationFlag({
-      description: 'give up after this time; 0 does not wait (default: no limit)',
-      parse: async (text) =>
-        await Promise.resolve(/^0(?:m?s)?$/.test(text) ? 0 : parseDuration(text)),
-    }),
-    limit: countFlag({
-      command: 'lock',
-      name: 'limit',
-      max: MAX_TICKETS,
-      typical: 1,
-      description: 'how many may hold the lock at once',
-    }),
-    label: string({ description: 'what `lock list` shows for this holder', helpValue: 'TEXT' }),
+    ...lockFlags,
     timeout: timeoutFlag(),
   };
 
@@ -74,12 +52,10 @@ export default class LockCommand extends StoreCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LockCommand);
     const { name, command = [] } = args;
-    this.#checkUsage(command, flags.ttl);
-    const client = await this.openClient(flags);
-    const kv = new KvHandle(client, { deadlineMs: flags.timeout });
+    this.#checkCommand(command);
+    const locker = openLocks(await this.openClient(flags), flags);
     try {
-      const options = { ttlMs: flags.ttl, waitMs: flags.wait, label: flags.label };
-      const lock = await this.#acquire(kv, name, flags.limit, options);
+      const lock = await this.#acquire(locker, name);
       this.#isRunning = true;
       const running = runWhileHeld(lock, command, flags.ttl / 10);
       this.interruption.end();
@@ -95,17 +71,17 @@ export default class LockCommand extends StoreCommand {
         throw new OmnikvError('OMNIKV_LOCK_LOST', message);
       }
     } finally {
-      await kv.close();
+      await locker.close();
     }
   }
 
-  async #acquire(kv: Kv, name: string, limit: number, options: LockOptions): Promise<Lock> {
+  async #acquire(locker: Locker, name: string): Promise<Lock> {
     const { interruption } = this;
     // A signal during the wait must release the ticket, or the queue would stall for a TTL.
     interruption.begin();
     try {
       return await this.step(`waiting for lock ${quoteForMessage(name)}`, () =>
-        kv.semaphore(name, limit, { ...options, signal: interruption.signal }),
+        locker.acquire(name, interruption.signal),
       );
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
@@ -117,20 +93,13 @@ export default class LockCommand extends StoreCommand {
     }
   }
 
-  #checkUsage(command: readonly string[], ttlMs: number): void {
-    const suggestions = ['omnikv lock NAME --ttl 10s -- COMMAND', 'omnikv lock list'];
-    const fail = (message: string): never => {
-      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions });
-    };
+  /** Without the dashes, a flag that is meant for the command could be taken for one of ours. */
+  #checkCommand(command: readonly string[]): void {
     const dashes = this.argv.indexOf('--');
-    // Without the dashes, a flag that is meant for the command could be taken for one of ours.
-    if (
-      dashes === -1 ||
-      this.argv.length - dashes - 1 < command.length ||
-      (command[0] ?? '') === ''
-    ) {
-      fail('lock takes a name, then --, then the command to run');
-    }
-    if (ttlMs < MIN_LOCK_TTL_MS) fail(`--ttl is at least ${MIN_LOCK_TTL_MS}ms`);
+    const isAfterDashes = dashes !== -1 && this.argv.length - dashes > command.length;
+    if (isAfterDashes && (command[0] ?? '') !== '') return;
+    throw new OmnikvError('OMNIKV_USAGE', 'lock takes a name, then --, then the command to run', {
+      suggestions: ['omnikv lock NAME -- COMMAND', 'omnikv lock list'],
+    });
   }
 }

@@ -69,8 +69,8 @@ export class CallbackClient implements Sender {
     // Each exchange checks that the response has the kind that belongs to its request.
     const settleAny = settle as Settle<unknown>;
     if (isQuery(request)) this.ask(request, options, settleAny);
-    else if (options.isOneShot === true) this.execute(request as Operation, options, settleAny);
-    else this.change(request as Operation, options, settleAny);
+    else if (options.isOneShot === true) this.execute(request, options, settleAny);
+    else this.change(request, options, settleAny);
   }
 
   /** One change under a session. */

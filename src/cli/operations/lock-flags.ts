@@ -1,0 +1,66 @@
+/** The flags of `omnikv lock`, and the lock that they describe. */
+
+import { string } from '@oclif/core/flags';
+import type { Client } from '../../core/client/index.js';
+import { MIN_LOCK_TTL_MS } from '../../core/client/kv/call-check.js';
+import { KvHandle } from '../../core/client/kv/kv-handle.js';
+import type { Lock } from '../../core/client/kv/kv.js';
+import { DEFAULT_LOCK_TTL_MS } from '../../core/client/kv/locks.js';
+import { OmnikvError } from '../../core/errors.js';
+import { MAX_TICKETS } from '../../core/kv/model/format-constants.js';
+import { byDefault, countFlag, durationFlag } from '../base/flags.js';
+import { parseDuration } from '../base/units.js';
+
+export type { Lock };
+
+export const lockFlags = {
+  ttl: durationFlag({
+    description: 'how long the lock outlives this process if it dies',
+    parse: async (text) => await Promise.resolve(parseTtl(text)),
+    ...byDefault(DEFAULT_LOCK_TTL_MS),
+  }),
+  wait: durationFlag({
+    description: 'give up after this time; 0 does not wait (default: no limit)',
+    parse: async (text) =>
+      await Promise.resolve(/^0(?:m?s)?$/.test(text) ? 0 : parseDuration(text)),
+  }),
+  limit: countFlag({
+    command: 'lock',
+    name: 'limit',
+    max: MAX_TICKETS,
+    typical: 1,
+    description: 'how many may hold the lock at once',
+  }),
+  label: string({ description: 'what `lock list` shows for this holder', helpValue: 'TEXT' }),
+};
+
+interface LockFlags {
+  readonly ttl: number;
+  readonly wait: number | undefined;
+  readonly limit: number;
+  readonly label: string | undefined;
+  readonly timeout: number;
+}
+
+export interface Locker {
+  acquire(name: string, signal: AbortSignal): Promise<Lock>;
+  /** Releases the lock and closes the client. */
+  close(): Promise<void>;
+}
+
+export function openLocks(client: Client, { ttl, wait, limit, label, timeout }: LockFlags): Locker {
+  const kv = new KvHandle(client, { deadlineMs: timeout });
+  return {
+    acquire: (name, signal) =>
+      kv.semaphore(name, limit, { ttlMs: ttl, waitMs: wait, label, signal }),
+    close: () => kv.close(),
+  };
+}
+
+function parseTtl(text: string): number {
+  const ttlMs = parseDuration(text);
+  if (ttlMs >= MIN_LOCK_TTL_MS) return ttlMs;
+  throw new OmnikvError('OMNIKV_USAGE', `--ttl is at least ${MIN_LOCK_TTL_MS}ms, not ${text}`, {
+    suggestions: ['omnikv lock NAME --ttl 10s -- COMMAND'],
+  });
+}
