@@ -18,7 +18,7 @@ function newDigests(stateMachine = largeState(), head = (): typeof HEAD | undefi
   const write = (count: number): void => {
     for (let i = 0; i < count; i++) {
       applyNext(stateMachine);
-      digests.look();
+      digests.poll();
     }
   };
   return { stateMachine, scheduler, digests, write };

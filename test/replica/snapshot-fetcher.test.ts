@@ -29,7 +29,7 @@ const leader = 3;
 const HEAD = {
   kind: 'head',
   ...{ clusterId: '0'.repeat(32), loggedBytes: 0, configuration: undefined },
-  ...{ sessionLimit: 1, oneShotLimit: 1, fallenIdx: -1, rowCount: 0, firstFreeRow: -1 },
+  ...{ sessionLimit: 1, oneShotLimit: 1, evictedIdx: -1, rowCount: 0, firstFreeRow: -1 },
 } as const;
 
 function offerOf(digest: number): SnapshotOffer {
@@ -60,13 +60,13 @@ function fetcherOf(send: (to: number) => void): SnapshotFetcher {
 
 it('gives way to another snapshot once nobody answers, and never begins the same one anew', () => {
   const fetcher = fetcherOf(() => undefined);
-  fetcher.look(0);
-  expect(fetcher.givesWayTo(offerOf(8))).toBe(false);
-  fetcher.look(CHUNK_TIMEOUT_MS + 1);
-  expect(fetcher.givesWayTo(offerOf(8))).toBe(false);
-  fetcher.look(2 * CHUNK_TIMEOUT_MS + 2);
-  expect(fetcher.givesWayTo(offerOf(8))).toBe(true);
-  expect(fetcher.givesWayTo(offerOf(7))).toBe(false);
+  fetcher.poll(0);
+  expect(fetcher.isSupersededBy(offerOf(8))).toBe(false);
+  fetcher.poll(CHUNK_TIMEOUT_MS + 1);
+  expect(fetcher.isSupersededBy(offerOf(8))).toBe(false);
+  fetcher.poll(2 * CHUNK_TIMEOUT_MS + 2);
+  expect(fetcher.isSupersededBy(offerOf(8))).toBe(true);
+  expect(fetcher.isSupersededBy(offerOf(7))).toBe(false);
 });
 
 it.each([
@@ -83,16 +83,16 @@ it.each([
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
-  fetcher.look(0);
+  fetcher.poll(0);
   const chunk = { kind: 'chunk', snapshotIdx: 9, digest: 7, number: 0, bytes } as const;
   if (example.loaded > 0) fetcher.handle(2, chunk, 1);
   const newer = (snapshotIdx: number): SnapshotOffer => {
     return { ...offerOf(8), snapshot: { ...offerOf(8).snapshot, snapshotIdx }, decidedIdx: 110 };
   };
-  expect(fetcher.givesWayTo(newer(60))).toBe(false);
-  expect(fetcher.givesWayTo(newer(61))).toBe(example.isTaken);
+  expect(fetcher.isSupersededBy(newer(60))).toBe(false);
+  expect(fetcher.isSupersededBy(newer(61))).toBe(example.isTaken);
   // Of a node that has been away: little log lies behind it there, and much elsewhere.
-  expect(fetcher.givesWayTo({ ...newer(8), decidedIdx: 10 })).toBe(false);
+  expect(fetcher.isSupersededBy({ ...newer(8), decidedIdx: 10 })).toBe(false);
 });
 
 it('tells how much of the log it has brought, not how much of itself', () => {
@@ -112,7 +112,7 @@ it('asks a node that did not have the snapshot again once that one offers it', (
   const asked: number[] = [];
   const fetcher = fetcherOf((to) => asked.push(to));
   const askedAt = (nowMs: number): readonly number[] => {
-    fetcher.look(nowMs);
+    fetcher.poll(nowMs);
     return asked.splice(0);
   };
   askedAt(0);
@@ -128,7 +128,7 @@ it('a node that does not answer is left alone while another one may have the sna
   const asked: number[] = [];
   const fetcher = fetcherOf((to) => asked.push(to));
   const askedAt = (nowMs: number): readonly number[] => {
-    fetcher.look(nowMs);
+    fetcher.poll(nowMs);
     return asked.splice(0);
   };
   expect(askedAt(0)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
@@ -156,7 +156,7 @@ it('asks the leader for the head of what it has offered, as that keeps it there,
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
-  fetcher.look(0);
+  fetcher.poll(0);
   const others = Array.from({ length: CHUNKS_PER_SOURCE }, (_, i) => `${i + 1} of 2`);
   expect(asked).toEqual([`0 of ${leader}`, ...others]);
 });
@@ -171,10 +171,10 @@ it('asks another node at once for what a node that is gone was to bring', () => 
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
-  fetcher.look(0);
+  fetcher.poll(0);
   expect(asked.splice(0)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
   connected.delete(2);
-  fetcher.look(1);
+  fetcher.poll(1);
   expect(asked).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
 });
 
@@ -201,7 +201,7 @@ it('asks over a slow link for no chunk again and again', () => {
   });
   for (let nowMs = 0; !isOver; nowMs += 100) {
     expect(nowMs).toBeLessThan(120_000);
-    fetcher.look(nowMs);
+    fetcher.poll(nowMs);
     if (nowMs % 1_300 > 0) continue;
     const number = link.shift() ?? 0;
     const bytes = chunks[number];
@@ -220,7 +220,7 @@ it('takes no snapshot that it cannot read: once the log names one, there is no w
     onDone: () => expect.unreachable(),
     onGone: (error) => ends.push(errorIdOf(error)),
   });
-  fetcher.look(0);
+  fetcher.poll(0);
   fetcher.handle(2, { kind: 'chunk', snapshotIdx: 9, digest: 7, number: 0, bytes }, 1);
   expect(ends).toEqual(['OMNIKV_UNSUPPORTED_FORMAT']);
 });
@@ -255,10 +255,10 @@ describe('an offer', () => {
 
   it('is fetched until the log has brought the entries: own snapshots wait for it', () => {
     const snapshots = begin(SNAPSHOT_LAYOUT);
-    snapshots.look(true);
+    snapshots.onTick(true);
     expect(snapshots.fetched).toBe(0);
     log.decidedIdx = 9;
-    snapshots.look(true);
+    snapshots.onTick(true);
     expect(snapshots.fetched).toBeUndefined();
   });
 

@@ -67,7 +67,7 @@ it('waits while much is under way to the node that asks, so that heartbeats are 
   scheduler.runDeferred();
   expect(sent).toEqual([]);
   hasRoom = true;
-  source.look();
+  source.poll();
   scheduler.runDeferred();
   expect(sent).toHaveLength(1);
 });

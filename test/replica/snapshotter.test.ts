@@ -114,13 +114,13 @@ describe('the making of a snapshot', () => {
   it('ends if somebody begins to fetch the last one, and begins anew after that (X9)', () => {
     let isFetched = false;
     const { snapshotter, created, disk } = begun(() => isFetched);
-    snapshotter.look(0, true);
+    snapshotter.onTick(0, true);
     expect(disk.abandonedCount).toBe(0);
     isFetched = true;
-    snapshotter.look(10, true);
+    snapshotter.onTick(10, true);
     expect([disk.abandonedCount, created.length]).toEqual([1, 1]);
     isFetched = false;
-    snapshotter.look(20, true);
+    snapshotter.onTick(20, true);
     expect(created).toHaveLength(2);
   });
 
@@ -128,18 +128,18 @@ describe('the making of a snapshot', () => {
     let isFetched = false;
     const { snapshotter, disk } = begun(() => isFetched);
     isFetched = true;
-    snapshotter.look(0, false);
+    snapshotter.onTick(0, false);
     snapshotter.request({ atLeastIdx: 1, done: () => undefined });
-    snapshotter.look(10, true);
+    snapshotter.onTick(10, true);
     expect(disk.abandonedCount).toBe(0);
   });
 
   it('is safe from the log while the disk has room for its rest (D35)', () => {
     const { snapshotter, next, disk } = begun();
     disk.freeBytes = 1_500_000;
-    expect(snapshotter.leavesRoomForLog).toBe(false);
+    expect(snapshotter.leavesSpaceForLog).toBe(false);
     for (let i = 0; i < 10; i++) next();
-    expect(snapshotter.leavesRoomForLog).toBe(true);
+    expect(snapshotter.leavesSpaceForLog).toBe(true);
   });
 
   it('is not made twice of the same entries, however full the disk is', () => {
@@ -147,7 +147,7 @@ describe('the making of a snapshot', () => {
     snapshotter.end();
     const info = { snapshotIdx: 21, layout: 1, digest: 0, chunkCount: 2, sizeBytes: 100 };
     snapshotter.continueFrom({ info, loggedBytes: 9 * POINT_BYTES, positions: [0] }, true);
-    snapshotter.look(0, false);
+    snapshotter.onTick(0, false);
     expect(created).toEqual([21]);
   });
 
@@ -159,7 +159,7 @@ describe('the making of a snapshot', () => {
     const info = { snapshotIdx: 21, layout: 1, digest: 7, chunkCount: 1, sizeBytes: 1 };
     snapshotter.continueFrom({ info, loggedBytes: POINT_BYTES, positions: [0] }, true);
     snapshotter.answerRequests();
-    snapshotter.look(0, true);
+    snapshotter.onTick(0, true);
     expect([answers, created]).toEqual([[21], [21]]);
   });
 });

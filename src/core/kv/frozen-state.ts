@@ -20,8 +20,8 @@ export interface StateHead {
   readonly kind: 'head';
   readonly sessionLimit: number;
   readonly oneShotLimit: number;
-  /** See `OneShotTable.fallenIdx`. */
-  readonly fallenIdx: number;
+  /** See `OneShotTable.evictedIdx`. */
+  readonly evictedIdx: number;
   readonly rowCount: number;
   readonly firstFreeRow: number;
   /**

@@ -237,7 +237,7 @@ export class KvStateMachine {
         kind: 'head',
         sessionLimit: sessions.limit,
         oneShotLimit: oneShots.limit,
-        fallenIdx: oneShots.fallenIdx,
+        evictedIdx: oneShots.evictedIdx,
         rowCount: rows.rowCount,
         firstFreeRow: rows.firstFreeRow,
         configuration: this.#configuration,
@@ -261,14 +261,14 @@ export class KvStateMachine {
   /** Loads the next part of a snapshot. The first part, its head, discards the current state. */
   load(part: StatePart): void {
     if (part.kind === 'head') {
-      const { sessionLimit, oneShotLimit, fallenIdx } = part;
+      const { sessionLimit, oneShotLimit, evictedIdx } = part;
       this.#isLoading = true;
       this.#configuration = part.configuration;
       this.#reset(part.coordination);
       this.#store.expect(part);
       this.#tables = {
         sessions: new SessionTable(sessionLimit),
-        oneShots: new OneShotTable(oneShotLimit, fallenIdx),
+        oneShots: new OneShotTable(oneShotLimit, evictedIdx),
       };
       return;
     }
@@ -338,7 +338,7 @@ export class KvStateMachine {
       case 'register':
         return tables.sessions.register(nonceKey(command.nonce), index);
       case 'request': {
-        const verdict = tables.sessions.judge(command.sessionId, command.sequence);
+        const verdict = tables.sessions.classify(command.sessionId, command.sequence);
         if (verdict.kind === 'answered') return verdict.reply;
         const reply = this.#executor.execute(command.operation, index);
         const answer: CommandReply = { kind: 'executed', reply };
@@ -348,7 +348,7 @@ export class KvStateMachine {
       }
       case 'oneShot': {
         const nonce = nonceKey(command.nonce);
-        const verdict = tables.oneShots.judge(nonce, command.floorIdx, index);
+        const verdict = tables.oneShots.classify(nonce, command.floorIdx, index);
         if (verdict.kind === 'answered') return verdict.reply;
         const reply = this.#executor.execute(command.operation, index);
         return tables.oneShots.executed(nonce, reply, index);
@@ -385,7 +385,7 @@ function digestTables(digest: Digest, tables: Tables): void {
   digest
     .number(oneShots.limit)
     .number(oneShots.size)
-    .number(oneShots.fallenIdx + 1);
+    .number(oneShots.evictedIdx + 1);
   for (const oneShot of oneShots.oneShots()) {
     digest.number(oneShot.index).binary(oneShot.nonce).commandReply(oneShot.reply);
   }

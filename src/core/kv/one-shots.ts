@@ -33,12 +33,12 @@ export class OneShotTable {
   #oldestFirst: Iterator<OneShot, undefined> | undefined;
   #replyBytes = 0;
   /** The highest log index of an evicted request, or -1 if none was evicted. */
-  #fallenIdx: number;
+  #evictedIdx: number;
 
-  constructor(limit: number, fallenIdx = -1) {
+  constructor(limit: number, evictedIdx = -1) {
     assert(Number.isSafeInteger(limit) && limit >= 1, 'the one-shot limit is at least 1');
     this.#limit = limit;
-    this.#fallenIdx = fallenIdx;
+    this.#evictedIdx = evictedIdx;
   }
 
   get size(): number {
@@ -49,18 +49,18 @@ export class OneShotTable {
     return this.#limit;
   }
 
-  get fallenIdx(): number {
-    return this.#fallenIdx;
+  get evictedIdx(): number {
+    return this.#evictedIdx;
   }
 
   /**
    * Decides whether to execute the request. A floor above the entry's own index counts as expired:
    * no server can have reported it, and it would make a duplicate look new.
    */
-  judge(nonce: string, floorIdx: number, index: number): OneShotVerdict {
+  classify(nonce: string, floorIdx: number, index: number): OneShotVerdict {
     const known = this.#byNonce.get(nonce);
     if (known !== undefined) return { kind: 'answered', reply: known.reply };
-    return floorIdx <= this.#fallenIdx || floorIdx > index ? EXPIRED : EXECUTE;
+    return floorIdx <= this.#evictedIdx || floorIdx > index ? EXPIRED : EXECUTE;
   }
 
   executed(nonce: string, reply: OperationReply, index: number): CommandReply {
@@ -96,9 +96,9 @@ export class OneShotTable {
   #dropOldest(): void {
     const oldest = (this.#oldestFirst ??= this.#byNonce.values()).next().value;
     assert(oldest !== undefined, 'a full table has an oldest one-shot');
-    assert(oldest.index > this.#fallenIdx, 'one-shots fall out in log order');
+    assert(oldest.index > this.#evictedIdx, 'one-shots fall out in log order');
     this.#byNonce.delete(oldest.nonce);
     this.#replyBytes -= replySizeBytes(oldest.reply);
-    this.#fallenIdx = oldest.index;
+    this.#evictedIdx = oldest.index;
   }
 }

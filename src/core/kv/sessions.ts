@@ -91,7 +91,7 @@ export class SessionTable {
    * | exists  | below last  | stale            |
    * | exists  | higher      | gap              |
    */
-  judge(sessionId: number, sequence: number): SessionVerdict {
+  classify(sessionId: number, sequence: number): SessionVerdict {
     const session = this.#byId.get(sessionId);
     if (session === undefined) return { kind: 'answered', reply: EXPIRED };
     if (sequence === session.lastSequence + 1) return { kind: 'execute', session };

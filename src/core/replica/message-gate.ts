@@ -12,8 +12,8 @@ export interface MessageGateOptions {
   readonly consensus: Pick<Consensus, 'status' | 'getAcceptedIdx'>;
   readonly proposer: Pick<Proposer, 'proposeLimits'>;
   readonly diskRoom: () => DiskRoom;
-  /** See `Snapshotter.leavesRoomForLog`. */
-  readonly snapshotLeavesRoom: () => boolean;
+  /** See `Snapshotter.leavesSpaceForLog`. */
+  readonly snapshotLeavesSpace: () => boolean;
   /** Returns false if the node is about to stop, and so must not accept a hand-over (E8). */
   readonly mayLead: () => boolean;
 }
@@ -42,13 +42,13 @@ export class MessageGate {
       case 'decidedEntries':
         // A follower without disk space drops entries, so it looks like a slow peer and the quorum
         // continues without it. Only the leader tells deletes from other writes (D19).
-        return body.entries.length === 0 || this.#hasRoomForLog;
+        return body.entries.length === 0 || this.#hasSpaceForLog;
       default:
         return true;
     }
   }
 
-  get #hasRoomForLog(): boolean {
-    return this.#options.diskRoom() !== 'none' && this.#options.snapshotLeavesRoom();
+  get #hasSpaceForLog(): boolean {
+    return this.#options.diskRoom() !== 'none' && this.#options.snapshotLeavesSpace();
   }
 }

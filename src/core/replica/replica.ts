@@ -143,7 +143,7 @@ export class Replica {
       consensus,
       proposer: this.#proposer,
       diskRoom: this.#diskRoom,
-      snapshotLeavesRoom: () => this.#snapshots?.leavesRoomForLog !== false,
+      snapshotLeavesSpace: () => this.#snapshots?.leavesSpaceForLog !== false,
       mayLead: () => this.#state === 'running' && !this.#isLeaving,
     });
   }
@@ -309,7 +309,7 @@ export class Replica {
       // excluded, because it only looks idle between transfers.
       const maySort = this.isAtRest && this.isMember;
       this.#isSorted = maySort && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
-      this.#snapshots?.look(this.#diskRoom() === 'enough');
+      this.#snapshots?.onTick(this.#diskRoom() === 'enough');
       this.#ticksSinceCheck += 1;
       if (this.#ticksSinceCheck < DEADLINE_CHECK_TICKS) return;
       this.#ticksSinceCheck = 0;

@@ -17,12 +17,12 @@ type State = Pick<
 >;
 
 /** After a digest, a busy node waits this many times its duration before computing the next. */
-const REST = 999;
+const PAUSE_FACTOR = 999;
 
 export class CurrentDigest {
   readonly #stateMachine: State;
   readonly #clock: Clock;
-  #restsUntilMs = 0;
+  #pausedUntilMs = 0;
   #last = { appliedIdx: -1, text: '' };
 
   constructor(stateMachine: State, clock: Clock) {
@@ -38,10 +38,10 @@ export class CurrentDigest {
     const maxKeys = isAtRest ? MAX_DIGEST_KEYS : MAX_DIGEST_KEYS_AT_WORK;
     if (keyCount > maxKeys || valueLength >= maxKeys * DIGEST_VALUE_LENGTH) return undefined;
     const fromMs = this.#clock.nowMs();
-    if (!isAtRest && fromMs < this.#restsUntilMs) return undefined;
+    if (!isAtRest && fromMs < this.#pausedUntilMs) return undefined;
     this.#last = { appliedIdx, text: this.#stateMachine.digest() };
     const toMs = this.#clock.nowMs();
-    this.#restsUntilMs = toMs + REST * (toMs - fromMs);
+    this.#pausedUntilMs = toMs + PAUSE_FACTOR * (toMs - fromMs);
     return this.#last.text;
   }
 }

@@ -150,7 +150,7 @@ export class ServerNode {
     this.#faults.reload();
     await this.#socketServer.listen();
     if (this.#isStopping) return;
-    this.#keepLinks();
+    this.#updateLinks();
     this.#links.start();
     this.#ticks.start();
     this.#writeRunFile();
@@ -190,11 +190,11 @@ export class ServerNode {
   #drained(): Promise<void> {
     const untilMs = nodeClock.nowMs() + SHUTDOWN_DRAIN_MS;
     return new Promise((resolve) => {
-      const look = (): void => {
+      const poll = (): void => {
         if (this.#replica.underWayCount === 0 || nodeClock.nowMs() >= untilMs) resolve();
-        else nodeScheduler.after(5, look);
+        else nodeScheduler.after(5, poll);
       };
-      look();
+      poll();
     });
   }
 
@@ -241,7 +241,7 @@ export class ServerNode {
           if (this.#level !== this.#stateMachine.level) this.#closeOlderLinks();
         },
         onEvent: (event) => {
-          if (event.kind === 'configurationEntered') this.#keepLinks();
+          if (event.kind === 'configurationEntered') this.#updateLinks();
           const hasLearned = event.kind === 'decidedTransfer' && event.isLast;
           if (hasLearned || this.#replica.isMember) this.#lowPriorityStart.end();
         },
@@ -346,7 +346,7 @@ export class ServerNode {
    * Connects to all members. A learner may know only old ones, so it also dials its configured
    * peers.
    */
-  #keepLinks(): void {
+  #updateLinks(): void {
     const { pid, peers } = this.#options.config.omniPaxos;
     const members = this.#replica.configuration?.members ?? [];
     this.#links.keepWith(members.includes(pid) ? members : [...members, ...peers]);

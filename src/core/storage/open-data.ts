@@ -79,7 +79,7 @@ export function openHeldData<T>(
   let areSnapshotsRequired = false;
   const fileOf = ({ snapshotIdx }: StoredState): string =>
     `${snapshotPathOf(path)}/${snapshotFileName(snapshotIdx)}`;
-  const judged = (state: StoredState): void => {
+  const onValidated = (state: StoredState): void => {
     const named = fileOf(state);
     const find = (): unknown => withIo(named, 'looking at', () => fileSystem.status(named));
     if (state.snapshotIdx > 0 && find() === undefined) throw missingSnapshot(named);
@@ -94,7 +94,7 @@ export function openHeldData<T>(
   // Remove other snapshots only once the recovered log is durable. After a kill, the record that
   // refers to the newest snapshot may be only in the page cache, while the log on disk still needs
   // the previous snapshot (D34).
-  const secured = (state: StoredState): void => {
+  const onDurable = (state: StoredState): void => {
     for (const file of snapshots) {
       if (file !== fileOf(state)) withIo(file, 'removing', () => fileSystem.remove(file));
     }
@@ -102,7 +102,14 @@ export function openHeldData<T>(
   const { segmentBytes, sync } = logOptions;
   const logFiles = new LogFiles({ fileSystem, scheduler, directFiles, sync });
   const log = recoverLog({
-    ...{ fileSystem, logFiles, path, identity, segmentBytes, logger, judged, secured },
+    fileSystem,
+    logFiles,
+    path,
+    identity,
+    segmentBytes,
+    logger,
+    onValidated,
+    onDurable,
   });
   logger?.info('storage.opened', {
     path,

@@ -6,7 +6,7 @@
  *           20 layout u16, zero 2 | 24 body checksum u32 | 28 checksum of bytes 0 to 27 u32
  *           32 body, zero-padded to a multiple of 8
  *     body   1 head       `OMNIKVSN` | version | cluster id (16 bytes) | loggedBytes | session
- *                         limit | one-shot limit | fallenIdx + 1 | row count | first free row + 1
+ *                         limit | one-shot limit | evictedIdx + 1 | row count | first free row + 1
  *                         | optional current configuration
  *                         version 2 adds: feature level | log time | Unix time | quota or 0
  *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
@@ -275,7 +275,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
       writer.uint(part.loggedBytes);
       writer.uint(part.sessionLimit);
       writer.uint(part.oneShotLimit);
-      writer.uint(part.fallenIdx + 1);
+      writer.uint(part.evictedIdx + 1);
       writer.uint(part.rowCount);
       writer.uint(part.firstFreeRow + 1);
       optionalConfiguration.write(writer, part.configuration);
@@ -342,7 +342,7 @@ function readHead(reader: ByteReader): SnapshotHead {
     loggedBytes: reader.uint(),
     sessionLimit: reader.uint(),
     oneShotLimit: reader.uint(),
-    fallenIdx: reader.uint() - 1,
+    evictedIdx: reader.uint() - 1,
     rowCount: reader.uint(),
     firstFreeRow: reader.uint() - 1,
     // Snapshots from older versions end before this field.

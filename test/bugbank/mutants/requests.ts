@@ -40,8 +40,8 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/kv/kv-state-machine.ts',
-        find: `const verdict = tables.sessions.judge(command.sessionId, command.sequence);`,
-        replace: `const verdict = tables.sessions.judge(command.sessionId, command.sequence);
+        find: `const verdict = tables.sessions.classify(command.sessionId, command.sequence);`,
+        replace: `const verdict = tables.sessions.classify(command.sessionId, command.sequence);
         if (verdict.kind === 'answered' && verdict.reply.kind === 'executed') {
           this.#executor.execute(command.operation, index);
         }`,
@@ -88,7 +88,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
         file: SESSIONS,
         find: `    const session = this.#byId.get(sessionId);
     return session?.lastSequence === sequence ? session.lastReply : undefined;`,
-        replace: `    const verdict = this.judge(sessionId, sequence);
+        replace: `    const verdict = this.classify(sessionId, sequence);
     return verdict.kind === 'answered' ? verdict.reply : undefined;`,
       },
     ],

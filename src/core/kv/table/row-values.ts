@@ -92,14 +92,14 @@ export class RowValues {
     }
     const sizeBytes = valueSizeBytes(value);
     const form = formOf('text', sizeBytes);
-    this.#makeRoom(row, form);
+    this.#allocate(row, form);
     if (isLarge(form)) this.#setLarge(row, value);
     else writeUtf8(value.value, sizeBytes, this.#bytesOf(row, form), 0);
   }
 
   setEncoded(row: number, value: EncodedValue): void {
     const form = formOf(value.kind, value.bytes.length);
-    this.#makeRoom(row, form);
+    this.#allocate(row, form);
     if (isLarge(form)) this.#setLarge(row, decode(value));
     else this.#bytesOf(row, form).set(value.bytes);
   }
@@ -108,7 +108,7 @@ export class RowValues {
   copyFrom(other: RowValues, row: number): void {
     const form = other.#formOf(row);
     if (form === 0) return;
-    this.#makeRoom(row, form);
+    this.#allocate(row, form);
     if (isLarge(form)) this.#setLarge(row, other.#large.get(row)!);
     else this.#bytesOf(row, form).set(other.#bytesOf(row, form));
   }
@@ -134,7 +134,7 @@ export class RowValues {
     this.#large.set(row, value);
   }
 
-  #makeRoom(row: number, form: number): void {
+  #allocate(row: number, form: number): void {
     if (this.#formOf(row) === form) return;
     this.remove(row);
     const page = this.#pageOf(row);

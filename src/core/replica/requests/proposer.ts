@@ -124,7 +124,7 @@ export class Proposer {
   /** Proposes the writes that arrived in this turn, or lets them wait. Called at the turn's end. */
   admit(disposition: Disposition, nowMs: number): void {
     if (disposition.kind === 'wait') {
-      this.#keepPatient(disposition, nowMs);
+      this.#keepUntilTimeout(disposition, nowMs);
       return;
     }
     this.proposeLimits();
@@ -164,7 +164,7 @@ export class Proposer {
     if (this.#again.length + this.#forwarded.length === 0) return;
     if (this.#forwarded.at(-1)?.isSettled === false && nowMs < this.#forwardAgainAtMs) return;
     this.#again = [...this.#forwarded.filter(({ isSettled }) => !isSettled), ...this.#again];
-    this.#forwarded = this.#takeLot();
+    this.#forwarded = this.#takeBatch();
     this.#forwardAgainAtMs = nowMs + FORWARD_TIMEOUT_MS;
     if (this.#forwarded.length > 0) this.#propose(this.#forwarded);
   }
@@ -228,7 +228,7 @@ export class Proposer {
     }
   }
 
-  #keepPatient(
+  #keepUntilTimeout(
     { timeoutMs, refusal }: Extract<Disposition, { kind: 'wait' }>,
     nowMs: number,
   ): void {
@@ -257,50 +257,54 @@ export class Proposer {
     const room = this.#options.diskRoom();
     memoryGuard?.begin(this.#pending.count);
     let canPropose = consensus.canReplicateMore;
-    let lot: Proposal[] = [];
-    let lotBytes = 0;
+    let batch: Proposal[] = [];
+    let batchBytes = 0;
     for (const proposal of this.#takeArrived()) {
       if (proposal.deadlineAtMs <= nowMs) refuse(proposal, DEADLINE_PASSED);
       else if (!canPropose) this.#keep(proposal);
       else if (!this.#answeredOrAttached(proposal)) {
-        const verdict = this.#admit(proposal, lotBytes, room);
-        if (verdict === 'wait') {
+        const result = this.#admit(proposal, batchBytes, room);
+        if (result === 'wait') {
           // Later writes wait too, so that they stay in order.
           canPropose = false;
           this.#keep(proposal);
-        } else if (verdict !== 'admitted') refuse(proposal, verdict);
+        } else if (result !== 'admitted') refuse(proposal, result);
         else {
           this.#pending.add(proposal);
-          lot.push(proposal);
-          lotBytes += proposal.sizeBytes;
-          if (lotBytes < MAX_CHUNK_BYTES) continue;
-          this.#propose(lot);
-          [lot, lotBytes] = [[], 0];
+          batch.push(proposal);
+          batchBytes += proposal.sizeBytes;
+          if (batchBytes < MAX_CHUNK_BYTES) continue;
+          this.#propose(batch);
+          [batch, batchBytes] = [[], 0];
           canPropose = consensus.canReplicateMore;
         }
       }
     }
-    if (lot.length > 0) this.#propose(lot);
+    if (batch.length > 0) this.#propose(batch);
     memoryGuard?.end();
   }
 
-  /** `batchBytes` is the size of the proposals that precede this one in the same append. */
-  #admit(proposal: Proposal, batchBytes: number, room: DiskRoom): 'admitted' | 'wait' | Refusal {
+  /** `precedingBytes` is the size of the proposals that precede this one in the same append. */
+  #admit(
+    proposal: Proposal,
+    precedingBytes: number,
+    room: DiskRoom,
+  ): 'admitted' | 'wait' | Refusal {
     const { consensus, memoryGuard, levels } = this.#options;
     const { command } = proposal;
-    if (!hasRoomFor(command, room)) return DISK_FULL;
-    const code = consensus.refusal(batchBytes + proposal.sizeBytes);
+    if (!hasSpaceFor(command, room)) return DISK_FULL;
+    const code = consensus.refusal(precedingBytes + proposal.sizeBytes);
     if (code !== undefined) return code === 'OMNIKV_OVERLOADED' ? 'wait' : this.#refusalOf(code);
     if (command.kind === 'register') return 'admitted';
     const byLevel = levels.admit(levelOf(command.operation));
     if (byLevel !== 'admitted') return byLevel;
-    const verdict = memoryGuard?.admit(proposal, command.operation) ?? 'admitted';
-    if (verdict === 'admitted') this.#ttlCount += ttlCountOf(command.operation);
-    return verdict;
+    const result = memoryGuard?.admit(proposal, command.operation) ?? 'admitted';
+    if (result === 'admitted') this.#ttlCount += ttlCountOf(command.operation);
+    return result;
   }
 
-  #propose(lot: readonly Proposal[]): void {
-    this.#options.consensus.appendAll(lot.map(({ entry }) => entry));
+  #propose(batch: readonly Proposal[]): void {
+    this.#options.consensus.appendAll(batch.map(({ entry }) => entry));
   }
 
   /**
@@ -323,30 +327,30 @@ export class Proposer {
   #proposeAgain(): void {
     while (this.#again.length > 0 && this.#options.consensus.canReplicateMore) {
       const rest = this.#again;
-      const lot = this.#takeLot();
-      const lotBytes = lot.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-      if (this.#options.consensus.refusal(lotBytes) !== undefined) {
+      const batch = this.#takeBatch();
+      const batchBytes = batch.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+      if (this.#options.consensus.refusal(batchBytes) !== undefined) {
         this.#again = rest;
         return;
       }
-      if (lot.length > 0) this.#propose(lot);
+      if (batch.length > 0) this.#propose(batch);
     }
   }
 
   /** Removes and returns the next batch of unapplied proposals that must be proposed again. */
-  #takeLot(): readonly Proposal[] {
-    const lot: Proposal[] = [];
-    let lotBytes = 0;
+  #takeBatch(): readonly Proposal[] {
+    const batch: Proposal[] = [];
+    let batchBytes = 0;
     let count = 0;
     for (const proposal of this.#again) {
-      if (lotBytes > 0 && lotBytes + proposal.sizeBytes > MAX_CHUNK_BYTES) break;
+      if (batchBytes > 0 && batchBytes + proposal.sizeBytes > MAX_CHUNK_BYTES) break;
       count += 1;
       if (proposal.isSettled) continue;
-      lot.push(proposal);
-      lotBytes += proposal.sizeBytes;
+      batch.push(proposal);
+      batchBytes += proposal.sizeBytes;
     }
     this.#again = this.#again.slice(count);
-    return lot;
+    return batch;
   }
 
   #refusalOf(code: ErrorId): Refusal {
@@ -371,7 +375,7 @@ export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
  * Only operations that cannot grow the state, and registrations for them, may use the disk reserve
  * (D19).
  */
-function hasRoomFor(command: ClientCommand, room: DiskRoom): boolean {
+function hasSpaceFor(command: ClientCommand, room: DiskRoom): boolean {
   if (room !== 'forDeletes') return room === 'enough';
   return command.kind === 'register' || !mayGrow(command.operation);
 }

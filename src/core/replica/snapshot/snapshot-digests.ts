@@ -54,11 +54,11 @@ export class SnapshotDigests {
     if ([...this.#made, this.#frozen].some((known) => known?.snapshotIdx === atIdx)) return;
     this.end();
     this.#wantedIdx = atIdx;
-    this.look();
+    this.poll();
   }
 
   /** Starts the requested digest if its index is reached. Called after each applied entry. */
-  look(): void {
+  poll(): void {
     if (this.#options.stateMachine.appliedIdx === this.#wantedIdx) this.#begin();
   }
 

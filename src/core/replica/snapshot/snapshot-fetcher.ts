@@ -46,7 +46,7 @@ export interface SnapshotFetcherOptions {
 interface Asked {
   readonly to: number;
   readonly atMs: number;
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 export class SnapshotFetcher {
@@ -61,7 +61,7 @@ export class SnapshotFetcher {
   /** The peers that have sent nothing since a timeout, in the order of their latest timeouts. */
   readonly #silent = new Set<number>();
   /** The increased timeouts of slow peers. On a slow link, a retry would only add more delay. */
-  readonly #patienceMs = new Map<number, number>();
+  readonly #timeoutsMs = new Map<number, number>();
   /** The number of chunks that are written or being written. */
   #takenCount = 0;
   #position = 0;
@@ -102,7 +102,7 @@ export class SnapshotFetcher {
    * would follow. Otherwise a fetch is superseded only if no peer that may have its snapshot
    * responds. The same snapshot never restarts it, as that might never end on a slow link.
    */
-  givesWayTo(newOffer: SnapshotOffer): boolean {
+  isSupersededBy(newOffer: SnapshotOffer): boolean {
     const { connected, offer, isFirst } = this.#options;
     if (newOffer.snapshot.digest === offer.snapshot.digest) return false;
     const endIdx = Math.max(offer.decidedIdx, newOffer.decidedIdx);
@@ -118,14 +118,14 @@ export class SnapshotFetcher {
   }
 
   /** Retries timed-out requests and requests the next chunks. Called per tick and per chunk. */
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     if (this.#isEnded) return;
-    for (const [number, { to, atMs, patienceMs }] of this.#asked) {
-      if (nowMs - atMs <= patienceMs && this.#options.connected.has(to)) continue;
+    for (const [number, { to, atMs, timeoutMs }] of this.#asked) {
+      if (nowMs - atMs <= timeoutMs && this.#options.connected.has(to)) continue;
       this.#asked.delete(number);
       this.#silent.delete(to);
       this.#silent.add(to);
-      this.#patienceMs.set(to, Math.min(2 * patienceMs, MAX_CHUNK_TIMEOUT_MS));
+      this.#timeoutsMs.set(to, Math.min(2 * timeoutMs, MAX_CHUNK_TIMEOUT_MS));
     }
     const { chunkCount } = this.#options.offer.snapshot;
     const first = this.#takenCount;
@@ -151,7 +151,7 @@ export class SnapshotFetcher {
       this.#givenBy = from;
     }
     this.#writeNext();
-    this.look(nowMs);
+    this.poll(nowMs);
   }
 
   /** Cancels the fetch and discards its file. */
@@ -162,22 +162,22 @@ export class SnapshotFetcher {
 
   #ask(to: number, number: number, nowMs: number): void {
     const { snapshotIdx, digest } = this.#options.offer.snapshot;
-    this.#asked.set(number, { to, atMs: nowMs, patienceMs: this.#patienceWith(to) });
+    this.#asked.set(number, { to, atMs: nowMs, timeoutMs: this.#timeoutFor(to) });
     this.#options.send(to, { kind: 'chunkRequest', snapshotIdx, digest, number });
   }
 
   /** The timeout for a request. It stays short as long as another peer can be asked instead. */
-  #patienceWith(pid: number): number {
+  #timeoutFor(pid: number): number {
     const canAskOther = [...this.#options.connected].some(
       (other) => other !== pid && !this.#without.has(other) && !this.#silent.has(other),
     );
-    return canAskOther ? CHUNK_TIMEOUT_MS : (this.#patienceMs.get(pid) ?? CHUNK_TIMEOUT_MS);
+    return canAskOther ? CHUNK_TIMEOUT_MS : (this.#timeoutsMs.get(pid) ?? CHUNK_TIMEOUT_MS);
   }
 
   #sourceOfHead(): number | undefined {
     const { offeredBy, connected } = this.#options;
-    const isAwake = !this.#without.has(offeredBy) && !this.#silent.has(offeredBy);
-    return isAwake && connected.has(offeredBy) ? offeredBy : this.#nextSource();
+    const isResponsive = !this.#without.has(offeredBy) && !this.#silent.has(offeredBy);
+    return isResponsive && connected.has(offeredBy) ? offeredBy : this.#nextSource();
   }
 
   /** The peer with the fewest outstanding requests, or undefined if all are at their limit. */
@@ -199,14 +199,14 @@ export class SnapshotFetcher {
   #sources(): readonly number[] {
     const able = [...this.#options.connected].filter((pid) => !this.#without.has(pid));
     // Skip silent peers. A paused node keeps its link up, and would always look the least busy.
-    const awake = able.filter((pid) => !this.#silent.has(pid));
+    const responsive = able.filter((pid) => !this.#silent.has(pid));
     // All peers are silent, so try them one after another, as any of them may have recovered.
-    if (awake.length === 0) {
+    if (responsive.length === 0) {
       return [...this.#silent].filter((pid) => able.includes(pid)).slice(0, 1);
     }
     const leader = this.#options.leader();
-    const others = awake.filter((pid) => pid !== leader);
-    return others.length > 0 ? others : awake;
+    const others = responsive.filter((pid) => pid !== leader);
+    return others.length > 0 ? others : responsive;
   }
 
   #writeNext(): void {

@@ -74,7 +74,7 @@ export class SnapshotSource {
       return asked.from === from && asked.request.number === request.number;
     });
     if (!isRepeated) this.#waiting.push({ from, request });
-    this.look();
+    this.poll();
   }
 
   /** Whether a request is queued, for example because its link's send queue is full. */
@@ -83,7 +83,7 @@ export class SnapshotSource {
   }
 
   /** Reads the chunk for the oldest request whose link can accept it. */
-  look(): void {
+  poll(): void {
     if (this.#isReading || this.#snapshot === undefined) return;
     const at = this.#waiting.findIndex(({ from }) => this.#options.canSendTo(from));
     if (at < 0) return;
@@ -106,7 +106,7 @@ export class SnapshotSource {
     this.#file.read(request.number, (bytes) => {
       this.#isReading = false;
       this.#options.send(from, { ...request, kind: 'chunk', bytes });
-      this.look();
+      this.poll();
     });
   }
 }

@@ -95,8 +95,14 @@ export class Snapshots {
       onFailure,
     });
     this.#snapshotter = new Snapshotter({
-      ...{ pid: options.pid, clusterId, store, distances, ports: options.ports, onFailure },
-      ...{ consensus: options.consensus, stateMachine: options.stateMachine },
+      pid: options.pid,
+      clusterId,
+      store,
+      distances,
+      ports: options.ports,
+      onFailure,
+      consensus: options.consensus,
+      stateMachine: options.stateMachine,
       isOnHold: (loggedBytes, canWait) => {
         if (this.#fetcher !== undefined || this.isLoading) return true;
         if (!canWait) return false;
@@ -110,7 +116,8 @@ export class Snapshots {
       },
     });
     this.digests = new SnapshotDigests({
-      ...{ stateMachine: options.stateMachine, ports: options.ports },
+      stateMachine: options.stateMachine,
+      ports: options.ports,
       head: () => {
         const { loggedBytes } = this.#snapshotter;
         return this.isLoading ? undefined : { clusterId, loggedBytes };
@@ -158,7 +165,7 @@ export class Snapshots {
   /** Must be called after each applied entry, with its encoded size. */
   applied(sizeBytes: number): void {
     this.#snapshotter.applied(sizeBytes);
-    this.digests.look();
+    this.digests.poll();
   }
 
   /** See `Snapshotter.request`. */
@@ -193,12 +200,13 @@ export class Snapshots {
     if (event.offer.snapshot.layout !== SNAPSHOT_LAYOUT) return;
     this.#fetcher?.offered(event.from, event.offer);
     if (!event.isNeeded) return;
-    const isFree = this.#fetcher?.givesWayTo(event.offer) !== false && !this.isLoading;
+    const isFree = this.#fetcher?.isSupersededBy(event.offer) !== false && !this.isLoading;
     const mayFetch = this.#backoff.allows(event.offer.snapshot, this.#options.ports.clock.nowMs());
-    if (isFree && mayFetch && !this.#isLogComing(event)) this.#fetchIfRoom(event.from, event.offer);
+    if (isFree && mayFetch && !this.#isLogComing(event))
+      this.#fetchIfItFits(event.from, event.offer);
   }
 
-  #fetchIfRoom(from: number, offer: SnapshotOffer): void {
+  #fetchIfItFits(from: number, offer: SnapshotOffer): void {
     const { pid, consensus, settings, ports } = this.#options;
     const { sizeBytes } = offer.snapshot;
     // A learner has no old files to reclaim, so it needs space for two snapshots (X13).
@@ -244,18 +252,18 @@ export class Snapshots {
     return this.#fetcher !== undefined || this.#source.isWaiting || this.#snapshotter.isWaiting;
   }
 
-  /** See `Snapshotter.leavesRoomForLog`. */
-  get leavesRoomForLog(): boolean {
-    return this.#snapshotter.leavesRoomForLog;
+  /** See `Snapshotter.leavesSpaceForLog`. */
+  get leavesSpaceForLog(): boolean {
+    return this.#snapshotter.leavesSpaceForLog;
   }
 
   /** Called at every tick. `hasDiskReserve` is false if the disk is nearly full (D35). */
-  look(hasDiskReserve: boolean): void {
+  onTick(hasDiskReserve: boolean): void {
     const nowMs = this.#options.ports.clock.nowMs();
-    this.#source.look();
+    this.#source.poll();
     this.#endUselessFetch();
-    this.#fetcher?.look(nowMs);
-    if (!this.isLoading) this.#snapshotter.look(nowMs, hasDiskReserve);
+    this.#fetcher?.poll(nowMs);
+    if (!this.isLoading) this.#snapshotter.onTick(nowMs, hasDiskReserve);
   }
 
   /**
@@ -325,7 +333,10 @@ export class Snapshots {
     const { settings, stateMachine, ports, onFailure } = this.#options;
     this.#loadingIdx = snapshotIdx;
     this.#loader = new SnapshotLoader({
-      ...{ store: settings.store, clusterId: settings.clusterId, stateMachine, snapshotIdx },
+      store: settings.store,
+      clusterId: settings.clusterId,
+      stateMachine,
+      snapshotIdx,
       ports,
       onFailure,
       done: (loaded) => {
@@ -346,7 +357,12 @@ export class Snapshots {
     const isFirst = this.#fetcher === undefined;
     this.#endFetch('superseded by another snapshot');
     this.#fetcher = new SnapshotFetcher({
-      ...{ store: settings.store, offer, offeredBy: from, isFirst, connected, send },
+      store: settings.store,
+      offer,
+      offeredBy: from,
+      isFirst,
+      connected,
+      send,
       // A learner follows no leader, so use the owner of the offer's ballot.
       leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
       onDone: (givenBy, configuration) => {
@@ -361,7 +377,7 @@ export class Snapshots {
       },
     });
     ports.logger.info('snapshot-fetched', { snapshotIdx: offer.snapshot.snapshotIdx });
-    this.#fetcher.look(ports.clock.nowMs());
+    this.#fetcher.poll(ports.clock.nowMs());
   }
 
   #replaceState(snapshotIdx: number, givenBy: number): void {

@@ -229,9 +229,9 @@ export class Snapshotter {
    * Starts a snapshot if one is needed. Called at every tick. Below the disk reserve this cannot
    * wait for the next point: only a snapshot frees the log, and writes are rejected (D35).
    */
-  look(nowMs: number, hasDiskReserve: boolean): void {
+  onTick(nowMs: number, hasDiskReserve: boolean): void {
     if (this.#requests.length > 0) this.#begin();
-    this.#reserveRoom();
+    this.#reserveSpace();
     this.#isUrgent = !hasDiskReserve;
     this.#endIfInTheWay();
     if (hasDiskReserve && this.#isDue && !this.#isFarBehind) this.#begin(true);
@@ -271,7 +271,7 @@ export class Snapshotter {
    * Reserves disk space for the next snapshot. Bytes that a snapshot in progress has written are
    * subtracted as far as removing the old file will free them again.
    */
-  #reserveRoom(): void {
+  #reserveSpace(): void {
     const nextSizeBytes = this.#nextSizeBytes;
     const growth = Math.max(0, nextSizeBytes - this.#lastSizeBytes);
     const taken = Math.max(0, (this.#making?.sizeBytes ?? 0) - growth);
@@ -281,7 +281,7 @@ export class Snapshotter {
   /**
    * Whether the log may grow now. A snapshot could never finish if the log used its space (D35).
    */
-  get leavesRoomForLog(): boolean {
+  get leavesSpaceForLog(): boolean {
     const making = this.#making;
     const restBytes = Math.max(0, this.#nextSizeBytes - (making?.sizeBytes ?? 0));
     return making === undefined || this.#options.store.hasRoomFor(restBytes);

@@ -44,7 +44,7 @@ export class DiskReserve {
    * Adds the size of the next snapshot to the reserve. That snapshot must always fit, because the
    * log cannot be trimmed without it (D35).
    */
-  makeRoomForSnapshot(sizeBytes: number): void {
+  reserveForSnapshot(sizeBytes: number): void {
     this.#snapshotBytes = sizeBytes;
   }
 
@@ -54,7 +54,7 @@ export class DiskReserve {
    */
   room(refreshed: () => void): DiskRoom {
     if (this.#timer !== undefined || this.#isClosed) return this.#room;
-    this.#room = this.#ask();
+    this.#room = this.#query();
     const isNear = (this.#freeBytes ?? Infinity) < this.#reserveBytes + NEAR_BYTES;
     this.#timer = this.#options.scheduler.after(isNear ? NEAR_REFRESH_MS : REFRESH_MS, () => {
       this.#timer = undefined;
@@ -87,7 +87,7 @@ export class DiskReserve {
     return DISK_RESERVE_SEGMENTS * this.#options.segmentBytes + this.#snapshotBytes;
   }
 
-  #ask(): DiskRoom {
+  #query(): DiskRoom {
     const { fileSystem, logger, path } = this.#options;
     try {
       this.#freeBytes = fileSystem.freeBytes(path);

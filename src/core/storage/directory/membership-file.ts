@@ -108,7 +108,11 @@ function encode({ pid, membership, isJoining }: Holder): Uint8Array {
   const { configurationId, members, readQuorumSize, writeQuorumSize } = membership;
   const peers = members.filter((member) => member !== pid);
   const stored: StoredMembership = {
-    ...{ configurationId, pid, peers, readQuorumSize, writeQuorumSize },
+    configurationId,
+    pid,
+    peers,
+    readQuorumSize,
+    writeQuorumSize,
     ...(isJoining ? { isJoining } : {}),
   };
   return new TextEncoder().encode(`${JSON.stringify(stored)}\n`);

@@ -50,7 +50,7 @@ export class EntryIndex {
     if (entryCount === 0) return undefined;
     const extent = this.#next;
     this.#next += 1;
-    if (extent - this.#base === this.#firstIdx.length) this.#makeRoom();
+    if (extent - this.#base === this.#firstIdx.length) this.#reallocate();
     this.#firstIdx[extent - this.#base] = fromIdx;
     this.#seq[extent - this.#base] = UNPLACED;
     return extent;
@@ -119,7 +119,7 @@ export class EntryIndex {
   }
 
   /** Reclaims the slots of dropped extents, and doubles the arrays unless that frees over half. */
-  #makeRoom(): void {
+  #reallocate(): void {
     const from = this.#first - this.#base;
     const capacity = this.#firstIdx.length;
     const newCapacity = 2 * from > capacity ? capacity : 2 * capacity;

@@ -128,7 +128,7 @@ export class EntryLog<T> {
     if (block?.kind === 'pending') {
       for (let i = 0; i < count; i++) {
         const encoded = block.encoded[ordinal + i]!;
-        if (!hasRoom(page, encoded.length)) return i;
+        if (!reserveInPage(page, encoded.length)) return i;
         page.entries.push(codec.decode(encoded));
       }
       return count;
@@ -139,7 +139,7 @@ export class EntryLog<T> {
     let added = 0;
     while (added < count) {
       const sizeBytes = entrySize(bytes, offset);
-      if (!hasRoom(page, sizeBytes)) break;
+      if (!reserveInPage(page, sizeBytes)) break;
       page.entries.push(codec.decode(entryAt(bytes, offset, buffer)));
       offset += ENTRY_PREFIX_BYTES + sizeBytes;
       added += 1;
@@ -176,7 +176,7 @@ export class EntryLog<T> {
   }
 }
 
-function hasRoom<T>(page: Page<T>, entryBytes: number): boolean {
+function reserveInPage<T>(page: Page<T>, entryBytes: number): boolean {
   const sizeBytes = ENTRY_PREFIX_BYTES + entryBytes;
   if (page.entries.length > 0 && page.sizeBytes + sizeBytes > page.maxBytes) return false;
   page.sizeBytes += sizeBytes;

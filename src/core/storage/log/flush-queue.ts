@@ -160,14 +160,14 @@ export class FlushQueue {
   /** Dequeues as many batches as fit the current segment, and adds their records to `drafts`. */
   #takeFitting(drafts: RecordDraft[]): readonly QueuedBatch[] {
     const { writer } = this.#options;
-    let roomBytes = writer.roomBytes;
+    let freeBytes = writer.freeBytes;
     const opening = this.#openingDrafts();
-    for (const draft of opening) roomBytes -= recordBytes(draft);
+    for (const draft of opening) freeBytes -= recordBytes(draft);
     let count = 0;
     for (const batch of this.#batches) {
       const draft = batchDraft(batch);
-      roomBytes -= recordBytes(draft);
-      if (roomBytes < 0) break;
+      freeBytes -= recordBytes(draft);
+      if (freeBytes < 0) break;
       if (count === 0) drafts.push(...opening);
       drafts.push(draft);
       count += 1;
@@ -244,7 +244,7 @@ export class FlushQueue {
 
   #appendMarks(marks: readonly RecordDraft[], done: () => void): void {
     const drafts = [...this.#openingDrafts(), ...marks];
-    if (this.#failure !== undefined || !this.#options.writer.hasRoomFor(drafts)) {
+    if (this.#failure !== undefined || !this.#options.writer.fits(drafts)) {
       done();
       return;
     }

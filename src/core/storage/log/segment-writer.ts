@@ -90,7 +90,7 @@ export class SegmentWriter {
   }
 
   /** The space left for State and Batch records, excluding the reserve for Marks. */
-  get roomBytes(): number {
+  get freeBytes(): number {
     return this.#segment.sizeBytes - this.#offset - MARK_RESERVE_BYTES;
   }
 
@@ -100,7 +100,7 @@ export class SegmentWriter {
   }
 
   /** Whether the drafts fit the segment if they may use the reserve for Marks. */
-  hasRoomFor(drafts: readonly RecordDraft[]): boolean {
+  fits(drafts: readonly RecordDraft[]): boolean {
     return this.#offset + totalBytes(drafts) <= this.#segment.sizeBytes;
   }
 

@@ -30,9 +30,9 @@ export interface RecoveryOptions {
   readonly segmentBytes: number;
   readonly logger: Logger | undefined;
   /** Called after the log is validated and before the first change. May throw to reject the log. */
-  readonly judged: (state: StoredState) => void;
+  readonly onValidated: (state: StoredState) => void;
   /** Called once the recovered log is known to be on the disk, not only in the page cache (D18). */
-  readonly secured: (state: StoredState) => void;
+  readonly onDurable: (state: StoredState) => void;
 }
 
 export interface RecoveredLog {
@@ -116,7 +116,7 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   }
   if (tail === undefined) throw dataMissing(path, 'log/ holds no segment');
   const { state } = walk;
-  options.judged(state);
+  options.onValidated(state);
   return { state, index, paths, ...reopenTail(options, tail, state) };
 }
 
@@ -154,7 +154,7 @@ function reopenTail(
       seed: recordSeed(identity),
       segmentBytes,
     });
-    options.secured(state);
+    options.onDurable(state);
     const segment = {
       seq: name.seq,
       path: file,

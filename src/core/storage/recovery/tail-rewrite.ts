@@ -25,7 +25,7 @@ import {
 import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
 
 /** The space to allocate if a whole segment does not fit. Elections must still write records. */
-const SCARCE_ROOM_BYTES = 64 * 1024;
+const MIN_FREE_BYTES = 64 * 1024;
 
 export interface TailRewrite {
   readonly file: string;
@@ -65,7 +65,7 @@ export function rewriteTail(fileSystem: FileSystem, rewrite: TailRewrite): Rewri
     head = { ...head, syncedLsn: head.nextLsn - 1 };
     offset += recordBytes(draft);
   }
-  const sizeBytes = writeWhatFits(fileSystem, `${file}.tmp`, bytes, leastBytes + SCARCE_ROOM_BYTES);
+  const sizeBytes = writeWhatFits(fileSystem, `${file}.tmp`, bytes, leastBytes + MIN_FREE_BYTES);
   fileSystem.rename(`${file}.tmp`, file);
   fileSystem.syncDirectory(parentOf(file));
   return { sizeBytes, offset, head };

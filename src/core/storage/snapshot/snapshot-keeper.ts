@@ -48,10 +48,22 @@ export class SnapshotKeeper implements SnapshotStore {
     this.#calls = calls;
     this.#isRequired = options.areSnapshotsRequired;
     this.#files = new SnapshotFiles({
-      ...{ fileSystem, largeFiles, calls, logger, path, snapshotIdx, failed },
+      fileSystem,
+      largeFiles,
+      calls,
+      logger,
+      path,
+      snapshotIdx,
+      failed,
     });
     this.#trimmer = new LogTrimmer({
-      ...{ fileSystem, calls, logPath: logPathOf(path), segments, removing, syncLog, failed },
+      fileSystem,
+      calls,
+      logPath: logPathOf(path),
+      segments,
+      removing,
+      syncLog,
+      failed,
       removeSnapshotsBefore: (snapshotIdx) => this.#files.removeBefore(snapshotIdx),
     });
   }
@@ -71,7 +83,7 @@ export class SnapshotKeeper implements SnapshotStore {
   }
 
   reserve(sizeBytes: number): void {
-    this.#options.reserve.makeRoomForSnapshot(sizeBytes);
+    this.#options.reserve.reserveForSnapshot(sizeBytes);
   }
 
   hasRoomFor(sizeBytes: number): boolean {
