@@ -32,8 +32,12 @@ const TEXT = 52;
 const HALF_TEXT = 36;
 /** The margin to the left and right of the outermost nodes. */
 const ASIDE = 20;
-/** The maximum ratio of the ellipse's width to its height. */
-const STRETCH = 1.6;
+/** The preferred ratio of the ellipse's width to its height. */
+const STRETCH = 1.3;
+/** In a low field the ellipse keeps this horizontal radius, if the field is wide enough. */
+const MIN_RADIUS_X = 200;
+/** In a narrower field, a second text line would cover the links. */
+const MIN_WIDTH_FOR_NOTES = 480;
 const HIGHEST = 230;
 
 export function placeNodes(count: number, field: Field): Places {
@@ -50,12 +54,14 @@ export function placeNodes(count: number, field: Field): Places {
   const reach = Math.max(...units.map(({ x }) => x));
   const maxRadiusY = (field.height - 2 * (largest + LABEL)) / Math.max(height, 0.1);
   const radiusY = Math.max(Math.min(maxRadiusY, HIGHEST), 40);
-  const radiusX = Math.max(Math.min(radiusY * STRETCH, (middle.x - largest - ASIDE) / reach), 40);
+  const wantedX = Math.max(radiusY * STRETCH, MIN_RADIUS_X);
+  const radiusX = Math.max(Math.min(wantedX, (middle.x - largest - ASIDE) / reach), 40);
   const centre = middle.y - radiusY * (top + height / 2);
   const points = units.map(({ x, y }) => ({ x: middle.x + x * radiusX, y: centre + y * radiusY }));
   const gaps = points.map((point, index) => distance(point, points.at(index - 1)!));
   const radius = Math.max(Math.min(largest, (Math.min(...gaps) - 36) / 2), SMALLEST_RADIUS);
-  return { points, radius, isDense: isCrowded(points, radius) };
+  const isDense = field.width < MIN_WIDTH_FOR_NOTES || isCrowded(points, radius);
+  return { points, radius, isDense };
 }
 
 /** Whether two text lines below any node would overlap another node. */

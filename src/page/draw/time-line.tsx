@@ -39,7 +39,7 @@ export function TimeLine(props: TimeLineProps): JSX.Element {
   const seek = (value: number) => onSeek(value >= seconds ? undefined : fromMs + value * 1_000);
   return (
     <section class="card time-line" aria-label="Timeline">
-      <p class="reason">
+      <p class="reason" title={reason?.text}>
         {reason === undefined ? (
           'No events yet. Drag the slider to see an earlier state.'
         ) : (

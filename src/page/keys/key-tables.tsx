@@ -103,7 +103,7 @@ function LockRows({ lock, elapsedMs }: LockRowsProps): JSX.Element {
             <span class={fence === undefined ? 'role' : 'role holder'}>
               {fence === undefined ? 'waiter' : 'holder'}
             </span>{' '}
-            {label === '' ? <small>no label</small> : <UserText text={label} />}
+            {label === '' ? <small>(no label)</small> : <UserText text={label} />}
           </td>
           <td>{fence}</td>
           <td>{countdownText(timeLeftMs - elapsedMs)}</td>
