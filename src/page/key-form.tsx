@@ -16,6 +16,7 @@ export interface KeyFormProps {
 export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
   const [key, setKey] = useState('greeting');
   const [value, setValue] = useState('hello');
+  const [ttl, setTtl] = useState('');
   const [answer, setAnswer] = useState('');
   const latest = useRef<readonly string[]>([]);
   const run = async (words: readonly string[]) => {
@@ -34,7 +35,7 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
       aria-label={`Put or get a key through node ${pid}`}
       onSubmit={(event) => {
         event.preventDefault();
-        void run(putWords(pid, key, value));
+        void run(putWords(pid, key, value, ttl === '' ? undefined : Number(ttl)));
       }}
     >
       <input
@@ -53,15 +54,26 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
         autocomplete="off"
         onInput={(event) => setValue(event.currentTarget.value)}
       />
-      <button type="submit" disabled={!isReady}>
-        Put
-      </button>
-      <button type="button" disabled={!isReady} onClick={() => void run(getWords(pid, key))}>
-        Get
-      </button>
-      <output>
-        <UserText text={answer} />
-      </output>
+      <input
+        type="number"
+        min={1}
+        aria-label="TTL in seconds (optional)"
+        title="The key expires after this many seconds. Leave it empty to keep the key."
+        placeholder="TTL (s)"
+        value={ttl}
+        onInput={(event) => setTtl(event.currentTarget.value)}
+      />
+      <div class="result">
+        <button type="submit" disabled={!isReady}>
+          Put
+        </button>
+        <button type="button" disabled={!isReady} onClick={() => void run(getWords(pid, key))}>
+          Get
+        </button>
+        <output>
+          <UserText text={answer} />
+        </output>
+      </div>
     </form>
   );
 }

@@ -35,6 +35,8 @@ it.each([
   ['put --node 2 key 007', "kv.put('key', '007')"],
   ['put --node=2 --text -- --key 5', "kv.put('--key', '5')"],
   [`put it's "so"\\`, `kv.put('it\\'s', '"so"\\\\')`],
+  ['put key 5 --node 2 --ttl 30s', "kv.put('key', 5n, { ttlMs: 30_000 })"],
+  ['put key 5 --ttl 1m', "omnikv('put', 'key', '5', '--ttl', '1m')"],
   ['get key --node 2', "kv.get('key')"],
 ])('omnikv %s is %s', (line, call) => {
   expect(stepsOf(action(1, line))).toEqual(['await at(0);', `await ${call};`]);

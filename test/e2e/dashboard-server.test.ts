@@ -111,13 +111,13 @@ describe('the dashboard', () => {
     const list = async () => await run.ask<KeyListing>('POST', '/api/keys', { prefix: 'app/' });
     const kv = await connect({ dir: cluster.directory });
     try {
-      await kv.put('app/large', 'x'.repeat(100_000));
-      const { version } = await kv.put('app/session', 7n, { ttlMs: 600_000 });
+      const { version } = await kv.put('app/large', 'x'.repeat(100_000));
+      await run.do(...putWords(1, 'app/session', '7', 600));
       const lock = await kv.lock('app/job', { label: 'worker 1', ttlMs: 600_000 });
       const { keys, locks } = await list();
       expect(keys).toMatchObject([
-        { key: 'app/large', value: { text: 'x'.repeat(200), sizeBytes: 100_000 } },
-        { key: 'app/session', value: { text: '7' }, version, ttlMs: expect.any(Number) },
+        { key: 'app/large', value: { text: 'x'.repeat(200), sizeBytes: 100_000 }, version },
+        { key: 'app/session', value: { text: '7' }, ttlMs: expect.any(Number) },
       ]);
       const tickets = [{ label: 'worker 1', fence: lock.fence }];
       expect(locks).toMatchObject([{ name: 'app/job', tickets }]);

@@ -268,6 +268,9 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.getByLabel('Filter by prefix').pressSequentially('xp');
     await soon(() => server.keyQuery).toEqual({ prefix: 'xp' });
     expect([server.done, complaints]).toEqual([[], []]);
+    await page.getByLabel('TTL in seconds').fill('30');
+    await page.getByRole('button', { name: 'Put' }).click();
+    await soon(() => server.done).toEqual(['put greeting hello --node 1 --ttl 30s']);
     server.isUnavailable = true;
     await page.getByText('The cluster cannot answer: no quorum.').waitFor();
     server.isUnavailable = false;

@@ -25,7 +25,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   link: [...SHAPE, FOR],
   scenario: [FOR, '--reset'],
   'leader move': [],
-  put: ['--node', '--text'],
+  put: ['--node', '--text', '--ttl'],
   get: ['--node', '--consistency'],
 };
 

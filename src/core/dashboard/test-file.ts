@@ -84,12 +84,15 @@ function stepOf(words: readonly string[]): string {
     return `await cluster.${command}(${rest.length === 0 ? '' : quoted(rest.join(' '))});`;
   }
   if (words.join(' ') === 'leader move') return 'await cluster.moveLeader();';
-  if (command === 'get' || command === 'put') return keyStepOf(command, rest);
-  return `await omnikv(${words.map(quoted).join(', ')});`;
+  const keyStep = command === 'get' || command === 'put' ? keyStepOf(command, rest) : undefined;
+  return keyStep ?? `await omnikv(${words.map(quoted).join(', ')});`;
 }
 
-/** Drops `--node`, because a linearizable result does not depend on the node that is asked. */
-function keyStepOf(command: 'get' | 'put', words: readonly string[]): string {
+/**
+ * Drops `--node`, because a linearizable result does not depend on the node that is asked. Returns
+ * undefined for a TTL that is not in whole seconds, which the page never sends.
+ */
+function keyStepOf(command: 'get' | 'put', words: readonly string[]): string | undefined {
   const dashes = words.indexOf('--');
   const flagged = dashes === -1 ? words : words.slice(0, dashes);
   const isFlag = (word: string | undefined) => word !== undefined && /^--\w/.test(word);
@@ -98,7 +101,11 @@ function keyStepOf(command: 'get' | 'put', words: readonly string[]): string {
   const [key = '', value = ''] = [...plain, ...(dashes === -1 ? [] : words.slice(dashes + 1))];
   if (command === 'get') return `await kv.get(${quoted(key)});`;
   const isNumber = !flagged.includes('--text') && parseU64(value) !== undefined;
-  return `await kv.put(${quoted(key)}, ${isNumber ? `${value}n` : quoted(value)});`;
+  const call = `await kv.put(${quoted(key)}, ${isNumber ? `${value}n` : quoted(value)}`;
+  const at = flagged.findIndex((word) => word.startsWith('--ttl'));
+  if (at === -1) return `${call});`;
+  const [, seconds] = /^--ttl[= ](\d+)s\b/.exec(flagged.slice(at).join(' ')) ?? [];
+  return seconds && `${call}, { ttlMs: ${inGroups(Number(seconds) * 1_000)} });`;
 }
 
 function quoted(text: string): string {

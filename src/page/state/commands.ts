@@ -123,17 +123,27 @@ function linkActions({ a, b }: { readonly a: number; readonly b: number }): read
   ];
 }
 
-export function putWords(pid: number, key: string, value: string): readonly string[] {
-  return atNode(pid, 'put', [key, value]);
+/** Without `ttlSeconds` the key does not expire. */
+export function putWords(
+  pid: number,
+  key: string,
+  value: string,
+  ttlSeconds?: number,
+): readonly string[] {
+  const flags = ttlSeconds === undefined ? [] : ['--ttl', `${ttlSeconds}s`];
+  return keyCommand('put', [key, value], ['--node', String(pid), ...flags]);
 }
 
 export function getWords(pid: number, key: string): readonly string[] {
-  return atNode(pid, 'get', [key]);
+  return keyCommand('get', [key], ['--node', String(pid)]);
 }
 
 /** An argument that starts with a dash must follow `--`, or it would be parsed as a flag. */
-function atNode(pid: number, verb: string, words: readonly string[]): readonly string[] {
-  const flags = ['--node', String(pid)];
+function keyCommand(
+  verb: string,
+  words: readonly string[],
+  flags: readonly string[],
+): readonly string[] {
   const hasDash = words.some((word) => word.startsWith('-'));
   return hasDash ? [verb, ...flags, '--', ...words] : [verb, ...words, ...flags];
 }
