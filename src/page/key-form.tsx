@@ -38,22 +38,8 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
         void run(putWords(pid, key, value, ttl === '' ? undefined : Number(ttl)));
       }}
     >
-      <input
-        aria-label="Key"
-        placeholder="key"
-        value={key}
-        spellcheck={false}
-        autocomplete="off"
-        onInput={(event) => setKey(event.currentTarget.value)}
-      />
-      <input
-        aria-label="Value"
-        placeholder="value"
-        value={value}
-        spellcheck={false}
-        autocomplete="off"
-        onInput={(event) => setValue(event.currentTarget.value)}
-      />
+      <TextField label="Key" value={key} onInput={setKey} />
+      <TextField label="Value" value={value} onInput={setValue} />
       <input
         type="number"
         min={1}
@@ -75,5 +61,24 @@ export function KeyForm({ pid, canAct, act }: KeyFormProps): JSX.Element {
         </output>
       </div>
     </form>
+  );
+}
+
+interface TextFieldProps {
+  readonly label: string;
+  readonly value: string;
+  readonly onInput: (value: string) => void;
+}
+
+function TextField({ label, value, onInput }: TextFieldProps): JSX.Element {
+  return (
+    <input
+      aria-label={label}
+      placeholder={label}
+      value={value}
+      spellcheck={false}
+      autocomplete="off"
+      onInput={(event) => onInput(event.currentTarget.value)}
+    />
   );
 }
