@@ -39,7 +39,9 @@ function takeFrame() {
   });
   const { width, height } = graph.getBoundingClientRect();
   return {
-    ...{ width, height, drawing: new XMLSerializer().serializeToString(graph) },
+    width,
+    height,
+    drawing: new XMLSerializer().serializeToString(graph),
     sentence: document.querySelector('.sentence').textContent,
     rules: rules.map(({ cssText }) => cssText),
   };
@@ -57,6 +59,8 @@ async function record(page) {
     await take(READING_MS);
     await press('Next');
   };
+  await page.locator('.pill.serving').waitFor();
+  await page.locator('.graph').waitFor();
   await sleep(2_000);
   await take(READING_MS);
   await press(/^Crash/);
@@ -136,6 +140,7 @@ const browser = await openBrowser();
 try {
   const [url] = await once(createInterface(demo.stdout), 'line');
   const page = await browser.newPage({ viewport: VIEW });
+  page.setDefaultTimeout(90_000);
   await page.goto(url);
   const frames = await record(page);
   for (const { sentence } of frames) process.stdout.write(`  ${sentence}\n`);
