@@ -1,6 +1,8 @@
 /** String helpers: UTF-8 length, edit distance, number formatting, escaping and shell quoting. */
 
-/** The number of UTF-8 bytes of `text`, or -1 if it has a lone surrogate, which has no UTF-8 form. */
+/**
+ * The length of `text` in UTF-8 bytes, or -1 if it has a lone surrogate, which UTF-8 cannot encode.
+ */
 export function utf8ByteLength(text: string): number {
   // On long strings, a regular expression is several times faster than the loop below.
   if (text.length > 64 && !/[^\0-\x7f]/.test(text)) return text.length;

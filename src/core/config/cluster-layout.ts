@@ -22,8 +22,8 @@ export interface ClusterLayoutOptions {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   /**
-   * Only for a process whose working directory is the cluster directory. All paths are then relative,
-   * so they stay valid when the directory is renamed or moved.
+   * Makes all paths relative, so that they stay valid when the directory is renamed or moved. Only
+   * for a process whose working directory is the cluster directory.
    */
   readonly isRelative?: boolean;
 }

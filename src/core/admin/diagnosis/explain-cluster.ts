@@ -19,7 +19,10 @@ export interface StatusOptions {
 const SETTLING_PAUSE_MS = 100;
 const MAX_POLLS = 10;
 
-/** Polls again while a node has just started and not heard the others yet, which looks like a fault. */
+/**
+ * Polls again if a node has just started and has not heard from its peers yet, because that would
+ * look like a fault.
+ */
 export async function collectOverview(
   cluster: ManagedCluster,
   options: StatusOptions,

@@ -11,7 +11,7 @@ import { nowMs, realScheduler, sleep } from '../../platform/node/real-time.js';
 import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
 
 const POLL_MS = 20;
-/** The poll interval grows with the time already waited, because each poll slows the nodes a little. */
+/** The poll interval grows with the time already waited, because each poll slows the nodes. */
 const POLL_SHARE = 0.05;
 const MAX_PAUSE_MS = 300;
 const STATE_POLL_MS = 50;

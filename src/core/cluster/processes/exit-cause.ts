@@ -1,7 +1,9 @@
 /**
- * Names the cause of a node's death from the traces that it left, with the remedy. Pure.
+ * Derives the cause of a node's death, and a remedy, from the traces that it left. This module is
+ * pure.
  *
- * A node reports its own errors in a failure file. This file handles the deaths that it cannot report.
+ * A node reports its own errors in a failure file. This module handles the deaths that the node
+ * cannot report.
  */
 
 import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';

@@ -1,8 +1,8 @@
 /**
  * Finds out why a node is down, from its files in `run/` and the end of its log.
  *
- * `stop` and `crash` remove the run file and the spawn file. If either names a process that no longer
- * exists, the node has died without a command.
+ * `stop` and `crash` remove the run file and the spawn file. So if either file names a process that
+ * no longer exists, the node died on its own.
  */
 
 import { closeSync, openSync, readSync, statSync } from 'node:fs';

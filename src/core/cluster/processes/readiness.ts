@@ -133,8 +133,9 @@ class ReadinessWaiter {
   }
 
   /**
-   * A node responds before it has loaded its snapshot and applied its log, and can still die of that,
-   * for example at its heap limit. Entries that it fetches from other nodes do not count here.
+   * Returns the spawned nodes that are still loading their snapshot or applying their own log. A
+   * node responds before it has done so, and can still die of it, for example at its heap limit.
+   * Entries that it fetches from other nodes do not count here.
    */
   #replaying(): readonly number[] {
     const spawned = this.#awaited.filter(({ kind }) => kind === 'spawned').map(({ pid }) => pid);
