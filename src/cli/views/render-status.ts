@@ -6,7 +6,7 @@
 
 import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overview.js';
 import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
-import { lacksRoom } from '../../core/admin/status/cluster-status.js';
+import { lacksDiskSpace } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
 import { describeUsage, quotaWarning, storeOf } from '../../core/admin/status/store-usage.js';
 import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
@@ -140,7 +140,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   const running = `${status.runningCount} of ${members.length} nodes running`;
   const overview = overviewOf(status);
   const cut = cutLinks(overview);
-  const full = status.nodes.filter((node) => lacksRoom(node.status)).map(({ pid }) => pid);
+  const full = status.nodes.filter((node) => lacksDiskSpace(node.status)).map(({ pid }) => pid);
   const suggestions = [
     ...(paused.length > 0 ? [`omnikv resume ${paused.join(',')}`] : []),
     ...(recoverable.length > 0 ? [`omnikv recover ${recoverable.join(',')}`] : []),

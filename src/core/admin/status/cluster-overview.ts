@@ -14,7 +14,7 @@ import {
 } from '../../omnipaxos/model/ballot.js';
 import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
 import type { Standing } from '../nodes/current-members.js';
-import { lacksRoom, type ClusterStatus, type NodeView } from './cluster-status.js';
+import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
@@ -214,7 +214,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     decidedIdx: status?.decidedIdx,
     acceptedIdx: status?.acceptedIdx,
     lag: status === undefined ? undefined : facts.decidedIdx - status.decidedIdx,
-    isDiskFull: lacksRoom(status),
+    isDiskFull: lacksDiskSpace(status),
     disk: status?.disk,
   };
 }

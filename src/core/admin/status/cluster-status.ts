@@ -114,13 +114,13 @@ function faultsIn(cluster: ManagedCluster): readonly DirectedFault[] {
 }
 
 /** Whether the node lacks disk space for new entries or for the snapshot that it needs. */
-export function lacksRoom(status: NodeStatus | undefined): boolean {
+export function lacksDiskSpace(status: NodeStatus | undefined): boolean {
   return status?.isDiskFull === true || status?.noRoomForBytes !== undefined;
 }
 
 function areAllHealthy(answers: readonly NodeAnswer[]): boolean {
   return answers.every(({ pid, status }) => {
-    if (status === undefined || lacksRoom(status)) return false;
+    if (status === undefined || lacksDiskSpace(status)) return false;
     const others = answers.filter((other) => other.pid !== pid);
     return others.every((other) => isFine(status.links[String(other.pid)]));
   });
