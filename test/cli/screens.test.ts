@@ -4,6 +4,7 @@
  * `npx vitest run --project pure test/cli/screens.test.ts -u` writes them anew: look at what has changed.
  */
 
+import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
 import { drawCluster } from '../../src/cli/views/draw-cluster.js';
@@ -74,7 +75,10 @@ const fileOf = (screen: string, name: string, { columns, rows }: (typeof SIZES)[
 async function summaries(): Promise<ReadonlyMap<string, string>> {
   const names = COMMAND_GROUPS.flatMap((group) => group.commands);
   const found = names.map(async (name) => {
-    const path = `../../src/commands/${name.replaceAll(' ', '/')}.ts`;
+    const base = `../../src/commands/${name.replaceAll(' ', '/')}`;
+    const path = existsSync(new URL(`${base}.ts`, import.meta.url))
+      ? `${base}.ts`
+      : `${base}/index.ts`;
     const module = (await import(path)) as { readonly default: { readonly summary: string } };
     return [name, module.default.summary] as const;
   });

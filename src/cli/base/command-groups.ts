@@ -24,13 +24,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Coordinate',
-    about: 'Change several keys together, and let keys expire.',
-    commands: ['transaction', 'expire'],
-  },
-  {
-    title: 'Watch and lock',
-    about: 'Follow changes of keys, and run one command at a time.',
-    commands: ['watch', 'lock', 'lock list'],
+    about: 'Change several keys at once, let keys expire, watch keys, and take locks.',
+    commands: ['transaction', 'expire', 'watch', 'lock', 'lock list'],
   },
   {
     title: 'Look',
