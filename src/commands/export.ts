@@ -5,11 +5,12 @@
 import { setImmediate } from 'node:timers/promises';
 
 import { string as stringArgument } from '@oclif/core/args';
-import { option, string } from '@oclif/core/flags';
+import { boolean, option, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
+import { noteAgeing } from '../cli/views/render-ageing.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
 import { errorIdOf } from '../core/errors.js';
 import { isStandardOutput, writeOutput } from '../core/files/index.js';
@@ -18,6 +19,7 @@ import { printable } from '../core/text.js';
 
 interface ExportFlags extends DirectoryFlags {
   readonly timeout: number;
+  readonly 'keep-deadlines': boolean;
 }
 
 export default class Export extends ClusterCommand {
@@ -25,7 +27,8 @@ export default class Export extends ClusterCommand {
   static override summary = 'Print all keys and values, as JSON Lines or CSV.';
   static override description =
     'The export is one consistent state, in key order: that of the running cluster, or of a backup. ' +
-    'omnikv import restores every key, value and kind from either format.';
+    'omnikv import restores every key, value, kind and remaining TTL from either format. The TTLs ' +
+    'in a backup are shortened by its age, and keys that have expired since then are left out.';
   static override examples = [
     '<%= config.bin %> export > data.ndjson',
     '<%= config.bin %> export --format csv',
@@ -45,6 +48,7 @@ export default class Export extends ClusterCommand {
       description: 'a new file to write; a name that ends in .gz is compressed',
       helpValue: 'FILE',
     }),
+    'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -101,8 +105,12 @@ export default class Export extends ClusterCommand {
   async *#texts(backup: string | undefined, flags: ExportFlags, format: ExportFormat) {
     const { signal } = this.interruption;
     const { file, name } = await this.#open(backup, flags);
-    const sorter = await sortRecords(file, name, signal).finally(() => file.close());
+    // A running cluster keeps its own time, which stands still while it has no leader.
+    const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : Date.now();
+    const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
+    const { sorter } = sorted;
     try {
+      noteAgeing(this.output, sorted, 'will not be exported');
       this.#keyCount = sorter.count;
       yield* writeRecords(sorter.sorted(), format);
     } finally {

@@ -10,6 +10,7 @@ import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { noteAgeing } from '../cli/views/render-ageing.js';
 import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
 import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
@@ -20,7 +21,9 @@ export default class Restore extends ClusterCommand {
     'The cluster is made in this directory, or in --dir, and has an id of its own: the old one can ' +
     'go on beside it. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
     'for when half of the nodes or more are lost for good. Of those that are left it takes the one ' +
-    'that knows the most; writes that only lost nodes had are lost with them.';
+    'that knows the most; writes that only lost nodes had are lost with them. The quota is kept ' +
+    'and all locks are free. TTLs are shortened by the age of the data, so keys that have expired ' +
+    'since then do not come back.';
   static override examples = [
     '<%= config.bin %> restore monday.omnikv --dir copy',
     '<%= config.bin %> restore --from lost/data --dir rescued --nodes 3',
@@ -37,6 +40,7 @@ export default class Restore extends ClusterCommand {
       helpValue: 'DIR',
     }),
     nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
+    'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
     force: boolean({ description: 'move the data of a stopped cluster aside first' }),
   };
 
@@ -67,13 +71,14 @@ export default class Restore extends ClusterCommand {
         mode: flags.force ? 'replace' : 'new',
         typed: flags.from === undefined ? 'omnikv restore FILE' : 'omnikv restore --from DIR',
         signal: this.interruption.signal,
+        keepsDeadlines: flags['keep-deadlines'],
       }).finally(() => {
         this.interruption.end();
         source.close();
       });
       return { ...made, undecidedCount: node?.undecidedCount, from: node?.path };
     });
-    const { undecidedCount, movedTo, pids, directory, from } = report;
+    const { undecidedCount, movedTo, pids, directory, from, state } = report;
     this.output.line(`a cluster of ${counted(pids.length, 'node')} in ${directory}`);
     if (from !== undefined) {
       this.output.note(`it has the data of ${from}; writes that this node never had are lost`);
@@ -82,6 +87,11 @@ export default class Restore extends ClusterCommand {
       this.output.note(
         `its last ${counted(undecidedCount, 'entry', 'entries')} may be of writes that were never acknowledged`,
       );
+    }
+    noteAgeing(this.output, state, 'will be removed when the cluster starts');
+    if (state.droppedTicketCount > 0) {
+      const dropped = counted(state.droppedTicketCount, 'holder or waiter', 'holders and waiters');
+      this.output.note(`all locks are free: the restore dropped ${dropped}`);
     }
     if (!report.hasUniqueVersions) {
       this.output.warn(
@@ -97,6 +107,10 @@ export default class Restore extends ClusterCommand {
       movedTo: movedTo ?? null,
       undecidedCount: undecidedCount ?? null,
       from: from ?? null,
+      agedByMs: state.ageing.ageMs,
+      expiringKeyCount: state.expiringKeyCount,
+      expiredKeyCount: state.overdueKeyCount,
+      droppedTicketCount: state.droppedTicketCount,
     });
   }
 }

@@ -18,7 +18,7 @@ export default class Transaction extends VerbCommand {
   static override examples = [
     "<%= config.bin %> transaction 'put a 5; put b 0'",
     "<%= config.bin %> transaction 'check a 5; incr a; put b 6'",
-    "printf 'decr a 2\\nincr b 2\\n' | <%= config.bin %> transaction --json",
+    "printf 'incr a 2\\nget b\\n' | <%= config.bin %> transaction --json",
   ];
   static override args = argsOf(TRANSACTION, 'statements');
   static override flags = flagsOf(TRANSACTION);

@@ -133,10 +133,13 @@ it('takes one that was catching up, where it knows more as decided than the othe
 
 it('asks for the data of a cluster or a node where it is given something else', async () => {
   await writeNodeData(path, ({ write }) => write(append(0, countingEntries(2))));
-  for (const wrong of [join(root, 'none'), join(path, 'log'), join(path, 'IDENTITY')]) {
+  for (const wrong of [join(root, 'none'), join(path, 'log')]) {
     await expect(nodeSource(wrong)).rejects.toMatchObject({
       code: 'OMNIKV_DATA_MISSING',
       suggestions: [expect.stringContaining('data/node1')],
     });
   }
+  await expect(nodeSource(join(path, 'IDENTITY'))).rejects.toThrow(
+    'is a file, not a data directory',
+  );
 });

@@ -28,7 +28,7 @@ it('gives all keys in their order, also more than one scan holds', async () => {
   const count = MAX_SCAN_LIMIT + 10;
   writeBackup(file, countingEntries(count + 1));
   const open = nodeFileSystem.open(file, 'read');
-  const sorter = await sortRecords(open, file).finally(() => open.close());
+  const { sorter } = await sortRecords(open, file).finally(() => open.close());
   const keys = Array.from(sorter.sorted(), ({ key }) => key);
   sorter.close();
   expect(keys).toEqual(Array.from({ length: count }, (_, i) => `key${i + 1}`).sort());

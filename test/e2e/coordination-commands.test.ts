@@ -66,3 +66,23 @@ it('status shows the quota and warns when it is nearly used up', async () => {
   await cluster.ok('quota', 'none');
   expect(await cluster.ok('status')).not.toContain('quota');
 });
+
+it('a restored cluster and an import keep the TTLs, and the restore keeps the quota', async () => {
+  await cluster.ok('quota', '1MiB');
+  await cluster.ok('put', 'lasting', '1', '--ttl', '1h');
+  await cluster.ok('backup', cluster.path('state.backup'));
+  const exported = await cluster.ok('export', cluster.path('state.backup'));
+  await cluster.ok('stop');
+  expect(
+    await jsonOf('restore', cluster.path('state.backup'), '--force', '--nodes', '1'),
+  ).toMatchObject({
+    expiringKeyCount: 1,
+    expiredKeyCount: 0,
+  });
+  await cluster.ok('start');
+  expect(await jsonOf('quota')).toMatchObject({ quotaBytes: 2 ** 20 });
+  expect((await jsonOf('get', 'lasting', '--meta')).ttlMs).toBeLessThan(3_600_000);
+  await cluster.ok('del', 'lasting');
+  expect((await cluster.run(['import'], { input: exported })).status).toBe(0);
+  expect((await jsonOf('get', 'lasting', '--meta')).ttlMs).toBeLessThan(3_600_000);
+});

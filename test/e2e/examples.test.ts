@@ -30,6 +30,10 @@ const commands = Object.values(manifest.commands);
 /** What an example needs first, and how it ends where that is not 0. */
 const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: number }>> = {
   'omnikv put key 6 --if-version 12': { status: 5 },
+  'omnikv del key --if-version 12': { status: 5 },
+  'omnikv decr counter': { before: [['put', 'counter', '1']] },
+  'omnikv decr counter 10': { before: [['put', 'counter', '10']] },
+  "omnikv transaction 'check a 5; incr a; put b 6'": { before: [['put', 'a', '5']] },
   'omnikv wait --for node=2:down': { before: [['crash', '2']] },
   'omnikv recover 2': { before: [['crash', '2']] },
   'omnikv recover': { before: [['crash', '2']] },
@@ -66,7 +70,7 @@ afterAll(async () => await cluster.dispose());
 
 /** What the last example may have left otherwise than the next one needs it. */
 const CHANGES_NODES = /^(crash|cut|destroy|init|link|pause|scenario|stop)$/;
-const CHANGES_KEYS = /^(cas|del|put)$/;
+const CHANGES_KEYS = /^(cas|del|expire|put)$/;
 /** Other examples speak of nodes 1 to 3. */
 const CHANGES_MEMBERS = /^member:(?!list)/;
 

@@ -10,13 +10,14 @@ import { parseOperationLine, type ParsedOperation } from '../verbs/operation-lin
 /** JSON.parse may round a number with a fraction or an exponent to a whole one. */
 const INEXACT_VALUE = /"value"\s*:\s*-?\d+[.eE]/;
 
-export function putOf({ key, value }: KeyRecord): KeyOperation {
-  const operation = { kind: 'put', key, value, condition: undefined } as const;
+export function putOf({ key, value, ttlMs }: KeyRecord): KeyOperation {
+  const operation = { kind: 'put', key, value, condition: undefined, ttlMs } as const;
   return { kind: 'change', operation, requestId: undefined, node: undefined };
 }
 
 export function isOperation(line: string): boolean {
-  return parseOperationLine(line)?.kind === 'operation';
+  // A table of settings may well have a row `quota<TAB>512MiB`, which must not set the quota.
+  return !/^\s*quota\b/.test(line) && parseOperationLine(line)?.kind === 'operation';
 }
 
 export function parseImportLine(line: string): ParsedOperation | undefined {
@@ -40,8 +41,8 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
     throw new FormatError(line, parsed.error.message, ...parsed.error.suggestions);
   }
   const change = parsed.operation.kind === 'change' ? parsed.operation.operation : undefined;
-  if (change?.kind === 'put' && change.condition === undefined) {
-    return [{ key: change.key, value: change.value }];
+  if (change?.kind === 'put' && change.condition === undefined && change.ttlMs !== 'keep') {
+    return [{ key: change.key, value: change.value, ttlMs: change.ttlMs }];
   }
   const message = '--prefix, --dry-run and --encoding work only if every operation is a plain put';
   throw new FormatError(line, message, 'omnikv batch FILE runs any operation');

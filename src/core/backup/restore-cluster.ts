@@ -16,6 +16,7 @@ import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { bytesCodec, PersistentStorage } from '../storage/index.js';
 import { SnapshotEncoder } from '../wire/snapshot-codec.js';
 import { ended, stopIfAborted } from './ended.js';
+import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';
 
 /** The clock stays ahead of any log that grows by less than a million entries per second. */
@@ -36,11 +37,14 @@ export interface RestoreOptions {
   readonly signal?: AbortSignal | undefined;
   /** The wall clock. Default: `Date.now()`. */
   readonly nowMs?: number;
+  /** Each key keeps the remaining time that it had in the source, however old that is. */
+  readonly keepsDeadlines?: boolean;
 }
 
 export interface RestoreReport extends InitReport {
   /** False if the clock is implausible: another restore of this source may reuse versions. */
   readonly hasUniqueVersions: boolean;
+  readonly state: Readonly<Omit<RestoredState, 'convert'>>;
 }
 
 /** Throws what `initCluster` throws, OMNIKV_CORRUPT_DATA and OMNIKV_INTERRUPTED. */
@@ -51,22 +55,27 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const hasUniqueVersions =
     clockIdx > Math.max(source.snapshotIdx, RESTORED_DISTANCE) && clockIdx <= MAX_CLOCK_IDX;
   const snapshotIdx = hasUniqueVersions ? clockIdx : source.snapshotIdx + RESTORED_DISTANCE;
+  const { keepsDeadlines = false } = options;
+  let state!: RestoredState;
   const report = await initCluster({
     directory,
     nodeCount,
     mode,
     typed,
     fill: async (cluster) => {
-      for (const pid of cluster.pids) await fillNode(cluster, pid, snapshotIdx, options);
+      for (const pid of cluster.pids) {
+        state = new RestoredState({ clusterId: cluster.clusterId, wallMs: nowMs, keepsDeadlines });
+        await fillNode(cluster, pid, { snapshotIdx, state }, options);
+      }
     },
   });
-  return { ...report, hasUniqueVersions };
+  return { ...report, hasUniqueVersions, state };
 }
 
 async function fillNode(
   cluster: Cluster,
   pid: number,
-  snapshotIdx: number,
+  { snapshotIdx, state }: { readonly snapshotIdx: number; readonly state: RestoredState },
   { source, signal }: RestoreOptions,
 ): Promise<void> {
   const { clusterId, layout } = cluster;
@@ -88,8 +97,8 @@ async function fillNode(
     const encoder = new SnapshotEncoder(snapshotIdx);
     const writer = storage.snapshots.create(snapshotIdx);
     for (const part of source.parts()) {
-      // The members of the old cluster are not those of the new one.
-      const own = part.kind === 'head' ? { ...part, clusterId, configuration: undefined } : part;
+      const own = state.convert(part);
+      if (own === undefined) continue;
       const chunk = encoder.encode(own);
       await ended((done) => writer.write(chunk, done));
       stopIfAborted(signal, 'restore');

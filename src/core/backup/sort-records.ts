@@ -3,38 +3,65 @@
  */
 
 import { RecordSorter, type KeyRecord } from '../formats/index.js';
+import { isDue, NO_EXPIRY, timeLeftMs } from '../kv/model/expiry.js';
 import type { RowsPart } from '../kv/table/frozen-rows.js';
 import { Rows } from '../kv/table/rows.js';
 import type { FileHandle } from '../platform/ports/index.js';
+import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import { nextTurn } from './ended.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
-/** Reads the whole snapshot, so damage is found before the first record. The caller closes the result. */
+export interface SortOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The wall clock by which deadlines age. Without it, TTLs are those of the last clock entry. */
+  readonly wallMs?: number | undefined;
+}
+
+export interface SortedRecords {
+  /** The caller closes it. */
+  readonly sorter: RecordSorter;
+  readonly ageing: Ageing;
+  /** The keys that have a TTL, including the overdue ones. */
+  readonly expiringKeyCount: number;
+  /** The keys that were left out, because their deadline has passed. */
+  readonly overdueKeyCount: number;
+}
+
+/** Reads the whole snapshot, so damage is found before the first record. */
 export async function sortRecords(
   file: Pick<FileHandle, 'read'>,
   name: string,
-  signal?: AbortSignal,
-): Promise<RecordSorter> {
+  { signal, wallMs }: SortOptions = {},
+): Promise<SortedRecords> {
   const sorter = new RecordSorter();
+  let ageing = NO_AGEING;
+  let expiringKeyCount = 0;
+  let overdueKeyCount = 0;
   try {
     for (const { part } of readOpenSnapshot(file, name)) {
-      if (part.kind === 'rows') for (const record of recordsOf(part)) sorter.add(record);
+      if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
+      for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
+        if (expiry !== NO_EXPIRY) expiringKeyCount += 1;
+        if (isDue(expiry, ageing.logMs)) overdueKeyCount += 1;
+        else sorter.add({ key, value, ttlMs: timeLeftMs(expiry, ageing.logMs) });
+      }
       await nextTurn();
       signal?.throwIfAborted();
     }
-    return sorter;
+    return { sorter, ageing, expiringKeyCount, overdueKeyCount };
   } catch (error) {
     sorter.close();
     throw error;
   }
 }
 
-function* recordsOf(part: RowsPart): Generator<KeyRecord, void> {
+function* rowsOf(part: RowsPart): Generator<KeyRecord & { readonly expiry: number }, void> {
   const rows = new Rows();
   const beside = part.beside.map((record) => ({ ...record, row: record.row - part.firstRow }));
   rows.load({ ...part, firstRow: 0, beside });
   for (let row = 0; row < rows.rowCount; row += 1) {
     const key = rows.keyOf(row);
-    if (key !== undefined) yield { key, value: rows.get(row).value };
+    const expiry = part.expiries?.[row] ?? NO_EXPIRY;
+    if (key !== undefined) yield { key, value: rows.get(row).value, expiry };
   }
 }

@@ -24,6 +24,8 @@ export interface CsvLayout {
   readonly valueAt: number;
   /** The column in which `omnikv export` names the kind of each value; -1 if there is none. */
   readonly kindAt: number;
+  /** The column named ttlMs; -1 if there is none. */
+  readonly ttlAt: number;
 }
 
 export type Row = readonly string[];
@@ -140,6 +142,7 @@ function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvCho
       throw new FormatError(at + 1, `two columns are named ${quoted(name ?? '')}`, NAME_COLUMNS);
     }
   }
+  const ttlAt = columnOf(header, undefined, 'ttlms');
   const kindAt = columnOf(header, undefined, 'kind');
   // A first row too long for the sample is one of ours if the header is.
   const first = rows.slice(at + 1).find((row) => kindAt < widthOf(row));
@@ -153,6 +156,7 @@ function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvCho
     keyAt,
     valueAt,
     kindAt: hasKinds ? kindAt : -1,
+    ttlAt: ttlAt === keyAt || ttlAt === valueAt ? -1 : ttlAt,
   };
 }
 
@@ -202,5 +206,6 @@ function layoutByPosition({ delimiter, rows }: Table, choice: CsvChoice): CsvLay
     keyAt,
     valueAt,
     kindAt: -1,
+    ttlAt: -1,
   };
 }

@@ -17,6 +17,7 @@ import {
   FormatError,
   isKind,
   quoted,
+  ttlOfText,
   valueOfKind,
   valueOfText,
   type KeyRecord,
@@ -56,13 +57,15 @@ export async function readCsv(
 }
 
 function describeLayout(layout: CsvLayout, sink: RecordSink): void {
-  const { header, titleCount, keyAt, valueAt, kindAt } = layout;
+  const { header, titleCount, keyAt, valueAt, kindAt, ttlAt } = layout;
   if (titleCount > 0) sink.note(`rows above the table were skipped as a title: ${titleCount}`);
   if (header === undefined) {
     sink.note('no header was recognised, so the first row is data; --header skips it');
     return;
   }
-  const unused = header.filter((name, at) => name !== '' && ![keyAt, valueAt, kindAt].includes(at));
+  const unused = header.filter(
+    (name, at) => name !== '' && ![keyAt, valueAt, kindAt, ttlAt].includes(at),
+  );
   if (unused.length > 0)
     sink.note(`columns that are not imported: ${unused.map(quoted).join(', ')}`);
 }
@@ -85,8 +88,13 @@ function recordOf(row: Row, layout: CsvLayout, line: number): KeyRecord {
     throw new FormatError(line, message, 'Remove the row, or add a separator for an empty value.');
   }
   const kind = row[layout.kindAt]?.toLowerCase() ?? '';
-  if (kind === '') return { key, value: valueOfText(text) };
+  const ttlMs = ttlOfText(row[layout.ttlAt] ?? '', line);
+  if (kind === '') return { key, value: valueOfText(text), ttlMs };
   if (!isKind(kind))
     throw new FormatError(line, `the kind ${quoted(kind)} is not u64, text or bytes`);
-  return { key: unescapeFormulas(key), value: valueOfKind(kind, unescapeFormulas(text), line) };
+  return {
+    key: unescapeFormulas(key),
+    value: valueOfKind(kind, unescapeFormulas(text), line),
+    ttlMs,
+  };
 }

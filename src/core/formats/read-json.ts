@@ -11,6 +11,7 @@ import {
   bytesOfBase64,
   FormatError,
   quoted,
+  ttlOfText,
   type ColumnChoice,
   type KeyRecord,
   type RecordSink,
@@ -157,7 +158,8 @@ class JsonReader implements JsonHandler {
     const op = fieldOf(members, 'op');
     const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
     const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
-    const used = ['op', keyColumn.toLowerCase(), valueColumn.toLowerCase()];
+    const chosen = [keyColumn.toLowerCase(), valueColumn.toLowerCase()];
+    const used = ['op', 'ttlms', ...chosen];
     const unused = members.filter(({ name }) => !used.includes(name.toLowerCase()));
     // A condition that was ignored would overwrite the value that it was meant to protect.
     const condition = unused.find(({ name }) => op !== undefined || /^if[A-Z]/.test(name));
@@ -169,7 +171,9 @@ class JsonReader implements JsonHandler {
     const key = keyOf(required(members, keyColumn, line));
     const value = valueOfJson(required(members, valueColumn, line));
     for (const { name } of unused) this.#sink.note(`the field ${quoted(name)} is not imported`);
-    this.#sink.add({ key, value }, line);
+    const ttl = chosen.includes('ttlms') ? undefined : fieldOf(members, 'ttlMs')?.text;
+    const ttlMs = ttl === undefined || ttl === 'null' ? undefined : ttlOfText(ttl, line);
+    this.#sink.add({ key, value, ttlMs }, line);
   }
 
   #addEtcd(members: readonly JsonMember[], line: number): void {

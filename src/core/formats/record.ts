@@ -2,11 +2,14 @@
  * The one record type that every format reads and writes, and the rules that give a value its kind.
  */
 
+import { MAX_TTL_MS } from '../kv/model/format-constants.js';
 import { parseU64, type Value } from '../kv/model/value.js';
 
 export interface KeyRecord {
   readonly key: string;
   readonly value: Value;
+  /** The remaining time, if the key expires. */
+  readonly ttlMs?: number | undefined;
 }
 
 /** Where a reader delivers what it finds. */
@@ -57,6 +60,17 @@ export function valueOfKind(kind: Value['kind'], text: string, line: number): Va
     line,
     `${quoted(text)} has the kind u64, but is not a whole number from 0 to 2^64 - 1`,
     'Write plain digits. A spreadsheet rounds long numbers unless their column is opened as text.',
+  );
+}
+
+/** Reads the field `ttlMs`. An empty one means that the key does not expire. */
+export function ttlOfText(text: string, line: number): number | undefined {
+  if (text === '') return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_TTL_MS) return Number(text);
+  throw new FormatError(
+    line,
+    `the ttlMs ${quoted(text)} is not a whole number from 1 to ${MAX_TTL_MS}`,
+    'Write the milliseconds as plain digits, or omit them for a key that does not expire.',
   );
 }
 

@@ -13,14 +13,15 @@ interface RecordWriter {
 const WRITERS = {
   jsonl: {
     header: '',
-    line: ({ key, value }) => {
+    line: ({ key, value, ttlMs }) => {
       const typed = { kind: value.kind, value: textOfValue(value) };
-      return `${JSON.stringify({ op: 'put', key, value: typed })}\n`;
+      return `${JSON.stringify({ op: 'put', key, value: typed, ttlMs })}\n`;
     },
   },
   csv: {
-    header: 'key,value,kind\n',
-    line: ({ key, value }) => `${csvCell(key)},${csvCell(textOfValue(value))},${value.kind}\n`,
+    header: 'key,value,kind,ttlMs\n',
+    line: ({ key, value, ttlMs }) =>
+      `${csvCell(key)},${csvCell(textOfValue(value))},${value.kind},${ttlMs ?? ''}\n`,
   },
 } as const satisfies Record<string, RecordWriter>;
 

@@ -5,6 +5,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatOperation, VERB_NAMES, type KeyOperation } from '../../../src/cli/verbs/index.js';
+import { isOperation } from '../../../src/cli/operations/import-lines.js';
 import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Operation, Value } from '../../../src/core/client/index.js';
 import { MAX_U64 } from '../../../src/core/client/index.js';
@@ -318,4 +319,8 @@ describe('what is written is read back', () => {
       }),
     );
   }
+});
+
+it('import does not take a row of a table for the operation quota', () => {
+  expect(['quota\t512MiB', 'decr a'].map(isOperation)).toEqual([false, true]);
 });

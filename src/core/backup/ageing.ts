@@ -1,0 +1,32 @@
+/** How far log time advances when a backup is used some time after it was taken (D41). */
+
+import type { Coordination } from '../kv/frozen-state.js';
+
+export interface Ageing {
+  /** The wall time since the last clock entry, or 0 if the deadlines are kept. */
+  readonly ageMs: number;
+  /** The log time after `ageMs` have passed. */
+  readonly logMs: number;
+  /** The wall clock is earlier than the last clock entry, so the true age is unknown. */
+  readonly isClockBehind: boolean;
+}
+
+export const NO_AGEING: Ageing = { ageMs: 0, logMs: 0, isClockBehind: false };
+
+/**
+ * `wallMs` is the wall clock, or undefined to keep the deadlines.
+ *
+ * Only deadlines age. A TTL that had not started keeps its full length: its write may be days later
+ * than the last clock entry, so subtracting the age could remove the key early.
+ */
+export function ageingOf(
+  coordination: Coordination | undefined,
+  wallMs: number | undefined,
+): Ageing {
+  if (coordination === undefined) return NO_AGEING;
+  const hasClockEntry = coordination.wallMs > 0;
+  const passedMs =
+    wallMs !== undefined && hasClockEntry ? Math.floor(wallMs) - coordination.wallMs : 0;
+  const ageMs = Math.max(0, passedMs);
+  return { ageMs, logMs: coordination.nowMs + ageMs, isClockBehind: passedMs < 0 };
+}

@@ -1,0 +1,81 @@
+/** Turns the state of an old cluster into that of a new one: no locks (D40), aged deadlines (D41). */
+
+import { isDue, NO_EXPIRY } from '../kv/model/expiry.js';
+import type { CommandReply } from '../kv/operations/replies.js';
+import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
+import type { StatePart } from './state-source.js';
+
+export interface RestoredStateOptions {
+  readonly clusterId: string;
+  /** The wall clock. */
+  readonly wallMs: number;
+  readonly keepsDeadlines: boolean;
+}
+
+/** One instance converts one state. Its counts are complete after the last part. */
+export class RestoredState {
+  ageing: Ageing = NO_AGEING;
+  /** The keys that have a TTL, including the overdue ones. */
+  expiringKeyCount = 0;
+  /** The keys that the new cluster removes as soon as it has a leader. */
+  overdueKeyCount = 0;
+  droppedTicketCount = 0;
+  readonly #options: RestoredStateOptions;
+
+  constructor(options: RestoredStateOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if nothing of the part remains. */
+  convert(part: StatePart): StatePart | undefined {
+    switch (part.kind) {
+      case 'head':
+        return this.#convertHead(part);
+      case 'sessions': {
+        const sessions = part.sessions.filter(({ lastReply }) => !promisesTicket(lastReply));
+        return sessions.length === 0 ? undefined : { ...part, sessions };
+      }
+      case 'oneShots': {
+        const oneShots = part.oneShots.filter(({ reply }) => !promisesTicket(reply));
+        return oneShots.length === 0 ? undefined : { ...part, oneShots };
+      }
+      case 'tickets':
+        this.droppedTicketCount += part.tickets.length;
+        return undefined;
+      case 'rows':
+        for (const expiry of part.expiries ?? []) {
+          if (expiry !== NO_EXPIRY) this.expiringKeyCount += 1;
+          if (isDue(expiry, this.ageing.logMs)) this.overdueKeyCount += 1;
+        }
+        return part;
+    }
+  }
+
+  #convertHead(head: Extract<StatePart, { kind: 'head' }>): StatePart {
+    const { clusterId, wallMs, keepsDeadlines } = this.#options;
+    const { coordination } = head;
+    this.ageing = ageingOf(coordination, keepsDeadlines ? undefined : wallMs);
+    return {
+      ...head,
+      clusterId,
+      // The members of the old cluster are not those of the new one.
+      configuration: undefined,
+      coordination: coordination && {
+        ...coordination,
+        nowMs: this.ageing.logMs,
+        // A backup of the new cluster must not count the same time again.
+        wallMs: Math.max(coordination.wallMs, Math.floor(wallMs)),
+      },
+    };
+  }
+}
+
+/**
+ * A repeated request gets its stored reply, which would tell the client that it holds a lock of the
+ * old cluster. Without that reply, its session has expired, or its request runs on the new locks.
+ */
+function promisesTicket(stored: CommandReply | undefined): boolean {
+  if (stored?.kind !== 'executed') return false;
+  const { kind } = stored.reply;
+  return kind === 'held' || kind === 'waiting' || kind === 'renewed';
+}
