@@ -135,7 +135,7 @@ describe('frames of clients', () => {
       expect(decodeClientRequest(bodyOf(scan(prefix)))).toMatchObject({ ok: true });
     }
     for (const prefix of [`${longest}abcde`, `${longest}😀a`, '\ud800']) {
-      expect(() => scan(prefix)).toThrow('a prefix or a bound');
+      expect(() => scan(prefix)).toThrow('a prefix or bound');
     }
   });
 

@@ -67,7 +67,8 @@ export class MessageReader<T> {
   }
 
   #decode(frameKind: number, bytes: Uint8Array): Message<T> {
-    if (frameKind !== FRAME_KIND.peerMessage) throw noMessage('this is not a message of a log');
+    if (frameKind !== FRAME_KIND.peerMessage)
+      throw noMessage('the frame is not a protocol message');
     const message = decodePeerMessage(bytes);
     if (!message.ok) throw noMessage(message.error.reason);
     try {
@@ -99,15 +100,13 @@ function mapEntries<From, To>(body: MessageBody<From>, map: (entry: From) => To)
 function tooLarge(entriesBytes: number): OmnikvError {
   const message = `the entries of one message take ${entriesBytes} bytes, ${MAX_ENTRIES_BYTES} are allowed`;
   return new OmnikvError('OMNIKV_INVALID_ENTRY', message, {
-    suggestions: [
-      'new MemoryStorage({ sizeOf }) says what an entry takes: codec.encode(entry).length.',
-    ],
+    suggestions: ['Give MemoryStorage a sizeOf option that returns codec.encode(entry).length.'],
   });
 }
 
 function noMessage(reason: string, cause?: unknown): OmnikvError {
   return new OmnikvError('OMNIKV_PROTOCOL', reason, {
-    suggestions: ['Close this connection and make a new one, with a new MessageReader.'],
+    suggestions: ['Close this connection and reconnect with a new MessageReader.'],
     cause,
   });
 }

@@ -193,7 +193,10 @@ export class Configurations<T> {
       const ended = this.#part.end();
       this.#readOutcomes.push(...this.#part.takeReadOutcomes());
       if (stopSign !== undefined) this.#log.enter(stopSign.next);
-      assert(this.#log.promise.n >= FIRST_N, 'who enters has promised whoever decided so (M13)');
+      assert(
+        this.#log.promise.n >= FIRST_N,
+        'a server that enters a configuration has promised the deciding ballot (M13)',
+      );
       this.#context = this.#newContext({ isHurried: true });
       this.#part = this.#newPart();
       const { configuration } = this.#log;

@@ -144,7 +144,7 @@ export class OmniPaxos<T> {
     this.#assertAlive();
     if (!this.#areMessagesChecked) {
       const field = malformedField(message, (entry) => this.#storage.sizeOf(entry));
-      if (field !== undefined) throw invalidInput(`no server sends such a message: ${field}`);
+      if (field !== undefined) throw invalidInput(`malformed message: ${field}`);
     }
     this.#input(() => this.#configurations.handle(message));
   }
@@ -258,7 +258,9 @@ export class OmniPaxos<T> {
       (idx) => Number.isSafeInteger(idx) && idx >= 0,
     );
     if (!areIndices || compactedIdx > snapshotIdx || snapshotIdx > this.#log.decidedIdx) {
-      throw invalidInput(`no snapshot of ${snapshotIdx} entries lets go of ${compactedIdx}`);
+      throw invalidInput(
+        `cannot compact to ${compactedIdx} with a snapshot of ${snapshotIdx} entries when ${this.#log.decidedIdx} are decided`,
+      );
     }
     this.#requireSnapshot(snapshotIdx);
     this.#input(() => this.#configurations.compact(snapshot, compactedIdx));
@@ -397,7 +399,8 @@ export class OmniPaxos<T> {
     if (!isList) throw invalidInput('appendAll takes an array of entries');
     const measured = this.#log.measure(entries);
     for (const entry of entries) {
-      if (this.#log.isStopSign(entry)) throw invalidInput('only reconfigure makes a stop sign');
+      if (this.#log.isStopSign(entry))
+        throw invalidInput('a stop sign can only be proposed with reconfigure');
     }
     return measured;
   }
@@ -482,6 +485,7 @@ function invalidInput(message: string): OmnikvError {
 
 function refusalMessage(code: ErrorId, sizeBytes: number): string {
   if (code === 'OMNIKV_NO_QUORUM') return 'this leader has no accept quorum: nothing was proposed';
-  if (code === 'OMNIKV_INVALID_ENTRY') return `${sizeBytes} bytes are more than can be undecided`;
-  return `${sizeBytes} more bytes would pass what may be undecided at once`;
+  if (code === 'OMNIKV_INVALID_ENTRY')
+    return `${sizeBytes} bytes exceed the limit on undecided entries`;
+  return `${sizeBytes} more bytes would exceed the limit on undecided entries`;
 }

@@ -37,11 +37,12 @@ export function checkNextMembers(
   current: Configuration | undefined,
   state: ProposerState,
 ): asserts current is Configuration {
-  if (current === undefined) throw refusal('OMNIKV_NOT_LEADER', 'this server is no member');
+  if (current === undefined) throw refusal('OMNIKV_NOT_LEADER', 'this server is not a member');
   if (state.isEnding) {
-    throw refusal('OMNIKV_RECONFIGURING', 'another change of the members is under way');
+    throw refusal('OMNIKV_RECONFIGURING', 'another membership change is in progress');
   }
-  if (!state.isServing) throw refusal('OMNIKV_NOT_LEADER', 'only a leader that serves can');
+  if (!state.isServing)
+    throw refusal('OMNIKV_NOT_LEADER', 'only a serving leader can change the members');
   // Entry 0 is reserved for the application, so a stop sign must not be the first entry (C3).
   if (state.acceptedIdx === 0) throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty');
   checkForm(next);
@@ -49,7 +50,7 @@ export function checkNextMembers(
     (pid) => !current.members.includes(pid) && pid <= current.lastPid,
   );
   if (reused.length > 0) {
-    const ids = `${reused.join(', ')}: new ids begin above ${current.lastPid}`;
+    const ids = `cannot add ${reused.join(', ')}: new ids must be above ${current.lastPid}`;
     throw refusal('OMNIKV_MEMBER_ID_USED', ids);
   }
   checkQuorums(next, current, state);
@@ -58,7 +59,10 @@ export function checkNextMembers(
 function checkForm({ members, flexibleQuorum }: NextMembers): void {
   const areIds = members.every((pid) => Number.isInteger(pid) && pid >= 1 && pid <= MAX_PID);
   if (members.length === 0 || !areIds || new Set(members).size !== members.length) {
-    throw refusal('OMNIKV_INVALID_INPUT', 'members are different ids, at least one');
+    throw refusal(
+      'OMNIKV_INVALID_INPUT',
+      'members must be a non-empty list of distinct, valid ids',
+    );
   }
   if (flexibleQuorum === undefined) return;
   const { readQuorumSize, writeQuorumSize } = flexibleQuorum;
@@ -66,7 +70,10 @@ function checkForm({ members, flexibleQuorum }: NextMembers): void {
     (size) => Number.isInteger(size) && size >= 1 && size <= members.length,
   );
   if (!areSizes || readQuorumSize + writeQuorumSize <= members.length) {
-    throw refusal('OMNIKV_INVALID_INPUT', 'two quorums of these sizes need not meet');
+    throw refusal(
+      'OMNIKV_INVALID_INPUT',
+      'each quorum size must be between 1 and the number of members, and their sum must exceed it',
+    );
   }
 }
 
@@ -76,7 +83,10 @@ function checkQuorums(next: NextMembers, current: Configuration, state: Proposer
   const isNewBehind = behind.some((pid) => !current.members.includes(pid));
   const readyCount = next.members.length - behind.length;
   if (!isNewBehind && readyCount >= Math.max(readQuorumSize, writeQuorumSize)) return;
-  throw refusal('OMNIKV_MEMBERS_BEHIND', `not heard, or without the latest: ${behind.join(', ')}`);
+  throw refusal(
+    'OMNIKV_MEMBERS_BEHIND',
+    `these servers are unreachable or have not caught up: ${behind.join(', ')}`,
+  );
 }
 
 /** Builds the stop sign. The caller must have called `checkNextMembers`. */

@@ -35,7 +35,10 @@ export function checkHello(hello: Hello, host: Host): HelloResult {
   const version = Math.min(hello.highestVersion, highest);
   if (version < Math.max(hello.lowestVersion, lowest)) {
     const theirs = `${hello.lowestVersion} to ${hello.highestVersion}`;
-    return rejected('unsupportedVersion', `versions ${lowest} to ${highest}, not ${theirs}`);
+    return rejected(
+      'unsupportedVersion',
+      `this node supports protocol versions ${lowest} to ${highest}, not ${theirs}`,
+    );
   }
   if (!hasEqualBytes(hello.clusterId, host.clusterId)) {
     return rejected('wrongCluster', `node ${host.pid} belongs to another cluster`);
@@ -48,7 +51,10 @@ export function checkHello(hello: Hello, host: Host): HelloResult {
     return rejected('unknownPeer', `this is node ${host.pid} itself`);
   }
   if (hello.role === 'client' && host.isFull) {
-    return rejected('tooManyConnections', `node ${host.pid} has no room for another client`);
+    return rejected(
+      'tooManyConnections',
+      `node ${host.pid} has reached its limit of client connections`,
+    );
   }
   return { kind: 'accepted', version };
 }

@@ -166,7 +166,7 @@ export class ClientConnection {
       failure.kind === 'rejected'
         ? ERROR_OF_REJECTION[failure.reason]
         : ERROR_OF_FAILURE[failure.kind],
-      `node ${pid} cannot be asked at ${endpoint.path}: ${reason}`,
+      `cannot connect to node ${pid} at ${endpoint.path}: ${reason}`,
     );
   }
 }

@@ -89,7 +89,7 @@ export class ClientGatewayConnection {
       timeoutMs: CLIENT_SEND_TIMEOUT_MS,
       movedBytes: () => (this.#isReceiving ? socket.traffic.bytesReceived : undefined),
       stalled: () =>
-        socket.close({ kind: 'requestStalled', detail: 'half a request, and no more' }),
+        socket.close({ kind: 'requestStalled', detail: 'the rest of a request never arrived' }),
     });
   }
 

@@ -119,7 +119,7 @@ function checkReply(
   const difference = membership && theirs && differenceOf(membership, theirs);
   if (difference === undefined) return reply;
   const { key, ours, theirs: said } = difference;
-  const detail = `its ${key}: ${said}; that of this node: ${ours}`;
+  const detail = `${key} is ${said} on the peer, but ${ours} on this node`;
   return { kind: 'otherMembership', detail };
 }
 

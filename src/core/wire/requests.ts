@@ -102,7 +102,7 @@ function bound(what: string): Field<string> {
       if (sizeBytes < 0 || sizeBytes > MAX_BOUND_BYTES) {
         throw new OmnikvError(
           'OMNIKV_INVALID_KEY',
-          'a prefix or a bound is well-formed text of at most the length of a key',
+          'a prefix or bound must be well-formed Unicode and no longer than a key',
         );
       }
       writer.text(text);

@@ -212,7 +212,10 @@ export class SnapshotDecoder {
     const isEndRight =
       part.kind !== 'end' || (part.chunkCount === this.#chunkCount && part.digest === this.#digest);
     if (belongs && isEndRight) return decoded;
-    return { ok: false, error: protocolError(`chunk ${number} is not the next of its snapshot`) };
+    return {
+      ok: false,
+      error: protocolError(`chunk ${number} is out of order or belongs to another snapshot`),
+    };
   }
 }
 
@@ -331,7 +334,7 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
 
 function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
-  if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('this is no snapshot');
+  if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
   if (version !== BASE_VERSION && version !== COORDINATION_VERSION) {
     throw new DecodeFailure(`version ${version} of snapshots is not known`);

@@ -72,7 +72,7 @@ describe('the log refuses', () => {
   test('a transfer that does not join, or brings nothing', () => {
     const { log } = logOf();
     for (const slice of [decided(3, 'd', 'e'), decided(0, 'a', 'b'), decided(0, 'a')]) {
-      expect(() => log.installDecided(slice, n5)).toThrow('joins');
+      expect(() => log.installDecided(slice, n5)).toThrow('without a gap');
     }
   });
 

@@ -129,13 +129,13 @@ describe('M9: nothing follows a stop sign in its configuration', () => {
   test('a second change is refused while one is under way', () => {
     const { node } = servingLeader();
     reconfigure(node, [1, 2]);
-    expect(() => reconfigure(node, [2, 3])).toThrow('another change');
+    expect(() => reconfigure(node, [2, 3])).toThrow('another membership change');
     expect(node.log).toHaveLength(2);
   });
 
   test('only reconfigure makes one', () => {
     const { node } = servingLeader();
-    expect(() => node.append(stopSign([2]))).toThrow('only reconfigure');
+    expect(() => node.append(stopSign([2]))).toThrow('only be proposed with reconfigure');
     node.receive(1, { kind: 'proposalForward', entries: [stopSign([2])] });
     expect(node.log).toEqual(['first']);
   });
@@ -166,18 +166,18 @@ describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
     const standing = { isServing: true, isEnding: false, acceptedIdx: 9, hasLearned: () => true };
     const check = (members: readonly number[]) => () =>
       checkNextMembers({ members }, withoutThree, standing);
-    expect(check([1, 2, 3])).toThrow('3: new ids begin above 3');
+    expect(check([1, 2, 3])).toThrow('cannot add 3: new ids must be above 3');
     expect(check([1, 2, 4])).not.toThrow();
   });
 
   test('a new member has been heard lately, and had learned what was decided', () => {
     const { node, n } = servingLeader();
-    expect(() => reconfigure(node, [1, 2, 4])).toThrow('not heard, or without the latest: 4');
+    expect(() => reconfigure(node, [1, 2, 4])).toThrow('are unreachable or have not caught up: 4');
     node.receive(4, { kind: 'decidedRequest', fromIdx: 0 });
-    expect(() => reconfigure(node, [1, 2, 4])).toThrow('without the latest: 4');
+    expect(() => reconfigure(node, [1, 2, 4])).toThrow('have not caught up: 4');
     node.receive(4, { kind: 'decidedRequest', fromIdx: 1 });
     node.tickFollowed(3 * ELECTION_TICKS, n);
-    expect(() => reconfigure(node, [1, 2, 4])).toThrow('not heard');
+    expect(() => reconfigure(node, [1, 2, 4])).toThrow('unreachable');
     node.receive(4, { kind: 'decidedRequest', fromIdx: 1 });
     reconfigure(node, [1, 2, 4]);
     expect(textStopSigns.of(node.log.at(-1)!)?.next).toMatchObject({
@@ -197,7 +197,7 @@ describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
 
   test('a follower refuses, and goes on', () => {
     const node = newNode().follow(n1, ['a'], 1);
-    expect(() => reconfigure(node, [1, 2])).toThrow('only a leader');
+    expect(() => reconfigure(node, [1, 2])).toThrow('only a serving leader');
     node.receive(1, acceptDecide(n1, 1, ['b'], 2));
     expect(node.decidedIdx).toBe(2);
   });

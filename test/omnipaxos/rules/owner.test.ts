@@ -68,7 +68,7 @@ describe('a refusal says why', () => {
 
   test('too much for ever, with the size', () => {
     const node = new StepNode({ sizeOf: () => 9 * MiB });
-    expect(() => node.append('a')).toThrow(`${9 * MiB} bytes are more than`);
+    expect(() => node.append('a')).toThrow(`${9 * MiB} bytes exceed the limit`);
   });
 
   test('and leaves the instance as it was', () => {

@@ -95,9 +95,9 @@ describe('P9: entries go only behind a snapshot', () => {
   test('a snapshot of what is not decided, or of less than goes, is refused and changes nothing', () => {
     const node = new StepNode().follow(n1, log, 8);
     const before = node.omniPaxos.status();
-    expect(() => compact(node, 9)).toThrow('no snapshot of 9');
-    expect(() => compact(node, 7, 8)).toThrow('no snapshot of 7');
-    expect(() => compact(node, 7, -1)).toThrow('no snapshot of 7');
+    expect(() => compact(node, 9)).toThrow('with a snapshot of 9');
+    expect(() => compact(node, 7, 8)).toThrow('with a snapshot of 7');
+    expect(() => compact(node, 7, -1)).toThrow('with a snapshot of 7');
     expect(node.omniPaxos.status()).toEqual(before);
   });
 

@@ -143,7 +143,7 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
     const done = write(file, new Uint8Array(8), 100);
     expect(() => file.writeNow(new Uint8Array(8), 100)).toThrow('two writes at a time');
     await done;
-    expect(() => file.fill(0, 8, () => undefined)).toThrow('behind what was written');
+    expect(() => file.fill(0, 8, () => undefined)).toThrow('after the written data');
     file.close();
   });
 

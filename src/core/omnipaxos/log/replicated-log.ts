@@ -274,7 +274,10 @@ export class ReplicatedLog<T> {
    */
   installDecided(slice: LogSlice<T>, round: Ballot): void {
     const endIdx = slice.firstIdx + slice.entries.length;
-    assert(slice.firstIdx <= this.#decidedIdx && endIdx > this.#decidedIdx, 'the slice joins');
+    assert(
+      slice.firstIdx <= this.#decidedIdx && endIdx > this.#decidedIdx,
+      'a decided slice extends the decided log without a gap',
+    );
     const operations: StorageOperation<T>[] = [];
     const fromIdx = this.#firstDisagreement(slice, this.#decidedIdx);
     assert(
@@ -338,7 +341,7 @@ export class ReplicatedLog<T> {
    */
   installSnapshot(snapshot: SnapshotInfo, round: Ballot, configuration?: Configuration): void {
     const { snapshotIdx } = snapshot;
-    assert(snapshotIdx > this.#decidedIdx, 'a snapshot brings something new');
+    assert(snapshotIdx > this.#decidedIdx, 'an installed snapshot is ahead of the decided log');
     // This includes equal indices: the snapshot then covers a stop sign at the end of this log,
     // which may never have been chosen and must be forgotten (H23).
     if (snapshotIdx >= this.#acceptedIdx) {
@@ -435,7 +438,10 @@ export class ReplicatedLog<T> {
   }
 
   #appendOnPrefix(fromIdx: LogIndex, { entries, sizes }: MeasuredEntries<T>): void {
-    assert(fromIdx >= this.#decidedIdx && fromIdx <= this.#acceptedIdx, 'no gap, no decided cut');
+    assert(
+      fromIdx >= this.#decidedIdx && fromIdx <= this.#acceptedIdx,
+      'an append leaves no gap and truncates no decided entry',
+    );
     this.#undecided.keep(fromIdx - this.#decidedIdx);
     this.#undecided.append(sizes);
     const last = entries.at(-1);

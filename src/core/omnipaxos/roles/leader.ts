@@ -207,7 +207,7 @@ export class Leader<T> {
 
   /** Appends the entries in one storage batch. `replicate()` later sends them to the followers. */
   append(entries: MeasuredEntries<T>): void {
-    assert(this.takesEntries, 'a leader appends after its Prepare phase, and behind no stop sign');
+    assert(this.takesEntries, 'a leader appends only in the Accept phase, before any stop sign');
     this.#context.log.append(entries, this.#context.log.decidedIdx);
   }
 

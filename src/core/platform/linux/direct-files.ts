@@ -125,7 +125,7 @@ class DirectLogFile implements LogFile {
 
   fill(position: number, length: number, done: Done): void {
     const before = position % BLOCK_BYTES;
-    assert(position - before >= this.#end, 'zeros come behind what was written');
+    assert(position - before >= this.#end, 'a fill starts after the written data');
     this.#file.write(this.#stage.zeros(before + length), position - before, done);
   }
 

@@ -50,7 +50,7 @@ function listen(path: string): Promise<HeldGuard | undefined> {
     const server = createServer((socket) => socket.destroy());
     server.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE') resolve(undefined);
-      else reject(systemError(error, 'the data directory cannot be guarded'));
+      else reject(systemError(error, 'cannot lock the data directory'));
     });
     server.listen({ path, exclusive: true }, () => {
       server.unref();

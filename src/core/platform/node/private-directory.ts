@@ -21,7 +21,7 @@ export function refusalOf(path: string): string | undefined {
   const status = lstatSync(path, { throwIfNoEntry: false });
   if (status === undefined) return `${dirname(path)} does not exist`;
   if (!status.isDirectory()) return 'it is not a directory';
-  if (status.uid !== process.getuid?.()) return 'it belongs to somebody else';
-  if ((status.mode & 0o077) !== 0) return 'others may enter it';
+  if (status.uid !== process.getuid?.()) return 'it belongs to another user';
+  if ((status.mode & 0o077) !== 0) return 'other users can access it';
   return undefined;
 }

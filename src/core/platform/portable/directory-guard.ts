@@ -61,7 +61,7 @@ export class NamedDirectoryGuard implements DirectoryGuard {
         }
       } catch (error) {
         await own.release();
-        throw systemError(error, 'the data directory cannot be guarded');
+        throw systemError(error, 'cannot lock the data directory');
       }
       await own.release();
       await sleep(Math.random() * MAX_RETRY_DELAY_MS);
@@ -144,7 +144,7 @@ async function createGuard(places: readonly Place[], triesLeft = 3): Promise<Own
       failure ??= error;
     }
   }
-  throw systemError(failure, 'the data directory cannot be guarded');
+  throw systemError(failure, 'cannot lock the data directory');
 }
 
 /**

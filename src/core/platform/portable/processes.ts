@@ -116,7 +116,7 @@ async function readRows(selection: readonly string[]): Promise<readonly ProcessR
       (error, output, complaint) => {
         // `ps` exits with status 1 if none of the processes exists, which is not an error.
         if (error === null || (error.code === 1 && complaint === '')) resolve(output);
-        else reject(systemError(error, 'ps does not show the processes'));
+        else reject(systemError(error, 'cannot list processes with ps'));
       },
     );
   });
