@@ -10,7 +10,7 @@ import { typedNames } from '../core/admin/index.js';
 import { scanAll } from '../core/client/scan-pages.js';
 import { connectToCluster, openCluster, type LocalCluster } from '../core/cluster/index.js';
 import { packagePath } from '../core/package-path.js';
-import { splitLine } from './verbs/line-syntax.js';
+import { splitLine } from './syntax/line-syntax.js';
 import { scanKey } from './terminal/render-value.js';
 import { givenDirectory } from './base/arguments.js';
 import { withCurrentName } from './base/old-names.js';

@@ -13,11 +13,11 @@ import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
 import { AnsweredError } from './terminal/answered-error.js';
 import { givenDirectory } from './base/arguments.js';
 import { commandBegins, endProcess, watchStreams } from './terminal/end-process.js';
-import { argument } from './verbs/fields.js';
+import { argument } from './syntax/fields.js';
 import { writeAnswer } from './operations/operation-outcome.js';
 import { Output } from './terminal/output.js';
 import { GET } from './verbs/get.js';
-import { readWords, type Answer, type KeyOperation, type Verb } from './verbs/verb.js';
+import { readWords, type Answer, type KeyOperation, type Verb } from './syntax/verb.js';
 import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.js';
 
 /** The table in verbs/index.ts would bring every other verb into the bundle. */

@@ -5,7 +5,7 @@
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { nullFlag } from '../cli/base/flags.js';
-import { argument, toFlag } from '../cli/verbs/fields.js';
+import { argument, toFlag } from '../cli/syntax/fields.js';
 import { CONDITION_FLAGS } from '../cli/verbs/write-verb.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import type { Client } from '../core/client/index.js';

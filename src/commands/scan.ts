@@ -7,7 +7,7 @@ import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';
 import { scanPages } from '../core/client/index.js';
 import { commandLine } from '../core/text.js';
-import type { ScanRequest } from '../cli/verbs/verb.js';
+import type { ScanRequest } from '../cli/syntax/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { SCAN } from '../cli/verbs/scan.js';
 import { zeroTerminated } from '../cli/operations/line-reader.js';

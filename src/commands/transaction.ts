@@ -1,8 +1,8 @@
 import { MAX_LINE_BYTES, readLines } from '../cli/operations/line-reader.js';
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
-import { argument } from '../cli/verbs/fields.js';
-import type { Word } from '../cli/verbs/line-syntax.js';
+import { argument } from '../cli/syntax/fields.js';
+import type { Word } from '../cli/syntax/line-syntax.js';
 import { TRANSACTION } from '../cli/verbs/transaction.js';
 import { OmnikvError } from '../core/errors.js';
 import { formatBytes } from '../core/text.js';

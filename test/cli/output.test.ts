@@ -10,7 +10,7 @@ import { printable, shellQuote } from '../../src/core/text.js';
 import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { memoryOutput } from '../support/memory-output.js';
-import { keyCommand } from '../../src/cli/verbs/verb.js';
+import { keyCommand } from '../../src/cli/syntax/verb.js';
 
 const error = new OmnikvError('OMNIKV_NO_QUORUM', '1 of 3 nodes is running', {
   suggestions: ['omnikv recover 2'],

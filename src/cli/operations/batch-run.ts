@@ -18,7 +18,7 @@ import { OutcomeTally } from './outcome-tally.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
 import { keysOf, verbOf, type KeyOperation } from '../verbs/index.js';
-import type { Answer } from '../verbs/verb.js';
+import type { Answer } from '../syntax/verb.js';
 
 export interface BatchLine {
   readonly line: number;

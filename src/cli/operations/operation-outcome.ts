@@ -17,7 +17,7 @@ import {
   type Answer,
   type KeyOperation,
   type RunOptions,
-} from '../verbs/verb.js';
+} from '../syntax/verb.js';
 
 export type Outcome =
   | { readonly kind: 'ok'; readonly answer: Answer }

@@ -3,9 +3,9 @@
  */
 
 import { looksLikeTtl } from '../base/units.js';
-import { splitLine } from '../verbs/line-syntax.js';
+import { splitLine } from '../syntax/line-syntax.js';
 import { VERBS, VERB_NAMES } from '../verbs/index.js';
-import { toFlag } from '../verbs/fields.js';
+import { toFlag } from '../syntax/fields.js';
 import { scanKey } from '../terminal/render-value.js';
 
 export const SHELL_WORDS = ['help', 'exit', 'quit'] as const;

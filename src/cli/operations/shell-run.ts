@@ -8,13 +8,13 @@
 import { scanAll, type Client } from '../../core/client/index.js';
 import { EXIT, OmnikvError } from '../../core/errors.js';
 import { parseOperation, splitOperations } from '../verbs/operation-line.js';
-import type { Statement } from '../verbs/line-syntax.js';
+import type { Statement } from '../syntax/line-syntax.js';
 import { outcomeToJson, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
 import type { Output } from '../terminal/output.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.js';
-import { usageOf } from '../verbs/verb.js';
+import { usageOf } from '../syntax/verb.js';
 
 const HANDLE_AGE_MS = 5_000;
 const COMPLETED_KEYS = 50;

@@ -14,7 +14,7 @@ import type { DirectoryFlags } from '../base/cluster-command.js';
 import { commandLine } from '../../core/text.js';
 import { withNextStep } from '../base/unavailable-error.js';
 import { verbOf } from '../verbs/index.js';
-import type { Answer, KeyOperation } from '../verbs/verb.js';
+import type { Answer, KeyOperation } from '../syntax/verb.js';
 
 export interface StoreFlags extends DirectoryFlags {
   readonly timeout: number;

@@ -5,10 +5,10 @@ import { boolean, custom } from '@oclif/core/flags';
 import type { Arg, Flag } from '@oclif/core/interfaces';
 import type { Value } from '../../core/client/index.js';
 import { timeoutFlag } from '../base/flags.js';
-import { argument, toFlag, WORD_READERS, type Field } from '../verbs/fields.js';
+import { argument, toFlag, WORD_READERS, type Field } from '../syntax/fields.js';
 import { VERBS } from '../verbs/index.js';
-import type { Word } from '../verbs/line-syntax.js';
-import { readWords, type Verb } from '../verbs/verb.js';
+import type { Word } from '../syntax/line-syntax.js';
+import { readWords, type Verb } from '../syntax/verb.js';
 import { writeAnswer } from './operation-outcome.js';
 import { StoreCommand, type StoreFlags } from './store-command.js';
 

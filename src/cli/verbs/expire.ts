@@ -1,8 +1,8 @@
 import { OmnikvError } from '../../core/errors.js';
 import { looksLikeTtl } from '../base/units.js';
-import { LineError } from './line-error.js';
-import type { Word } from './line-syntax.js';
-import { KEY, keyCommand } from './verb.js';
+import { LineError } from '../syntax/line-error.js';
+import type { Word } from '../syntax/line-syntax.js';
+import { KEY, keyCommand } from '../syntax/verb.js';
 import {
   conditionOf,
   EXISTING_KEY_FLAGS,

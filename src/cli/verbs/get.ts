@@ -12,7 +12,7 @@ import {
   valueAnswer,
   type Answer,
   type GetRequest,
-} from './verb.js';
+} from '../syntax/verb.js';
 
 export const GET = defineVerb({
   name: 'get',

@@ -3,17 +3,17 @@
 import { assert } from '../../core/assert.js';
 import type { Operation } from '../../core/kv/operations/index.js';
 import { EXPIRE } from './expire.js';
-import { formatRequest } from './format-request.js';
+import { formatRequest } from '../syntax/format-request.js';
 import { GET } from './get.js';
 import { ACQUIRE, RELEASE, RENEW } from './lock-forms.js';
 import { MGET } from './mget.js';
 import { QUOTA } from './quota.js';
 import { SCAN } from './scan.js';
 import { TRANSACTION } from './transaction.js';
-import type { KeyOperation, PrintedForm, Verb } from './verb.js';
+import type { KeyOperation, PrintedForm, Verb } from '../syntax/verb.js';
 import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
 
-export { keysOf, type KeyOperation } from './verb.js';
+export { keysOf, type KeyOperation } from '../syntax/verb.js';
 
 /** An operation that users cannot type has only a printed form, for `omnikv entries`. */
 type Row = Verb | PrintedForm<KeyOperation>;

@@ -1,7 +1,7 @@
 import { OmnikvError } from '../../core/errors.js';
 import { MAX_KEYS_PER_READ } from '../../core/limits.js';
 import { scanKey, valueToLine, versionedToJson } from '../terminal/render-value.js';
-import { defineVerb, READ_FLAGS, type GetManyRequest } from './verb.js';
+import { defineVerb, READ_FLAGS, type GetManyRequest } from '../syntax/verb.js';
 
 export const MGET = defineVerb({
   name: 'mget',

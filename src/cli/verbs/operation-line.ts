@@ -3,11 +3,11 @@
  */
 
 import type { OmnikvError } from '../../core/errors.js';
-import { LineError } from './line-error.js';
-import { columnOf, splitLine } from './line-syntax.js';
-import type { Statement } from './line-syntax.js';
-import { isObjectLine, readObject } from './read-object.js';
-import { backslashWarning, readStatement } from './read-statement.js';
+import { LineError } from '../syntax/line-error.js';
+import { columnOf, splitLine } from '../syntax/line-syntax.js';
+import type { Statement } from '../syntax/line-syntax.js';
+import { isObjectLine, readObject } from '../syntax/read-object.js';
+import { backslashWarning, readStatement } from '../syntax/read-statement.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from './index.js';
 import { nearest } from '../../core/text.js';
 import { COMMAND_GROUPS } from '../base/command-groups.js';

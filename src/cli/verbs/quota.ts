@@ -2,7 +2,7 @@ import { describeUsage, quotaWarning, type Usage } from '../../core/admin/status
 import type { Client, NodeStatus } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { SetQuota } from '../../core/kv/operations/set-quota.js';
-import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from './verb.js';
+import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.js';
 import { foreignReplyError } from './write-errors.js';
 import { REQUEST_FLAGS, sendWrite } from './write-verb.js';
 

@@ -1,6 +1,6 @@
 import { scanPages, type ScanItem } from '../../core/client/index.js';
 import { itemToJson, scanLine } from '../terminal/render-value.js';
-import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from './verb.js';
+import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from '../syntax/verb.js';
 
 /** Limits of one answer in a batch or a shell. The scan command streams instead. */
 const MAX_ITEMS = 10_000;

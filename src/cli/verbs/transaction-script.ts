@@ -18,12 +18,12 @@ import {
 import type { Read } from '../../core/kv/operations/statements.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { EXPIRE } from './expire.js';
-import { formatRequest } from './format-request.js';
-import { LineError } from './line-error.js';
-import { splitLine, type Word } from './line-syntax.js';
-import { isObjectLine, readObject } from './read-object.js';
-import { backslashWarning, readStatement } from './read-statement.js';
-import { KEY, usageOf, type Syntax } from './verb.js';
+import { formatRequest } from '../syntax/format-request.js';
+import { LineError } from '../syntax/line-error.js';
+import { splitLine, type Word } from '../syntax/line-syntax.js';
+import { isObjectLine, readObject } from '../syntax/read-object.js';
+import { backslashWarning, readStatement } from '../syntax/read-statement.js';
+import { KEY, usageOf, type Syntax } from '../syntax/verb.js';
 import { conditionOf, KIND_FLAGS, type Write } from './write-verb.js';
 import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
 

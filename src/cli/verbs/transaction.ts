@@ -14,7 +14,7 @@ import { formatBytes } from '../../core/text.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
 import { formatPart, formatScript, parseScript, WRITE_OF } from './transaction-script.js';
-import { defineVerb, valueAnswer, type Answer, type WriteRequest } from './verb.js';
+import { defineVerb, valueAnswer, type Answer, type WriteRequest } from '../syntax/verb.js';
 import {
   conditionError,
   describeContent,

@@ -5,7 +5,7 @@ import { OmnikvError, type ErrorId } from '../../core/errors.js';
 import type { KeyOperation } from '../../core/kv/operations/index.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
-import { keyCommand } from './verb.js';
+import { keyCommand } from '../syntax/verb.js';
 
 /** `reply` is any reply but the successful one of this operation. */
 export function errorOfWrite(

@@ -2,7 +2,7 @@
 
 import type { Client, Condition, OperationReply } from '../../core/client/index.js';
 import type { KeyOperation, ReplyTo } from '../../core/kv/operations/index.js';
-import type { Fields, ValuesOf } from './fields.js';
+import type { Fields, ValuesOf } from '../syntax/fields.js';
 import {
   NODE,
   type Answer,
@@ -11,7 +11,7 @@ import {
   type Values,
   type Verb,
   type WriteRequest,
-} from './verb.js';
+} from '../syntax/verb.js';
 import { errorOfWrite } from './write-errors.js';
 
 export const REQUEST_FLAGS = {

@@ -1,7 +1,7 @@
 /** The basic writes: their fields, the operation that they send, and how its reply is shown. */
 
 import { OmnikvError } from '../../core/errors.js';
-import { KEY, valueAnswer } from './verb.js';
+import { KEY, valueAnswer } from '../syntax/verb.js';
 import {
   CONDITION_FLAGS,
   conditionOf,

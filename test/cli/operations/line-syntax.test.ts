@@ -4,7 +4,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { columnOf, quoteWord, splitLine } from '../../../src/cli/verbs/line-syntax.js';
+import { columnOf, quoteWord, splitLine } from '../../../src/cli/syntax/line-syntax.js';
 import { splitOperations } from '../../../src/cli/verbs/operation-line.js';
 
 function wordsOf(line: string): readonly (readonly string[])[] {

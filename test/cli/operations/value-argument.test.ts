@@ -4,7 +4,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { argument } from '../../../src/cli/verbs/fields.js';
+import { argument } from '../../../src/cli/syntax/fields.js';
 import { decodeText, numberArgument, typedValue } from '../../../src/cli/base/value-argument.js';
 import { OmnikvError } from '../../../src/core/errors.js';
 import { MAX_U64 } from '../../../src/core/client/index.js';
