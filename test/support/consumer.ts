@@ -48,7 +48,7 @@ async function keepLog(path: string): Promise<void> {
   expect(log.getDecidedIdx(), 1);
   await storage.close();
   const { suggestions } = await errorOf(PersistentStorage.open({ path: '/dev/null/log', codec }));
-  expect(suggestions[0], 'Look at the path: a part of it is not a directory.');
+  expect(suggestions[0], 'Check the path: one of its parts is not a directory.');
 }
 
 async function errorOf(call: Promise<unknown>): Promise<OmnikvError> {
