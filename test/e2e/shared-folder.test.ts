@@ -42,7 +42,7 @@ it.runIf(systemKind() === 'linux')(
     const environment = { OMNIKV_NODE_OPTIONS: loading('network-disk.cjs') };
     const refused = envelopeOf(await cluster.run(['start', '--json'], { environment }));
     expect(refused.error).toMatchObject({ code: 'OMNIKV_NETWORK_DISK', exit: 78 });
-    expect(refused.error?.message).toMatch(/data\/node1 lies on a network disk \(NFS\)/);
+    expect(refused.error?.message).toMatch(/data\/node1 is on a network disk \(NFS\)/);
     expect(refused.error?.suggestions.join()).toContain('allow_network_disk = true');
     const path = cluster.path('config', 'node1.toml');
     const text = readFileSync(path, 'utf8');

@@ -82,7 +82,7 @@ const ASK_AGAIN: RelayMessage = {
     body: {
       kind: 'refused',
       code: 'OMNIKV_OVERLOADED',
-      message: 'earlier answers wait',
+      message: 'too many responses are queued for the relaying node',
       leader: 0,
     },
   },

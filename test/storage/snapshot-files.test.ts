@@ -75,7 +75,7 @@ describe('a snapshot', () => {
     const writer = log.snapshots.create(3);
     await ended((done) => writer.write(entry('half'), done));
     expect(snapshotNames().filter((name) => name.endsWith('.snap'))).toEqual([]);
-    expect(() => log.snapshots.open(3)).toThrow(/is gone/);
+    expect(() => log.snapshots.open(3)).toThrow(/refers to is missing/);
     await log.close();
     expect(snapshotNames()).toHaveLength(1);
     await bench.open();

@@ -27,7 +27,7 @@ describe('an operation', () => {
       applyOperations(LOG, [{ kind: 'setDecidedIdx', idx }]).decidedIdx;
     expect([after(2), after(5), after(9)]).toEqual([2, 5, 5]);
     for (const idx of [1, 2.5, 2 ** 53, Number.NaN]) {
-      expect(() => after(idx)).toThrow(/decided index that is no index/);
+      expect(() => after(idx)).toThrow(/decided index is invalid/);
     }
   });
 });

@@ -221,7 +221,7 @@ describe('opening a log that does not begin at segment 1', () => {
     await append(8);
     const gap = damaged();
     gap.fileSystem.remove(segmentFile(gap, 1));
-    expect(await refusal(gap)).toMatch(/missing or double/);
+    expect(await refusal(gap)).toMatch(/missing or duplicated/);
     expect(contentOf(await lacking.open()).entries).toHaveLength(6);
   });
 

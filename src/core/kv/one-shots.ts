@@ -96,7 +96,7 @@ export class OneShotTable {
   #dropOldest(): void {
     const oldest = (this.#oldestFirst ??= this.#byNonce.values()).next().value;
     assert(oldest !== undefined, 'a full table has an oldest one-shot');
-    assert(oldest.index > this.#evictedIdx, 'one-shots fall out in log order');
+    assert(oldest.index > this.#evictedIdx, 'idempotency keys are evicted in log order');
     this.#byNonce.delete(oldest.nonce);
     this.#replyBytes -= replySizeBytes(oldest.reply);
     this.#evictedIdx = oldest.index;

@@ -42,7 +42,7 @@ const LARGE_ANSWER_BYTES = 16 * 1024;
 const ANSWERS_WAIT: ServerReplyBody = {
   kind: 'refused',
   code: 'OMNIKV_OVERLOADED',
-  message: 'too many answers wait to be read',
+  message: 'too many responses are waiting to be read',
   leader: 0,
 };
 

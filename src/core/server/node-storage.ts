@@ -64,9 +64,9 @@ export async function openNodeStorage(
  */
 function refuseNetworkDisk(path: string, pid: number, kind: string | undefined): void {
   if (kind === undefined) return;
-  throw new OmnikvError('OMNIKV_NETWORK_DISK', `${path} lies on a network disk (${kind})`, {
+  throw new OmnikvError('OMNIKV_NETWORK_DISK', `${path} is on a network disk (${kind})`, {
     suggestions: [
-      'Move the cluster directory to a local disk: the log needs its speed, too.',
+      'Move the cluster directory to a local disk, which is also faster.',
       `If no other machine opens it: allow_network_disk = true under [storage] in config/node${pid}.toml`,
     ],
   });

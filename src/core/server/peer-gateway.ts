@@ -105,7 +105,7 @@ export function receiveRelay(
 function askAgain(id: number): RelayMessage {
   const refusal = {
     code: 'OMNIKV_OVERLOADED',
-    message: 'earlier answers wait',
+    message: 'too many responses are queued for the relaying node',
     leader: 0,
   } as const;
   return { kind: 'reply', reply: { id, body: { kind: 'refused', ...refusal } } };

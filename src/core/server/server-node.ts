@@ -315,7 +315,7 @@ export class ServerNode {
       );
     });
     if (older === undefined) return this.#replica.reconfigure(change);
-    const message = `node ${older} runs an earlier version, which knows no change of members`;
+    const message = `node ${older} runs an earlier version, which does not support membership changes`;
     return { code: 'OMNIKV_UNSUPPORTED_FORMAT', message, leader: pid };
   }
 

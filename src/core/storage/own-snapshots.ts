@@ -95,7 +95,7 @@ function trailerOf(bytes: Uint8Array): Uint8Array {
 function contentOf(found: Uint8Array, name: string): Uint8Array {
   const end = found.length - TRAILER_BYTES;
   if (end < 0 || MAGIC.some((byte, at) => found[end + at] !== byte)) {
-    throw corruptData(name, Math.max(end, 0), 'it does not end like one of saveSnapshot');
+    throw corruptData(name, Math.max(end, 0), 'the trailer that saveSnapshot writes is missing');
   }
   if (readU32(found, end + 12) !== crc32(found.subarray(0, end + 12))) {
     throw corruptData(name, 0, 'its checksum is wrong');

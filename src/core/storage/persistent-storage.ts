@@ -201,7 +201,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#refuseWhenClosed();
     const namedIdx = this.#state.snapshotIdx;
     if (!Number.isSafeInteger(snapshotIdx) || snapshotIdx <= namedIdx) {
-      const message = `a snapshot of ${snapshotIdx} entries: the log names one of ${namedIdx}`;
+      const message = `the snapshot index ${snapshotIdx} must be an integer above the current one, ${namedIdx}`;
       throw new OmnikvError('OMNIKV_INVALID_INPUT', message);
     }
     this.#isTrimmedAtOnce = true;

@@ -151,7 +151,7 @@ export class KeyTable {
    * and every key would move about twice.
    */
   reserve(keyCount: number): void {
-    assert(this.#size === 0, 'room is reserved before the first key');
+    assert(this.#size === 0, 'capacity is reserved before the first key is added');
     const pageCount = keyCount / (this.#pageSlots * PLANNED_FILL);
     if (pageCount <= 1) return;
     this.#depth = Math.min(Math.ceil(Math.log2(pageCount)), MAX_DEPTH);

@@ -82,8 +82,8 @@ export class HandOver {
     if (leader !== undefined && leader.pid !== this.#options.pid) {
       this.#finish(outcomeUnder(leader.pid, task.to));
     } else if (nowMs >= task.deadlineAtMs) {
-      const who = task.to === 0 ? 'no other node' : `node ${task.to} has not`;
-      this.#finish(notHandedOver(`${who} taken the lead over in time`, leader?.pid ?? 0));
+      const who = task.to === 0 ? 'no other node has' : `node ${task.to} has not`;
+      this.#finish(notHandedOver(`${who} taken over in time`, leader?.pid ?? 0));
     } else if (leader !== undefined) this.#ask(task, nowMs);
   }
 
@@ -124,7 +124,7 @@ export class HandOver {
     const { pid, consensus } = this.#options;
     const leader = consensus.getCurrentLeader()?.pid ?? 0;
     if (to !== 0 && to !== pid && !this.#peers.includes(to)) {
-      return { code: 'OMNIKV_UNKNOWN_NODE', message: `node ${to} is no member`, leader };
+      return { code: 'OMNIKV_UNKNOWN_NODE', message: `node ${to} is not a member`, leader };
     }
     if (leader !== pid) {
       const message = leader === 0 ? 'no leader is known' : `node ${leader} leads`;

@@ -56,7 +56,7 @@ export function dispositionOf(view: LeadershipView): Disposition {
   }
   const reached = members.filter((member) => member === pid || connected.has(member));
   if (!members.includes(pid)) {
-    return wait(0, notLeader(`node ${pid} is no member of the cluster`, reached[0] ?? 0));
+    return wait(0, notLeader(`node ${pid} is not a member of the cluster`, reached[0] ?? 0));
   }
   if (reached.length * 2 <= members.length) {
     const message = `node ${pid} reaches ${reached.length} of ${members.length} nodes, itself included`;

@@ -211,7 +211,7 @@ export class Proposer {
       this.#pending.settle(proposal);
       this.answer(proposal, reply);
     }
-    this.endPending('a snapshot has replaced the entry, and does not tell what became of it');
+    this.endPending('a snapshot replaced the entry, and does not contain its result');
   }
 
   refuseWaiting(refusal: Refusal): void {
@@ -359,7 +359,7 @@ export class Proposer {
       const leader = this.#options.consensus.routesToLeader()?.leader ?? 0;
       return { code, message: 'the leader has lost its quorum', leader };
     }
-    return { code, message: 'the entry is larger than the log takes', leader: 0 };
+    return { code, message: 'the entry is too large for the log', leader: 0 };
   }
 }
 

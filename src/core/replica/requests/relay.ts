@@ -44,7 +44,7 @@ export interface RelayOptions {
 
 const NO_WAY: Refusal = {
   code: 'OMNIKV_NOT_LEADER',
-  message: 'this node knows no way to a leader',
+  message: 'this node has no route to a leader',
   leader: 0,
 };
 const NOT_HEARD: Refusal = {
@@ -215,7 +215,7 @@ export class Relay {
   #lose(relayed: Relayed, refusal: Refusal): void {
     this.#relayed.remove(relayed);
     const isWrite = relayed.request.body.kind === 'execute';
-    if (isWrite) answerUnknown(relayed, 'no result came back of a request that was relayed');
+    if (isWrite) answerUnknown(relayed, 'the request was relayed, but no result came back');
     else refuse(relayed, refusal);
   }
 }

@@ -243,7 +243,7 @@ export class SnapshotFetcher {
       return true;
     }
     const reason = decoded.ok ? 'it does not begin with its head' : decoded.error.reason;
-    const message = `a snapshot of a node with another version: ${reason}`;
+    const message = `cannot read a snapshot from another version: ${reason}`;
     this.#giveUp(new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message));
     return false;
   }

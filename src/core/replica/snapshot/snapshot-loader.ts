@@ -118,7 +118,7 @@ export class SnapshotLoader {
     if (!decoded.ok) throw this.#corrupt(decoded.error.reason);
     const part = decoded.value;
     if (part.kind === 'head' && part.clusterId !== this.#options.clusterId) {
-      throw this.#corrupt(`it is of another cluster, ${part.clusterId}`);
+      throw this.#corrupt(`it belongs to another cluster, ${part.clusterId}`);
     }
     return part;
   }

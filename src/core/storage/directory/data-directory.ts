@@ -144,10 +144,10 @@ function checkIsFree(fileSystem: FileSystem, path: string): void {
   const names = status.kind === 'directory' ? namesIn(fileSystem, path) : [];
   if (status.kind === 'directory' && names.length === 0) return;
   const what = names.includes(IDENTITY_FILE)
-    ? 'there is a storage already'
+    ? 'a storage already exists there'
     : status.kind === 'directory'
       ? `the directory is not empty (${names.slice(0, 3).join(', ')})`
-      : 'there is a file already';
+      : 'a file already exists there';
   throw new OmnikvError('OMNIKV_STORAGE_EXISTS', `${path}: ${what}`);
 }
 
@@ -385,7 +385,7 @@ function removeUnfinished(fileSystem: FileSystem, temporary: string): void {
     if (foreign === undefined) continue;
     throw new OmnikvError(
       'OMNIKV_STORAGE_EXISTS',
-      `${directory}/${foreign} is in the way: no storage was being made there`,
+      `${directory}/${foreign} is in the way, and is not left over from creating a storage`,
     );
   }
   // The subdirectories come first, so they are gone when their parent is listed.

@@ -88,7 +88,7 @@ export function readMembershipFile(
   const path = `${dataPath}/${MEMBERSHIP_FILE}`;
   if (withIo(path, 'looking at', () => fileSystem.status(path)) === undefined) return undefined;
   const stored = parse(withIo(path, 'reading', () => fileSystem.readFile(path)));
-  if (stored === undefined) throw corruptData(path, 0, 'it does not say who the members are');
+  if (stored === undefined) throw corruptData(path, 0, 'the membership file is not valid');
   return stored;
 }
 
@@ -145,9 +145,9 @@ export function membershipRefusal(
     });
   }
   if (stored.isJoining === true && !isJoining) {
-    const message = `the data of node ${pid} is that of a server that joined a running cluster`;
+    const message = `the data of node ${pid} belongs to a server that joined a running cluster`;
     return new OmnikvError('OMNIKV_CONFIG_CHANGED', message, {
-      suggestions: ['Build it with isJoining: true, as at the first time.'],
+      suggestions: ['Pass isJoining: true, as when the server first joined.'],
     });
   }
   // If an older version did not store the quorum sizes, assume the configured ones.

@@ -15,9 +15,9 @@ export function corruptData(file: string, offset: number, what: string): OmnikvE
 export function missingSnapshot(file: string): OmnikvError {
   return new OmnikvError(
     'OMNIKV_CORRUPT_DATA',
-    `${file}: the snapshot that the log names is gone`,
+    `${file}: the snapshot that the log refers to is missing`,
     {
-      suggestions: ['Replace this node by a new one: the other nodes have what it held.'],
+      suggestions: ['Replace this node with a new one. The other nodes have its data.'],
     },
   );
 }

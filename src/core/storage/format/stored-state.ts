@@ -60,7 +60,7 @@ function applyOne(state: MutableState, operation: StateOperation): void {
     case 'setDecidedIdx':
       assert(
         Number.isSafeInteger(operation.idx) && operation.idx >= state.compactedIdx,
-        'a decided index that is no index',
+        'the decided index is invalid or below the compacted index',
       );
       state.decidedIdx = operation.idx;
       return;
@@ -87,7 +87,7 @@ function applySnapshot(
   );
   assert(
     snapshotIdx <= state.acceptedIdx || compactedIdx === snapshotIdx,
-    'a snapshot beyond the log leaves nothing of it',
+    'a snapshot beyond the end of the log must compact all of it',
   );
   state.snapshotIdx = snapshotIdx;
   state.compactedIdx = Math.max(state.compactedIdx, compactedIdx);

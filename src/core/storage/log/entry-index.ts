@@ -76,7 +76,7 @@ export class EntryIndex {
 
   place(extent: number): RecordPlace {
     const seq = this.seqOf(extent);
-    assert(seq !== undefined, 'a place is asked for once it is known');
+    assert(seq !== undefined, 'the extent has not been assigned to a segment');
     const at = extent - this.#base;
     return {
       seq,
@@ -110,7 +110,7 @@ export class EntryIndex {
       if (this.firstIdx(middle) <= idx) low = middle;
       else high = middle - 1;
     }
-    assert(this.#has(low) && this.firstIdx(low) <= idx, 'every entry lies in an extent');
+    assert(this.#has(low) && this.firstIdx(low) <= idx, 'every entry belongs to an extent');
     return low;
   }
 

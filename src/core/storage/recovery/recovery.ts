@@ -63,7 +63,7 @@ export function listSegments(fileSystem: FileSystem, path: string): readonly Seg
   segments.forEach((segment, i) => {
     const seq = segments[0]!.seq + i;
     if (segment.seq === seq) return;
-    throw corruptData(`${logPath}/${segment.file}`, 0, `segment ${seq} is missing or double`);
+    throw corruptData(`${logPath}/${segment.file}`, 0, `segment ${seq} is missing or duplicated`);
   });
   return segments;
 }

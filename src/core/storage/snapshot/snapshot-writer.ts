@@ -218,5 +218,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
 }
 
 function fullDisk(file: string, cause: Error): OmnikvError {
-  return new OmnikvError('OMNIKV_DISK_FULL', `${file}: no room for the snapshot`, { cause });
+  return new OmnikvError('OMNIKV_DISK_FULL', `${file}: not enough disk space for the snapshot`, {
+    cause,
+  });
 }
