@@ -51,7 +51,7 @@ export async function connectTo(
   return await connect(options);
 }
 
-/** 8-byte puts in a closed loop. */
+/** Runs a load in its own process: by default, 8-byte puts in a closed loop. */
 export async function loadPuts(
   { driver }: MeasuredSystem,
   { address }: RunningSystem,
@@ -63,13 +63,20 @@ export async function loadPuts(
     readonly valueBytes?: number;
     /** Default: WARM_UP_MS. */
     readonly warmUpMs?: number;
+    readonly operation?: 'put' | 'get';
+    readonly ratePerSecond?: number;
   },
 ): Promise<LoadResult> {
   const { result } = await measure({
     driverUrl: new URL(driver, import.meta.url).href,
     options: {
-      ...{ address, operation: 'put', readRatio: 0, valueBytes: 8, warmUpMs: WARM_UP_MS },
-      ...{ distribution: 'uniform', processCount: 1 },
+      address,
+      operation: 'put',
+      readRatio: 0,
+      valueBytes: 8,
+      warmUpMs: WARM_UP_MS,
+      distribution: 'uniform',
+      processCount: 1,
       ...load,
     },
     signal: new AbortController().signal,

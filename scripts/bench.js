@@ -7,6 +7,7 @@ import { inRoot } from './build/files.js';
 
 /** The entry point of each benchmark in bench/. The default, main.ts, measures throughput. */
 const BENCHMARKS = new Map([
+  ['coordination', 'coordination/main'],
   ['core', 'core'],
   ['dashboard', 'dashboard'],
   ['failover', 'failover'],
@@ -20,6 +21,7 @@ const BENCHMARKS = new Map([
   ['snapshot', 'snapshot'],
   ['start', 'start'],
   ['sync', 'sync/main'],
+  ['table', 'table'],
 ]);
 
 const entry = BENCHMARKS.get(process.argv[2]);

@@ -1,0 +1,92 @@
+/** Measures two sides interleaved, and compares them within each round, because a shared machine drifts. */
+
+import { loadPuts, withSystem } from './bench-run.js';
+import { median } from './report.js';
+import type { RunningSystem } from './system.js';
+import { systemsAgainst, type MeasuredSystem } from './systems.js';
+import { say, type Target } from './targets.js';
+
+export interface Contestant {
+  readonly measured: MeasuredSystem;
+  readonly running: RunningSystem;
+  readonly directory: string;
+}
+
+export interface Contestants {
+  readonly omnikv: Contestant;
+  readonly etcd: Contestant;
+}
+
+export interface Rounds {
+  readonly count: number;
+  readonly durationMs: number;
+}
+
+type Measure = () => Promise<number>;
+type Goal = { readonly atLeast: number } | { readonly atMost: number };
+
+/** `own` and `other` are medians, and `ratio` is the median of the ratios within rounds. */
+export interface Comparison {
+  readonly what: string;
+  readonly unit: '/s' | 'ms';
+  readonly against: string;
+  readonly own: number;
+  readonly other: number;
+  readonly ratio: number;
+  readonly goal: Goal | undefined;
+}
+
+/** Starts three nodes of each system and warms them up. One system is idle while the other is measured. */
+export async function withContestants<R>(
+  use: (contestants: Contestants) => Promise<R>,
+): Promise<R> {
+  const [own, other] = systemsAgainst('etcd') as [MeasuredSystem, MeasuredSystem];
+  const warmed = <T>(measured: MeasuredSystem, next: (contestant: Contestant) => Promise<T>) =>
+    withSystem(measured, 3, async (running, directory) => {
+      await loadPuts(measured, running, { concurrency: 256, keyCount: 1_000, durationMs: 1_000 });
+      return await next({ measured, running, directory });
+    });
+  return await warmed(other, (etcd) => warmed(own, (omnikv) => use({ omnikv, etcd })));
+}
+
+/** One round that is not counted comes first, so that the code of both sides is compiled. */
+export async function compare(
+  what: string,
+  unit: Comparison['unit'],
+  against: string,
+  [measureOwn, measureOther]: readonly [Measure, Measure],
+  rounds: Rounds,
+  goal?: Goal,
+): Promise<Comparison> {
+  const pairs: { own: number; other: number }[] = [];
+  for (let round = 0; round <= rounds.count; round++) {
+    const pair = { own: await measureOwn(), other: await measureOther() };
+    say(
+      `${what}: ${format(pair.own, unit)} against ${format(pair.other, unit)}${round === 0 ? ' (warm-up)' : ''}`,
+    );
+    if (round > 0) pairs.push(pair);
+  }
+  const ratio = median(pairs.map(({ own, other }) => own / other));
+  const [own, other] = [
+    median(pairs.map(({ own }) => own)),
+    median(pairs.map(({ other }) => other)),
+  ];
+  return { what, unit, against, own, other, ratio, goal };
+}
+
+export function format(value: number, unit: Comparison['unit']): string {
+  const text = value.toLocaleString('en', { maximumSignificantDigits: 3 });
+  return unit === 'ms' ? `${text} ms` : `${text}/s`;
+}
+
+export function formatRatio(ratio: number): string {
+  return `${ratio.toLocaleString('en', { maximumSignificantDigits: 2 })} ×`;
+}
+
+export function targetOf({ what, unit, against, own, ratio, goal }: Comparison): Target {
+  const measured = `${format(own, unit)}, ${formatRatio(ratio)} ${against}`;
+  if (goal === undefined) return { what, measured, target: '', holds: undefined };
+  if ('atMost' in goal)
+    return { what, measured, target: `≤ ${goal.atMost} ×`, holds: ratio <= goal.atMost };
+  return { what, measured, target: `≥ ${goal.atLeast} ×`, holds: ratio >= goal.atLeast };
+}

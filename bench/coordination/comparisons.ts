@@ -1,0 +1,150 @@
+/** The comparisons of the coordination benchmark. Both sides of each run interleaved, on running clusters. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'omnikv/client';
+
+import { loadPuts } from '../bench-run.js';
+import { compare, type Comparison, type Contestants, type Rounds } from '../comparison.js';
+import { keyName } from '../keys.js';
+import type { Coordinator } from './coordinator.js';
+import { etcdCoordinator } from './etcd-coordinator.js';
+import { omnikvCoordinator } from './omnikv-coordinator.js';
+
+const CALLERS = 256;
+const KEYS = 1_000;
+const CONTENDERS = 16;
+const WATCHERS = 100;
+const IDLE_WATCHES = 10_000;
+/** Both systems get the same load while watches are timed, at a rate that both can serve. */
+const BACKGROUND_PUTS_PER_SECOND = 1_000;
+const WATCHED_PUT_INTERVAL_MS = 20;
+const TTL_MS = 60_000;
+
+type Call = (sequence: number) => Promise<unknown>;
+type Side = keyof Pick<Contestants, 'omnikv' | 'etcd'>;
+
+export async function compareCoordination(
+  contestants: Contestants,
+  rounds: Rounds,
+): Promise<readonly Comparison[]> {
+  const { durationMs } = rounds;
+  const againstEtcd = (measure: (coordinator: Coordinator, side: Side) => Promise<number>) => {
+    const on = (side: Side) => async (): Promise<number> => {
+      const coordinator = await open(contestants, side);
+      return await measure(coordinator, side).finally(() => coordinator.close());
+    };
+    return [on('omnikv'), on('etcd')] as const;
+  };
+  const transactions = againstEtcd((coordinator) => {
+    const call: Call = (n) => coordinator.writeTwo(keyName(n % KEYS), keyName((n + 1) % KEYS), n);
+    return rateOf(Array<Call>(CALLERS).fill(call), durationMs);
+  });
+  const handOvers = againstEtcd(async (coordinator) => {
+    const contenders = Array.from({ length: CONTENDERS }, () => coordinator.contender('job'));
+    return await rateOf(await Promise.all(contenders), durationMs);
+  });
+  const watchLatency = againstEtcd(async (coordinator, side) => {
+    const { measured, running } = contestants[side];
+    const load = { concurrency: 16, keyCount: KEYS, ratePerSecond: BACKGROUND_PUTS_PER_SECOND };
+    const background = loadPuts(measured, running, { ...load, durationMs, warmUpMs: 1_000 });
+    await sleep(1_000);
+    return (await Promise.all([watchP99Ms(coordinator, durationMs), background]))[0];
+  });
+  return [
+    await compare(
+      `Two-key transactions with a check, ${CALLERS} callers`,
+      '/s',
+      'etcd',
+      transactions,
+      rounds,
+      { atLeast: 15 },
+    ),
+    await compare(`Lock hand-overs, ${CONTENDERS} contenders`, '/s', 'etcd', handOvers, rounds, {
+      atLeast: 5,
+    }),
+    await compare(
+      `Put to watcher, p99, ${WATCHERS} watchers under load`,
+      'ms',
+      'etcd',
+      watchLatency,
+      rounds,
+      { atMost: 0.5 },
+    ),
+    ...(await compareWithPlainPuts(contestants.omnikv.directory, rounds)),
+  ];
+}
+
+async function open({ omnikv, etcd }: Contestants, side: Side): Promise<Coordinator> {
+  if (side === 'etcd') return etcdCoordinator(etcd.running.address);
+  return omnikvCoordinator(await connect({ dir: omnikv.directory }));
+}
+
+async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readonly Comparison[]> {
+  const kv = await connect({ dir });
+  const puts = (options: { readonly ttlMs?: number }) => (): Promise<number> => {
+    const call: Call = (n) => kv.put(keyName(n % KEYS), BigInt(n), options);
+    return rateOf(Array<Call>(CALLERS).fill(call), rounds.durationMs);
+  };
+  const putsBesideWatches = async (): Promise<number> => {
+    const watching = omnikvCoordinator(await connect({ dir }));
+    const watches = Array.from({ length: IDLE_WATCHES }, (_, n) =>
+      watching.watch(`idle/${n}/`, () => undefined),
+    );
+    await Promise.all(watches);
+    await sleep(1_000);
+    return await puts({})().finally(() => watching.close());
+  };
+  try {
+    return [
+      await compare(
+        'Puts that all have a TTL',
+        '/s',
+        'plain puts',
+        [puts({ ttlMs: TTL_MS }), puts({})],
+        rounds,
+        { atLeast: 0.85 },
+      ),
+      await compare(
+        'Puts beside 10,000 idle watches',
+        '/s',
+        'plain puts',
+        [putsBesideWatches, puts({})],
+        rounds,
+        { atLeast: 0.9 },
+      ),
+    ];
+  } finally {
+    await kv.close();
+  }
+}
+
+/** Runs one closed loop for each call, and returns the calls per second. */
+async function rateOf(calls: readonly Call[], durationMs: number): Promise<number> {
+  let count = 0;
+  const startMs = performance.now();
+  const loop = async (call: Call): Promise<void> => {
+    while (performance.now() < startMs + durationMs) await call(count++);
+  };
+  await Promise.all(calls.map(loop));
+  return (count * 1_000) / (performance.now() - startMs);
+}
+
+/** The time from the start of a put until a watcher has it, over all puts and watchers. */
+async function watchP99Ms(coordinator: Coordinator, durationMs: number): Promise<number> {
+  const startsMs: number[] = [];
+  const latenciesMs: number[] = [];
+  const onValue = (value: number): void =>
+    void latenciesMs.push(performance.now() - startsMs[value]!);
+  await Promise.all(Array.from({ length: WATCHERS }, () => coordinator.watch('watched/', onValue)));
+  const puts: Promise<unknown>[] = [];
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
+    puts.push(coordinator.put('watched/key', startsMs.push(performance.now()) - 1));
+    await sleep(WATCHED_PUT_INTERVAL_MS);
+  }
+  await Promise.all(puts);
+  for (const endMs = performance.now() + 10_000; latenciesMs.length < puts.length * WATCHERS;) {
+    if (performance.now() > endMs) throw new Error('a watcher missed a put');
+    await sleep(10);
+  }
+  return latenciesMs.sort((a, b) => a - b)[Math.floor(latenciesMs.length * 0.99)]!;
+}

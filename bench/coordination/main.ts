@@ -1,0 +1,18 @@
+/**
+ * Transactions, locks, watches and expiry, against etcd and against plain puts in the same run.
+ *
+ * npm run bench:coordination -- --repetitions 3 --duration 3
+ */
+
+import { readArguments } from '../bench-options.js';
+import { runScript } from '../bench-run.js';
+import { targetOf, withContestants } from '../comparison.js';
+import { reportTargets } from '../targets.js';
+import { compareCoordination } from './comparisons.js';
+
+await runScript('bench:coordination', async () => {
+  const given = readArguments({ repetitions: '3', duration: '3' });
+  const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
+  const figures = await withContestants((contestants) => compareCoordination(contestants, rounds));
+  reportTargets({ targets: figures.map(targetOf), figures }, given.isJson);
+});
