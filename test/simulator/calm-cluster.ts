@@ -12,6 +12,7 @@ export function calmPlan(prng: Prng, nodeCount: number): RunPlan {
   const never = Object.fromEntries(Object.keys(plan.nemesis).map((name) => [name, Infinity]));
   return {
     ...plan,
+    coordination: undefined,
     nemesis: { ...plan.nemesis, ...never },
     cluster: {
       ...plan.cluster,

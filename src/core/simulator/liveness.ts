@@ -10,6 +10,8 @@
 import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../limits.js';
 import { differenceOf } from '../membership.js';
 import { MAX_KEY_COUNT, type ClientPlan } from './clients/client-plan.js';
+import { ACCOUNTS, COORDINATION_KEYS } from './clients/coordination-mix.js';
+import { keyName } from './clients/operation-mix.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import type { CutLink } from './network/partitions.js';
 import type { ClusterPlan } from './base/plan.js';
@@ -20,6 +22,9 @@ import type { World } from './world.js';
 const ELECTION_TIMEOUTS = 5;
 const CONVERGENCE_MS = 20_000;
 const FINAL_READS_MS = 20_000;
+const EXPIRY_CHECK_MS = 20;
+/** Two clock entries on the slowest network and disks, and a few ticks. */
+const EXPIRY_ALLOWANCE_MS = 200;
 /** Simulated logs are short: who learns under load may fall behind one more than once, but not for ever. */
 export const MAX_FETCHES = 4;
 /** How often somebody asks again for a change that was refused. */
@@ -137,9 +142,22 @@ export function requireConvergence(world: World): void {
   }
   // It knows every node: that of a confined client may have been damaged for good.
   const reader = world.clients.get(PROBE_ID) ?? world.addClient(PROBE_ID, PROBE_PLAN);
-  reader.readAll();
+  const keys = Array.from({ length: MAX_KEY_COUNT }, (_, index) => keyName(index));
+  reader.readAll(world.invariants.coordination.level > 1 ? [...keys, ...COORDINATION_KEYS, ...ACCOUNTS] : keys);
   if (!world.run(world.queue.nowUs + FINAL_READS_MS * 1_000, () => isIdle(world))) {
     fail(world, `the final reads were not answered within ${FINAL_READS_MS} ms`);
+  }
+}
+
+/** In a healed cluster whose clients have stopped, every key with a TTL and every ticket must expire. */
+export function requireExpiry(world: World): void {
+  const { coordination } = world.invariants;
+  const healedUs = world.queue.nowUs;
+  while (coordination.leaseCount > 0 && world.violation === undefined) {
+    world.queue.after(EXPIRY_CHECK_MS * 1_000, () => {
+      coordination.checkOverdue(Math.max(healedUs, world.leaderReadyUs), EXPIRY_ALLOWANCE_MS);
+    });
+    world.run(world.queue.nowUs + EXPIRY_CHECK_MS * 1_000);
   }
 }
 

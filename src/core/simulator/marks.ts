@@ -73,6 +73,16 @@ export const MARKS = [
   'majority replaced',
   'removed node gone',
   'disk of a member lost for good',
+  'level raised in a cluster with data',
+  'key expired',
+  'transaction committed',
+  'transaction aborted',
+  'write rejected by the quota',
+  'lock passed to a waiter',
+  'lock lost by its holder',
+  'ticket expired',
+  'watch synced with the state',
+  'watch history gone',
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

@@ -11,6 +11,7 @@ import {
   checkFetches,
   repairMachines,
   requireConvergence,
+  requireExpiry,
   requireNewMember,
   requireProgress,
   requireSettledMembers,
@@ -58,6 +59,7 @@ export type SimulationVerdict =
       readonly atMs: number;
     };
 
+const COORDINATING_CLIENTS = [4, 5];
 const DEFAULT_SAFETY_MS = 6_000;
 /** Steps of the search; far beyond what a history of a run needs. */
 const MAX_CHECK_STEPS = 5_000_000;
@@ -85,6 +87,11 @@ export function simulate(options: SimulationOptions): SimulationReport {
   for (const pid of world.pids) world.start(pid);
   for (const client of world.clients.values()) client.start();
   nemesis.start();
+  const { coordination } = plan;
+  if (coordination !== undefined) {
+    world.run(Math.min(coordination.startMs, safetyMs / 2) * 1_000);
+    for (const id of COORDINATING_CLIENTS) world.addCoordinatingClient(id, coordination).start();
+  }
   world.run(safetyMs * 1_000);
   nemesis.end();
   if (world.violation === undefined) repairMachines(world);
@@ -93,6 +100,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const isChanging = plan.nemesis.changeEveryMs < Infinity;
   if (world.violation === undefined && isChanging) requireNewMember(world);
   if (world.violation === undefined) requireConvergence(world);
+  if (world.violation === undefined) requireExpiry(world);
   if (world.violation === undefined) checkFetches(world);
   if (world.violation === undefined) checkEnd(world);
   return report(options, world, plan.faults);

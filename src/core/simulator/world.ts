@@ -12,7 +12,10 @@ import { differenceOf, membershipOf, type Configuration, type Membership } from 
 import { parseBallot } from '../omnipaxos/model/ballot.js';
 import type { Message } from '../omnipaxos/model/messages.js';
 import { ClientNetwork, type AnswerListener } from './clients/client-network.js';
-import type { ClientPlan } from './clients/client-plan.js';
+import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
+import { CoordinationMix } from './clients/coordination-mix.js';
+import { Holders, LockUser } from './clients/lock-user.js';
+import { Watcher } from './clients/watcher.js';
 import { SimulatedClient } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
 import type { DiskEvent } from './disk/faults.js';
@@ -40,7 +43,7 @@ import type { CutLink } from './network/partitions.js';
 import { SimulatedNetwork } from './network/simulated-network.js';
 import type { LinkWeather } from './network/path.js';
 import { PeerReceiver } from './node/peer-traffic.js';
-import type { RunPlan } from './base/plan.js';
+import type { CoordinationPlan, RunPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import { RecordedHistory } from './recorded-history.js';
 import { copiesOf, SimulatedNode, type NodeState } from './node/simulated-node.js';
@@ -77,7 +80,10 @@ export class World {
   readonly needed: NeededMembers;
   /** How often each node has begun to fetch a snapshot. */
   readonly fetchCounts = new Map<number, number>();
+  /** When the last leader became ready. */
+  leaderReadyUs = 0;
   violation: Violation | undefined;
+  readonly #holders = new Holders();
   readonly #options: WorldOptions;
   readonly #receivers = new Map<number, PeerReceiver>();
   readonly #relayMarks = new RelayMarks(this.marks);
@@ -95,6 +101,8 @@ export class World {
       membership: this.membership,
       nodes: () => this.nodes.values(),
       openCopy: copiesOf(plan.cluster),
+      nowUs: () => this.queue.nowUs,
+      mark: (mark) => this.marks.hit(mark),
     });
     const { configurations } = this.invariants;
     this.needed = new NeededMembers(configurations, (pid) => !this.node(pid).isDamaged);
@@ -150,6 +158,32 @@ export class World {
       network: this.clientNetwork,
       history: this.history.recorder,
       plan,
+    });
+    this.clients.set(id, client);
+    return client;
+  }
+
+  /** A client that uses the features of level 2. It has not started yet. */
+  addCoordinatingClient(id: number, plan: CoordinationPlan): SimulatedClient {
+    const prng = this.#options.prng.split(`client ${id}`);
+    const { marks } = this;
+    const log = this.invariants.coordination;
+    const client = new SimulatedClient({
+      id,
+      prng,
+      queue: this.queue,
+      network: this.clientNetwork,
+      history: this.history.recorder,
+      plan: { ...drawClientPlan(prng.split('plan')), thinkUs: plan.thinkUs, callerCount: 1 },
+      mixFor: (callerId, own) => new CoordinationMix(callerId, plan, own),
+      actorsFor: (process) => [
+        ...Array.from({ length: plan.lockUserCount }, (_, i) => {
+          return new LockUser({ process, plan, prng: prng.split(`locks ${i}`), holders: this.#holders, marks });
+        }),
+        ...Array.from({ length: plan.watcherCount }, (_, i) => {
+          return new Watcher({ process, prng: prng.split(`watcher ${i}`), log, marks });
+        }),
+      ],
     });
     this.clients.set(id, client);
     return client;
@@ -467,6 +501,7 @@ export class World {
   }
 
   #leaderReady(pid: number, fields: unknown): void {
+    this.leaderReadyUs = this.queue.nowUs;
     const { ballot } = fields as { readonly ballot: string };
     const { configurationId = 0 } = parseBallot(ballot) ?? {};
     const wasSettled = this.needed.isSettled;

@@ -16,11 +16,15 @@ export type ClusterPlan = Readonly<ReturnType<typeof drawCluster>>;
 export type DiskPlan = Readonly<ReturnType<typeof drawDisk>>;
 export type CrashWeights = Readonly<ReturnType<typeof drawCrash>>;
 export type NetworkPlan = Readonly<ReturnType<typeof drawNetwork>>;
+export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
 /** Those that join included; the first ones are at most seven. */
 export const MAX_NODES = 14;
+
+/** No clock runs faster or slower than true time by more than this share. */
+export const MAX_CLOCK_DRIFT = 0.04;
 
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
@@ -33,13 +37,18 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const disk = drawDisk(prng.split('disk'), faults);
   const network = drawNetwork(prng.split('network'), faults);
   const nemesis = drawNemesis(prng.split('nemesis'), faults);
+  const isCoordinating = prng.split('coordinates').chance(0.4);
+  const clientCount = prng.split('clients').int(1, 3);
   return {
+    /** Undefined if the run stays at feature level 1. */
+    coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     cluster,
     disk,
     network,
     nemesis,
     clients: {
-      count: prng.split('clients').int(1, 3),
+      /** Clients of level 1. Those of level 2 take the place of one. */
+      count: isCoordinating ? Math.max(1, clientCount - 1) : clientCount,
       /** One way between a client and a node. */
       meanLatencyUs: network.meanLatencyUs,
       /** Of one request or answer: its connection ends, with all that is in flight on it. */
@@ -75,6 +84,32 @@ function logUniform(prng: Prng, min: number, max: number): number {
   return min * (max / min) ** prng.fraction();
 }
 
+export function drawClockRate(prng: Prng): number {
+  return 1 - MAX_CLOCK_DRIFT + 2 * MAX_CLOCK_DRIFT * prng.fraction();
+}
+
+/** How the clients use the features of level 2, and how the nodes are set up for them. */
+export function drawCoordination(prng: Prng) {
+  return {
+    /** The clients begin late in some runs, so that the level is raised in a cluster with data. */
+    startMs: prng.pick([0, 0, 700, 1_500]),
+    /** Whether the nodes know their peers' versions, so that a cluster without data raises its level at once. */
+    knowsVersions: prng.chance(0.5),
+    thinkUs: prng.pick([10_000, 30_000, 100_000]),
+    maxTtlMs: prng.pick([30, 200, 1_000]),
+    bankShare: prng.pick([0, 0.3, 0.8]),
+    quotaShare: prng.pick([0, 0, 0.05]),
+    lockTtlMs: prng.pick([200, 500, 1_000]),
+    /** These two are for each client. */
+    lockUserCount: prng.pick([0, 1, 2]),
+    watcherCount: prng.pick([0, 1, 1]),
+    historySizes: {
+      changeBytes: prng.pick([2_048, 4_096, 65_536]),
+      valueBytes: prng.pick([2_048, 65_536]),
+    },
+  };
+}
+
 function drawCluster(prng: Prng, wanted: number | undefined) {
   const nodeCount = wanted ?? prng.split('nodes').pick(NODE_COUNTS);
   const numbers = Array.from({ length: MAX_NODES }, (_, i) => i);
@@ -84,7 +119,7 @@ function drawCluster(prng: Prng, wanted: number | undefined) {
     electionTickTimeout: prng.pick([20, 30, 30, 30, 40]),
     tickMs: 10,
     /** Each node's own clock, relative to true time. */
-    clockRates: numbers.map((i) => 0.96 + 0.08 * prng.split(`clock ${i}`).fraction()),
+    clockRates: numbers.map((i) => drawClockRate(prng.split(`clock ${i}`))),
     leaderPriorities: numbers.map((i) => prng.split(`priority ${i}`).pick([0, 0, 0, 1, 5])),
     segmentBytes: prng.pick([4_096, 8_192, 16_384, 65_536]),
     tailCacheBytes: prng.pick([1_024, 16_384, 1_048_576]),

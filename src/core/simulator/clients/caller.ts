@@ -15,14 +15,8 @@ import type { Operation } from '../../kv/operations/index.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
 import type { Life } from '../base/life.js';
 import type { Prng } from '../base/prng.js';
-import { MAX_KEY_COUNT, type ClientPlan } from './client-plan.js';
-import {
-  keyName,
-  OperationMix,
-  read,
-  type ClientOperation,
-  type ClientResponse,
-} from './operation-mix.js';
+import type { ClientPlan } from './client-plan.js';
+import { OperationMix, read, type ClientOperation, type ClientResponse, type Mix } from './operation-mix.js';
 
 export interface CallerOptions {
   /** Names it in the history; no other caller of any client has it. */
@@ -33,6 +27,8 @@ export interface CallerOptions {
   readonly prng: Prng;
   readonly plan: ClientPlan;
   readonly history: HistoryRecorder;
+  /** Default: the operations of level 1, by the weights of the plan. */
+  readonly mix?: Mix | undefined;
 }
 
 interface Call {
@@ -57,7 +53,7 @@ const OUR_BUGS: readonly ErrorId[] = [
 
 export class Caller {
   readonly #options: CallerOptions;
-  readonly #mix: OperationMix;
+  readonly #mix: Mix;
   readonly #choices: Prng;
   #isTakingNew = false;
   readonly #finalReads: string[] = [];
@@ -68,7 +64,7 @@ export class Caller {
   constructor(options: CallerOptions) {
     const { id, plan, prng } = options;
     this.#options = options;
-    this.#mix = new OperationMix(id, plan, prng.split('mix'));
+    this.#mix = options.mix ?? new OperationMix(id, plan, prng.split('mix'));
     this.#choices = prng.split('choices');
   }
 
@@ -87,10 +83,10 @@ export class Caller {
     this.#isTakingNew = false;
   }
 
-  /** Reads every key that any caller may have written, each until it is answered. */
-  readAll(): void {
+  /** Reads each key until it gets an answer. */
+  readAll(keys: readonly string[]): void {
     this.#isTakingNew = false;
-    for (let index = 0; index < MAX_KEY_COUNT; index++) this.#finalReads.push(keyName(index));
+    this.#finalReads.push(...keys);
     if (this.#call === undefined) this.#callNext();
   }
 

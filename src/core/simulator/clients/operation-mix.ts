@@ -28,7 +28,14 @@ export function read(key: string): ClientOperation {
   return { kind: 'get', key, consistency: 'linearizable' };
 }
 
-export class OperationMix {
+/** Chooses a caller's operations. */
+export interface Mix {
+  next(): ClientOperation;
+  /** Tells the mix the response to the last operation. */
+  saw(operation: ClientOperation, response: ClientResponse): void;
+}
+
+export class OperationMix implements Mix {
   readonly #clientId: number;
   readonly #plan: ClientPlan;
   readonly #prng: Prng;

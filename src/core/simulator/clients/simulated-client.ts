@@ -4,15 +4,34 @@
  */
 
 import { CallbackClient } from '../../client/callback-client.js';
+import type { Sender } from '../../client/client.js';
+import type { ClientPorts } from '../../client/dispatch/connector.js';
 import type { HistoryRecorder } from '../../checker/index.js';
 import { reasonOf } from '../../errors.js';
 import type { EventQueue } from '../base/event-queue.js';
 import { InvariantViolation, violationIn } from '../invariants/invariant-violation.js';
 import { Life } from '../base/life.js';
+import { drawClockRate } from '../base/plan.js';
 import { seededRandom, type Prng } from '../base/prng.js';
 import { Caller } from './caller.js';
 import type { ClientNetwork } from './client-network.js';
 import { drawClientPlan, type ClientPlan } from './client-plan.js';
+import type { Mix } from './operation-mix.js';
+
+/** One activity of a client process: a caller, a watcher or a user of locks. */
+export interface Actor {
+  /** Nothing is under way, and nothing will begin. */
+  readonly isIdle: boolean;
+  start(): void;
+  /** The actor finishes what it has begun, and begins nothing else. */
+  stopNew(): void;
+}
+
+/** The handle knows all nodes and is never closed. */
+export interface ClientProcess {
+  readonly sender: Sender;
+  readonly ports: ClientPorts;
+}
 
 export interface SimulatedClientOptions {
   readonly id: number;
@@ -22,14 +41,18 @@ export interface SimulatedClientOptions {
   readonly history: HistoryRecorder;
   /** Default: drawn from `prng`. */
   readonly plan?: ClientPlan | undefined;
+  readonly mixFor?: (callerId: number, prng: Prng) => Mix;
+  /** Creates the actors besides the callers. */
+  readonly actorsFor?: (process: ClientProcess) => readonly Actor[];
 }
 
 const MAX_CALLERS = 10;
 
 export class SimulatedClient {
   readonly #life: Life;
-  readonly #openHandle: () => CallbackClient;
+  readonly #openHandle: (isConfined?: boolean) => CallbackClient;
   readonly #callers: readonly Caller[];
+  readonly #actors: readonly Actor[];
   #handle: CallbackClient;
 
   constructor(options: SimulatedClientOptions) {
@@ -37,17 +60,18 @@ export class SimulatedClient {
     const plan = options.plan ?? drawClientPlan(prng.split('plan'));
     const life = new Life({
       queue,
-      clockRate: 0.96 + 0.08 * prng.split('clock').fraction(),
+      clockRate: drawClockRate(prng.split('clock')),
       handle: (event) => mustNotThrow(id, event),
     });
     this.#life = life;
     const random = seededRandom(prng.split('random'));
     const own = network.pids[id % network.pids.length]!;
-    this.#openHandle = () => {
+    const ports = { clock: life, scheduler: life, random };
+    this.#openHandle = (isConfined = plan.isConfined) => {
       return new CallbackClient({
-        findNodes: () => (plan.isConfined ? [own] : network.pids),
+        findNodes: () => (isConfined ? [own] : network.pids),
         connector: network.connectorFor(id, life),
-        ports: { clock: life, scheduler: life, random },
+        ports,
         maxSessions: plan.maxSessions,
         deadlineMs: plan.deadlineMs,
       });
@@ -59,28 +83,31 @@ export class SimulatedClient {
         handle: () => this.#handle,
         id: id * MAX_CALLERS + index,
         prng: prng.split(`caller ${index}`),
+        mix: options.mixFor?.(id * MAX_CALLERS + index, prng.split(`mix ${index}`)),
       });
     });
+    const others = options.actorsFor?.({ sender: this.#openHandle(false), ports }) ?? [];
+    this.#actors = [...this.#callers, ...others];
     if (plan.closeEveryMs < Infinity) this.#closeLater(plan.closeEveryMs, prng.split('closing'));
   }
 
   /** Nothing is under way, and nothing will begin. */
   get isIdle(): boolean {
-    return this.#callers.every((caller) => caller.isIdle);
+    return this.#actors.every((actor) => actor.isIdle);
   }
 
   start(): void {
-    for (const caller of this.#callers) caller.start();
+    for (const actor of this.#actors) actor.start();
   }
 
   /** Ends the calls under way, and makes no other. */
   stopNew(): void {
-    for (const caller of this.#callers) caller.stopNew();
+    for (const actor of this.#actors) actor.stopNew();
   }
 
-  /** Reads every key that any client may have written, each until it is answered. */
-  readAll(): void {
-    this.#callers[0]?.readAll();
+  /** Reads each key until it gets an answer. */
+  readAll(keys: readonly string[]): void {
+    this.#callers[0]?.readAll(keys);
   }
 
   #closeLater(meanMs: number, prng: Prng): void {

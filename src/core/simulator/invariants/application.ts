@@ -11,6 +11,7 @@ import { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { nonceKey } from '../../kv/model/nonce.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import { decodeCommand, encodeCommand } from '../../kv/operations/command-codec.js';
+import { CoordinationCheck, type CoordinationOptions, type Execution } from './coordination.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
@@ -42,8 +43,20 @@ export class Application {
   readonly #progress = new Map<number, Progress>();
   #acknowledgedIdx = 0;
 
-  constructor(decided: readonly Uint8Array[]) {
+  /** When each request first reached a node. */
+  readonly #arrivalsUs = new Map<string, number>();
+  readonly #nowUs: () => number;
+  readonly coordination: CoordinationCheck;
+
+  constructor(decided: readonly Uint8Array[], options: CoordinationOptions) {
     this.#decided = decided;
+    this.#nowUs = options.nowUs;
+    this.coordination = new CoordinationCheck(this.#machine, options);
+  }
+
+  onRequested(command: Command): void {
+    const key = requestKey(command);
+    if (key !== undefined && !this.#arrivalsUs.has(key)) this.#arrivalsUs.set(key, this.#nowUs());
   }
 
   /** Everything below was acknowledged to some client, or stands before what was. */
@@ -187,17 +200,21 @@ export class Application {
       const reply = machine.apply(idx, command);
       this.#commands.push(command);
       this.#replies.push(reply);
-      this.#rememberOutcome(command, { idx, reply });
+      this.coordination.onFolded(idx, command, this.#rememberOutcome(command, { idx, reply }));
       if (machine.appliedIdx % DIGEST_INTERVAL === 0) {
         this.#digests.set(machine.appliedIdx, machine.digest());
       }
     }
   }
 
-  #rememberOutcome(command: Command, outcome: Outcome): void {
-    if (outcome.reply.kind !== 'executed') return;
-    const key = requestKey(command);
-    if (key !== undefined && !this.#outcomes.has(key)) this.#outcomes.set(key, outcome);
+  /** Returns undefined unless this entry is the one that executed its request. */
+  #rememberOutcome(command: Command, outcome: Outcome): Execution | undefined {
+    if (outcome.reply.kind !== 'executed' || !('operation' in command)) return undefined;
+    const key = requestKey(command)!;
+    if (this.#outcomes.has(key)) return undefined;
+    this.#outcomes.set(key, outcome);
+    const arrivedUs = this.#arrivalsUs.get(key) ?? 0;
+    return { operation: command.operation, reply: outcome.reply.reply, arrivedUs };
   }
 
   #isDecided(index: number, applied: Command): boolean {

@@ -27,6 +27,13 @@ export const INVARIANTS = {
   18: 'one stop sign counts for each configuration, and all enter the same next one',
   19: 'when a removed node may go, an accept quorum of the members holds everything',
   20: 'in a healed cluster a joining node becomes a member, and nobody fetches one snapshot after the other',
+  21: 'no key or ticket expires before its TTL has passed',
+  22: 'under a healthy leader, keys and tickets expire soon after their TTL',
+  23: 'a lock has no more holders than its limit, they come in order of arrival, and fences grow',
+  24: 'a watch delivers exactly the changes of the log, and its view equals the state',
+  25: 'the usage is counted exactly, and never grows beyond the quota',
+  26: 'no entry is in the log before the feature level that it needs',
+  27: 'transfers between accounts keep their sum',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

@@ -5,7 +5,8 @@
  * |------------------|--------------------------------------------------|-------------------|
  * | `afterEvent`     | after every event that a live node handled       | 1 2 4 5 6 8* 12 17 18 |
  * | `onSend`         | a message leaves its node                        | 1 4 5 8 12 17     |
- * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9         |
+ * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 |
+ * | `onChanges`      | a node answers a watch                           | 24                |
  * | `onLoaded`       | the state machine has loaded a snapshot          | 7 15              |
  * | `onRemoved`      | a removal of log has become durable              | 8 15 16           |
  * | `onAcknowledged` | a node answers a client that a write was executed | 11               |
@@ -24,8 +25,10 @@ import type { Verdict } from '../../checker/index.js';
 import type { Command, CommandReply } from '../../kv/operations/command.js';
 import type { Membership } from '../../membership.js';
 import type { Message } from '../../omnipaxos/model/messages.js';
+import type { AnswerTo, RequestOf } from '../../wire/requests.js';
 import { Agreement } from './agreement.js';
 import { Application } from './application.js';
+import type { CoordinationCheck, CoordinationOptions } from './coordination.js';
 import { DiskAudit, type OpenCopy } from './disk-audit.js';
 import { checkDurability } from './durability.js';
 import { checkAcknowledged, checkExit, checkVerdict } from './end.js';
@@ -40,7 +43,7 @@ import { checkMessageSize, checkQueues } from './queue-limits.js';
 /** Durable reports of a node between two looks at its disk. */
 const AUDIT_INTERVAL = 400;
 
-export interface InvariantsOptions {
+export interface InvariantsOptions extends Partial<CoordinationOptions> {
   /** Who the members are at first. */
   readonly membership: Membership;
   /** All nodes, also those that are down. */
@@ -65,7 +68,8 @@ export class Invariants {
   constructor(options: InvariantsOptions) {
     this.#options = options;
     this.#agreement = new Agreement(options);
-    this.#application = new Application(this.#agreement.decided);
+    const { nowUs = () => 0, mark = () => undefined } = options;
+    this.#application = new Application(this.#agreement.decided, { nowUs, mark });
     this.#membership = new MembershipCheck(this.configurations, this.#agreement.decided);
     this.#snapshots = new SnapshotFold(this.#agreement.decided);
     const { openCopy, auditInterval: interval = AUDIT_INTERVAL } = options;
@@ -87,6 +91,19 @@ export class Invariants {
   /** The first violation, wherever it was thrown. */
   get violation(): InvariantViolation | undefined {
     return this.#violation;
+  }
+
+  get coordination(): CoordinationCheck {
+    return this.#application.coordination;
+  }
+
+  /** A client's write has reached a node. */
+  onRequested(command: Command): void {
+    this.#application.onRequested(command);
+  }
+
+  onChanges(node: ObservedNode, request: RequestOf<'watch'>, answer: AnswerTo<'watch'>): void {
+    this.#check(() => this.coordination.checkChanges(node.pid, request, answer));
   }
 
   afterEvent(node: ObservedNode): void {

@@ -13,13 +13,17 @@ export function observeAnswer(
   { body: request, isRelayable }: ClientRequest,
 ): (answer: ServerReplyBody) => void {
   const floorIdx = invariants.decided.length;
+  if (request.kind === 'execute') invariants.onRequested(request.command);
   return (answer) => {
+    if (request.kind === 'watch' && answer.kind === 'changes') {
+      invariants.onChanges(node, request, answer);
+    }
     if (request.kind === 'execute' && answer.kind === 'executed') {
       const isPassedOn = isRelayable === true;
       invariants.onAcknowledged(node, request.command, answer.reply, { isPassedOn });
     }
-    const isRead = request.kind === 'get' && request.consistency === 'linearizable';
-    if (isRead && answer.kind === 'value') {
+    const isRead = 'consistency' in request && request.consistency === 'linearizable';
+    if (isRead && 'appliedIdx' in answer) {
       invariants.onReadAnswered(node, floorIdx, answer.appliedIdx);
     }
   };

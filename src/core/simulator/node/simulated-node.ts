@@ -285,6 +285,9 @@ export class SimulatedNode implements ObservedNode {
       stateMachine,
       ports: { clock: life, scheduler: life, logger },
       diskRoom: () => opened.diskRoom(),
+      tickMs: cluster.tickMs,
+      ...(plan.coordination && { historySizes: plan.coordination.historySizes }),
+      ...(plan.coordination?.knowsVersions === true && { versionOf: () => Infinity }),
       firstRelayId: this.life * 2 ** 32,
       snapshots: {
         store: opened.snapshots,

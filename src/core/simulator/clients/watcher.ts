@@ -1,0 +1,159 @@
+/**
+ * Watches keys with the real client, reads slowly, and now and then reopens its watch at its cursor.
+ * Every event is compared with the decided log.
+ */
+
+import type { WatchEvent, WatchStream } from '../../client/coordination/watch-stream.js';
+import { Watches } from '../../client/coordination/watches.js';
+import type { OmnikvError } from '../../errors.js';
+import type { KeyChange, KeySelector } from '../../kv/model/change.js';
+import type { VersionedValue } from '../../kv/model/value.js';
+import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
+import type { Prng } from '../base/prng.js';
+import { isSelected, type CoordinationCheck } from '../invariants/coordination.js';
+import { InvariantViolation } from '../invariants/invariant-violation.js';
+import type { MarkCounter } from '../marks.js';
+import type { Actor, ClientProcess } from './simulated-client.js';
+
+const SELECTORS: readonly KeySelector[] = [
+  { key: '', isPrefix: true },
+  { key: 'c/', isPrefix: true },
+  { key: 'account/', isPrefix: true },
+  { key: 'c/0', isPrefix: false },
+];
+
+type View = Map<string, VersionedValue>;
+
+export interface WatcherOptions {
+  readonly process: ClientProcess;
+  readonly prng: Prng;
+  readonly log: Pick<CoordinationCheck, 'changes' | 'positionOf' | 'appliedIdx'>;
+  readonly marks: MarkCounter;
+}
+
+export class Watcher implements Actor {
+  readonly #options: WatcherOptions;
+  readonly #watches: Watches;
+  readonly #selector: KeySelector;
+  readonly #isFromState: boolean;
+  readonly #meanPauseMs: number;
+  readonly #view: View = new Map();
+  #stream: WatchStream | undefined;
+  /** The position in the log's changes of the next one to expect; undefined before `synced`. */
+  #position: number | undefined;
+  #cursor: number | undefined;
+  #isEnding = false;
+
+  constructor(options: WatcherOptions) {
+    const { process, prng } = options;
+    this.#options = options;
+    this.#watches = new Watches(process.sender, process.ports);
+    this.#selector = prng.pick(SELECTORS);
+    this.#isFromState = prng.chance(0.6);
+    this.#meanPauseMs = prng.pick([5, 50, 300]);
+  }
+
+  /** At the end of a run, the watch must have delivered every change. */
+  get isIdle(): boolean {
+    if (this.#stream === undefined) return true;
+    return this.#isEnding && this.#position !== undefined && this.#expected() === undefined;
+  }
+
+  start(): void {
+    this.#openAtPresent();
+  }
+
+  stopNew(): void {
+    this.#isEnding = true;
+  }
+
+  #openAtPresent(): void {
+    const { log } = this.#options;
+    this.#cursor = this.#isFromState ? undefined : log.appliedIdx;
+    this.#position = this.#isFromState ? undefined : log.changes.length;
+    this.#open();
+  }
+
+  #open(): void {
+    const request = { selector: this.#selector, since: this.#cursor, isFromState: this.#isFromState };
+    this.#stream = this.#watches.open(request, {
+      started: () => undefined,
+      events: (events) => {
+        for (const event of events) this.#onEvent(event);
+        this.#pause();
+      },
+      ended: (error) => this.#onEnded(error),
+    });
+  }
+
+  #pause(): void {
+    const { process, prng } = this.#options;
+    process.ports.scheduler.after(this.#isEnding ? 0 : prng.exponential(this.#meanPauseMs), () => {
+      if (prng.chance(0.9)) this.#stream?.resume();
+      else {
+        this.#stream?.stop();
+        this.#open();
+      }
+    });
+  }
+
+  #onEnded(error: OmnikvError | undefined): void {
+    if (error === undefined) return;
+    if (error.code !== 'OMNIKV_HISTORY_GONE') throw error;
+    this.#options.marks.hit('watch history gone');
+    this.#options.process.ports.scheduler.defer(() => this.#openAtPresent());
+  }
+
+  #onEvent(event: WatchEvent): void {
+    if (event.type === 'reset') {
+      this.#view.clear();
+      this.#position = this.#cursor = undefined;
+      return;
+    }
+    this.#cursor = event.next;
+    if (event.type === 'synced') {
+      this.#checkView(event.next);
+      return;
+    }
+    const { key, version: index } = event;
+    const change: KeyChange =
+      event.type === 'put'
+        ? { kind: 'put', index, key, value: event.value }
+        : { kind: 'delete', index, key, isExpired: event.isExpired };
+    applyChange(this.#view, change);
+    if (this.#position === undefined) return;
+    const expected = this.#expected();
+    if (!areEntriesEqual(change, expected)) {
+      const what = expected === undefined ? 'none' : `that of ${expected.key} at ${expected.index}`;
+      throw new InvariantViolation(24, `a watcher got a change of ${key} at ${index}, but ${what} was next`);
+    }
+    this.#position += 1;
+  }
+
+  /** Moves the position past the changes of other keys. */
+  #expected(): KeyChange | undefined {
+    const { changes } = this.#options.log;
+    let position = this.#position!;
+    while (position < changes.length && !isSelected(this.#selector, changes[position]!.key)) position += 1;
+    this.#position = position;
+    return changes[position];
+  }
+
+  #checkView(index: number): void {
+    const { log, marks } = this.#options;
+    this.#position = log.positionOf(index);
+    const state: View = new Map();
+    for (const change of log.changes.slice(0, this.#position)) {
+      if (isSelected(this.#selector, change.key)) applyChange(state, change);
+    }
+    marks.hit('watch synced with the state');
+    const isEqual = [...state].every(([key, found]) => areEntriesEqual(found, this.#view.get(key)));
+    if (isEqual && state.size === this.#view.size) return;
+    throw new InvariantViolation(24, `the view of a watcher is not the state at ${index}`);
+  }
+}
+
+function applyChange(view: View, change: KeyChange): void {
+  if (change.kind === 'delete') view.delete(change.key);
+  else view.set(change.key, { value: change.value, version: change.index });
+}

@@ -1,0 +1,271 @@
+/**
+ * The invariants of expiry, locks, watches, the quota and feature levels (21 to 26).
+ *
+ * This class follows the decided log with records of its own, and compares them with what the state
+ * machine did. Unlike any node it knows the true time at which each request arrived.
+ */
+
+import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
+import type { KvStateMachine } from '../../kv/kv-state-machine.js';
+import type { Value } from '../../kv/model/value.js';
+import type { Command, OperationReply } from '../../kv/operations/command.js';
+import { levelOf, type Operation, type Statement } from '../../kv/operations/index.js';
+import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
+import type { AnswerTo, RequestOf } from '../../wire/requests.js';
+import { MAX_CLOCK_DRIFT } from '../base/plan.js';
+import type { Mark } from '../marks.js';
+import { InvariantViolation } from './invariant-violation.js';
+
+/** The manual's figures for the quota. They are repeated here so that a change of them is noticed. */
+const KEY_BYTES = 96;
+const TICKET_BYTES = 256;
+
+/** The first execution of a request. `arrivedUs` is when it first reached any node. */
+export interface Execution {
+  readonly operation: Operation;
+  readonly reply: OperationReply;
+  readonly arrivedUs: number;
+}
+
+interface Lease {
+  readonly ttlMs: number;
+  readonly arrivedUs: number;
+  readonly appliedUs: number;
+}
+
+interface KnownTicket {
+  readonly name: string;
+  readonly limit: number;
+  readonly sizeBytes: number;
+  lease: Lease;
+  isHolding: boolean;
+}
+
+export interface CoordinationOptions {
+  readonly nowUs: () => number;
+  readonly mark: (mark: Mark) => void;
+}
+
+export class CoordinationCheck {
+  /** Every change of a key, in log order. */
+  readonly changes: KeyChange[] = [];
+  readonly #machine: KvStateMachine;
+  readonly #options: CoordinationOptions;
+  readonly #leases = new Map<string, Lease>();
+  readonly #tickets = new Map<number, KnownTicket>();
+  readonly #lastFences = new Map<string, number>();
+  readonly #keyBytes = new Map<string, number>();
+  /** What the state machine has reported and `onFolded` has not examined yet. */
+  readonly #changedTickets = new Set<number>();
+  #examinedCount = 0;
+  #usedBytes = 0;
+  #quotaBytes = Infinity;
+  #level = 1;
+
+  /** `machine` is the one that folds the decided log. */
+  constructor(machine: KvStateMachine, options: CoordinationOptions) {
+    this.#machine = machine;
+    this.#options = options;
+    machine.observe({
+      onPut: (index, key, value) => this.changes.push({ kind: 'put', index, key, value }),
+      onDelete: (index, key, isExpired) => this.changes.push({ kind: 'delete', index, key, isExpired }),
+      onTicket: (ticket) => this.#changedTickets.add(ticket),
+      onLoaded: () => undefined,
+    });
+  }
+
+  /** How many entries some node has applied. */
+  get appliedIdx(): number {
+    return this.#machine.appliedIdx;
+  }
+
+  get level(): number {
+    return this.#level;
+  }
+
+  get leaseCount(): number {
+    return this.#leases.size + this.#tickets.size;
+  }
+
+  onFolded(index: number, command: Command, execution: Execution | undefined): void {
+    const usedBefore = this.#usedBytes;
+    this.#checkLevel(index, command);
+    for (; this.#examinedCount < this.changes.length; this.#examinedCount++) {
+      this.#onChange(this.changes[this.#examinedCount]!);
+    }
+    if (execution !== undefined) this.#onExecuted(index, execution);
+    if (this.#changedTickets.size > 0) this.#onTickets(index, execution?.operation);
+    this.#checkUsage(index, usedBefore);
+  }
+
+  /** A leader has served since `healthySinceUs`, so every TTL must have run since then. */
+  checkOverdue(healthySinceUs: number, allowanceMs: number): void {
+    const tickets = [...this.#tickets].map(([id, { lease }]) => [`ticket ${id}`, lease] as const);
+    for (const [name, { ttlMs, appliedUs }] of [...this.#leases, ...tickets]) {
+      const livedMs = (this.#options.nowUs() - Math.max(appliedUs, healthySinceUs)) / 1_000;
+      if (livedMs <= ttlMs / (1 - MAX_CLOCK_DRIFT) + allowanceMs) continue;
+      throw new InvariantViolation(22, `${name} has lived ${livedMs} ms with a TTL of ${ttlMs} ms`);
+    }
+  }
+
+  /** A node has answered one request of a watch. */
+  checkChanges(pid: number, { selector, since }: RequestOf<'watch'>, answer: AnswerTo<'watch'>): void {
+    const { next } = answer;
+    const expected = this.changes
+      .slice(this.positionOf(since), this.positionOf(next))
+      .filter(({ key }) => isSelected(selector, key));
+    const decoded = decodeChanges(answer.changes);
+    const isKnown = next >= since && next <= Math.max(since, this.appliedIdx);
+    if (isKnown && decoded.ok && areEntriesEqual(decoded.value, expected)) return;
+    const what = `did not answer with the ${expected.length} changes from ${since} to ${next}`;
+    throw new InvariantViolation(24, `node ${pid} ${what}`);
+  }
+
+  /** The position in `changes` of the first change at or after a log index. */
+  positionOf(index: number): number {
+    let position = this.changes.length;
+    while (position > 0 && this.changes[position - 1]!.index >= index) position -= 1;
+    return position;
+  }
+
+  #checkLevel(index: number, command: Command): void {
+    if (command.kind === 'level' && command.level > this.#level) {
+      this.#level = command.level;
+      if (this.changes.length > 0) this.#options.mark('level raised in a cluster with data');
+    }
+    const needed = 'operation' in command ? levelOf(command.operation) : command.kind === 'clock' ? 2 : 1;
+    if (needed <= this.#level) return;
+    throw new InvariantViolation(26, `entry ${index} needs level ${needed}, the log has ${this.#level}`);
+  }
+
+  #onChange(change: KeyChange): void {
+    const { key } = change;
+    this.#usedBytes -= this.#keyBytes.get(key) ?? 0;
+    if (change.kind === 'put') {
+      const sizeBytes = KEY_BYTES + key.length + asciiBytesOf(change.value);
+      this.#keyBytes.set(key, sizeBytes);
+      this.#usedBytes += sizeBytes;
+      return;
+    }
+    if (change.isExpired) {
+      this.#checkEnd(`key ${key}`, this.#leases.get(key), change.index);
+      this.#options.mark('key expired');
+    }
+    this.#keyBytes.delete(key);
+    this.#leases.delete(key);
+  }
+
+  #onExecuted(index: number, { operation, reply, arrivedUs }: Execution): void {
+    const leaseOf = (ttlMs: number): Lease => ({ ttlMs, arrivedUs, appliedUs: this.#options.nowUs() });
+    if (reply.kind === 'quotaExceeded') this.#options.mark('write rejected by the quota');
+    switch (operation.kind) {
+      case 'setQuota':
+        this.#quotaBytes = operation.quotaBytes ?? Infinity;
+        return;
+      case 'acquire': {
+        if (reply.kind !== 'held' && reply.kind !== 'waiting') return;
+        const { name, limit, label, ttlMs } = operation;
+        const sizeBytes = TICKET_BYTES + name.length + label.length;
+        this.#tickets.set(index, { name, limit, sizeBytes, lease: leaseOf(ttlMs), isHolding: false });
+        this.#usedBytes += sizeBytes;
+        this.#changedTickets.add(index);
+        return;
+      }
+      case 'renew':
+        for (const id of operation.tickets) {
+          const ticket = this.#tickets.get(id);
+          if (ticket !== undefined) ticket.lease = leaseOf(ticket.lease.ttlMs);
+        }
+        return;
+      case 'release':
+        return;
+      case 'transaction':
+        if (reply.kind === 'aborted') this.#options.mark('transaction aborted');
+        if (reply.kind !== 'committed') return;
+        this.#options.mark('transaction committed');
+        operation.statements.forEach((each, at) => this.#onStatement(each, reply.replies[at]!, leaseOf));
+        return;
+      default:
+        this.#onStatement(operation, reply, leaseOf);
+    }
+  }
+
+  #onStatement(statement: Statement, reply: OperationReply, leaseOf: (ttlMs: number) => Lease): void {
+    if (statement.kind === 'delete' && reply.kind === 'deleted') {
+      for (const key of statement.keys) this.#leases.delete(key);
+    }
+    if (statement.kind !== 'put' && statement.kind !== 'touch') return;
+    const { key, ttlMs } = statement;
+    const hasEffect = reply.kind === 'stored' || (reply.kind === 'touched' && reply.exists);
+    if (!hasEffect || ttlMs === 'keep') return;
+    if (ttlMs === undefined) this.#leases.delete(key);
+    else this.#leases.set(key, leaseOf(ttlMs));
+  }
+
+  #onTickets(index: number, operation: Operation | undefined): void {
+    const ids = [...this.#changedTickets].sort((a, b) => a - b);
+    this.#changedTickets.clear();
+    for (const id of ids) {
+      if (this.#machine.stateOfTicket(id).kind !== 'gone') continue;
+      const { lease, sizeBytes } = this.#tickets.get(id)!;
+      if (operation?.kind !== 'release' || !operation.tickets.includes(id)) {
+        this.#checkEnd(`ticket ${id}`, lease, index);
+        this.#options.mark('ticket expired');
+      }
+      this.#tickets.delete(id);
+      this.#usedBytes -= sizeBytes;
+    }
+    for (const id of ids) {
+      const state = this.#machine.stateOfTicket(id);
+      if (state.kind === 'held') this.#onHolding(id, state.fence, index);
+    }
+  }
+
+  #onHolding(id: number, fence: number, index: number): void {
+    const ticket = this.#tickets.get(id)!;
+    const { name, limit } = ticket;
+    const fail = (what: string): never => {
+      throw new InvariantViolation(23, `ticket ${id} of lock ${name} ${what}`);
+    };
+    ticket.isHolding = true;
+    const queue = [...this.#tickets].filter(([, each]) => each.name === name);
+    if (queue.filter(([, each]) => each.isHolding).length > limit) fail('is a holder too many');
+    if (queue.some(([other, each]) => other < id && !each.isHolding)) fail('has passed a waiter');
+    const last = this.#lastFences.get(name) ?? -1;
+    // One entry can give a semaphore several holders, which then share a fence.
+    const hasGrown = limit === 1 ? fence > last : fence >= last;
+    if (!hasGrown || fence !== index) fail(`has fence ${fence} at entry ${index}, after fence ${last}`);
+    this.#lastFences.set(name, fence);
+    if (id < index) this.#options.mark('lock passed to a waiter');
+  }
+
+  #checkEnd(name: string, lease: Lease | undefined, index: number): void {
+    if (lease === undefined) {
+      throw new InvariantViolation(21, `${name} has no TTL, but expired at entry ${index}`);
+    }
+    const livedMs = (this.#options.nowUs() - lease.arrivedUs) / 1_000;
+    if (livedMs >= lease.ttlMs / (1 + MAX_CLOCK_DRIFT)) return;
+    const what = `expired at entry ${index} after ${livedMs} of ${lease.ttlMs} ms`;
+    throw new InvariantViolation(21, `${name} ${what}`);
+  }
+
+  #checkUsage(index: number, usedBefore: number): void {
+    const used = this.#usedBytes;
+    if (used !== this.#machine.usedBytes) {
+      const what = `counts ${this.#machine.usedBytes} bytes, its changes add up to ${used}`;
+      throw new InvariantViolation(25, `the state after entry ${index} ${what}`);
+    }
+    if (used <= usedBefore || used <= this.#quotaBytes) return;
+    const what = `grew the state to ${used} bytes, the quota is ${this.#quotaBytes}`;
+    throw new InvariantViolation(25, `entry ${index} ${what}`);
+  }
+}
+
+export function isSelected({ key, isPrefix }: KeySelector, candidate: string): boolean {
+  return isPrefix ? candidate.startsWith(key) : candidate === key;
+}
+
+/** Simulated clients write only ASCII. */
+function asciiBytesOf(value: Value): number {
+  return value.kind === 'u64' ? 0 : value.value.length;
+}
