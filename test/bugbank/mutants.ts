@@ -6,6 +6,7 @@
 
 import type { Mutant, NotApplicable } from './mutant.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
+import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
@@ -15,7 +16,7 @@ import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 
-export const INCIDENT_COUNT = 77;
+export const INCIDENT_COUNT = 88;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...MEMBER_MUTANTS,
   ...MACHINE_MUTANTS,
+  ...COORDINATION_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

@@ -1,0 +1,240 @@
+/** Incidents of expiry, transactions, locks, watches, the quota and feature levels. */
+
+import assert from 'node:assert/strict';
+
+import type * as Kv from '../../../src/core/kv/index.js';
+import type { Operation, Statement } from '../../../src/core/kv/operations/index.js';
+import type * as ChangeHistoryModule from '../../../src/core/replica/watch/change-history.js';
+import type * as LongPollsModule from '../../../src/core/replica/watch/long-polls.js';
+import type * as ReplicaWorldModule from '../../support/replica-world.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const LOG_CLOCK = 'src/core/replica/requests/log-clock.ts';
+const LOCKS = 'src/core/kv/locks.ts';
+const EXECUTOR = 'src/core/kv/executor.ts';
+const HISTORY = 'src/core/replica/watch/change-history.ts';
+const LONG_POLLS = 'src/core/replica/watch/long-polls.ts';
+
+const ONE = { kind: 'u64', value: 1n } as const;
+const ALL_KEYS = { key: '', isPrefix: true };
+const ACQUIRE: Operation = { kind: 'acquire', name: 'l', limit: 1, ttlMs: 100, label: '', waits: true };
+
+const put = (key: string, ttlMs?: number) => ({ kind: 'put', key, value: ONE, condition: undefined, ttlMs }) as const;
+
+async function machineOf(load: Load) {
+  const { KvStateMachine } = await load<typeof Kv>('src/core/kv/index.ts');
+  const machine = new KvStateMachine();
+  machine.apply(0, { kind: 'configure', sessionLimit: 8, oneShotLimit: 64 });
+  machine.apply(1, { kind: 'level', level: 2 });
+  /** Returns the index of the entry. */
+  const execute = (operation: Operation): number => {
+    const index = machine.appliedIdx;
+    const nonce = new Uint8Array(16).fill(index);
+    machine.apply(index, { kind: 'oneShot', nonce, floorIdx: index, operation });
+    return index;
+  };
+  const clock = (logMs: number) => machine.apply(machine.appliedIdx, { kind: 'clock', logMs, wallMs: 0 });
+  return { KvStateMachine, machine, execute, clock };
+}
+
+async function clusterOf(load: Load) {
+  const { ReplicaWorld } = await load<typeof ReplicaWorldModule>('test/support/replica-world.ts');
+  const world = new ReplicaWorld(3);
+  const leader = world.elect();
+  const write = (operation: Operation): void => {
+    const node = world.elect();
+    const id = node.write(operation);
+    world.until(() => node.replies.has(id));
+  };
+  const exists = (key: string): boolean => world.elect().stateMachine.get(key) !== undefined;
+  return { world, leader, write, exists };
+}
+
+export const COORDINATION_MUTANTS: readonly Mutant[] = [
+  {
+    id: 78,
+    title: 'a TTL counts from the log time before its write',
+    takenFrom: 'rule V2',
+    edits: [
+      {
+        file: 'src/core/kv/kv-state-machine.ts',
+        find: 'this.#nowMs = Math.max(this.#nowMs, command.logMs);',
+        replace: `this.#store.expiries.start(this.#nowMs);
+        this.#nowMs = Math.max(this.#nowMs, command.logMs);`,
+      },
+    ],
+    async kill(load) {
+      const { machine, execute, clock } = await machineOf(load);
+      execute(put('k', 100));
+      clock(5_000);
+      assert.notEqual(machine.get('k'), undefined);
+    },
+  },
+  {
+    id: 79,
+    title: 'a node that leads again counts the time that it never recorded',
+    takenFrom: 'rule V4',
+    edits: [
+      {
+        file: LOG_CLOCK,
+        find: 'this.#logMs = this.#appendedMs = this.#appendedIdx = 0;',
+        replace: 'this.#appendedMs = this.#appendedIdx = 0;',
+      },
+    ],
+    async kill(load) {
+      const { world, leader, write, exists } = await clusterOf(load);
+      const handOver = (to: typeof leader): void => {
+        world.elect().replica.handOver({ to: to.pid, timeoutMs: 1_000 }, () => undefined);
+        world.until(() => world.serving() === to);
+      };
+      write(put('other', 1_000_000));
+      world.ticks(300);
+      handOver(world.followers(leader)[0]!);
+      write(put('k', 1_000));
+      world.ticks(2);
+      handOver(leader);
+      world.ticks(10);
+      assert.ok(exists('k'));
+    },
+  },
+  {
+    id: 80,
+    title: 'the leader appends no clock entry for a key that is due',
+    takenFrom: 'redis #15620',
+    edits: [
+      {
+        file: LOG_CLOCK,
+        find: 'else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs)',
+        replace: 'else if (hasUnstartedTtls)',
+      },
+    ],
+    async kill(load) {
+      const { world, write, exists } = await clusterOf(load);
+      write(put('k', 100));
+      world.ticks(20);
+      assert.ok(!exists('k'));
+    },
+  },
+  {
+    id: 81,
+    title: 'a snapshot in progress gets an expiry from after its index',
+    takenFrom: 'rule V8',
+    edits: [
+      {
+        file: 'src/core/kv/table/rows.ts',
+        find: `expiry: Expiry): void {
+    this.#keep(row);`,
+        replace: 'expiry: Expiry): void {',
+      },
+    ],
+    async kill(load) {
+      const { KvStateMachine, machine, execute, clock } = await machineOf(load);
+      execute(put('k', 100));
+      const { appliedIdx } = machine;
+      const digest = machine.digest();
+      const frozen = machine.freeze();
+      clock(7);
+      const loaded = new KvStateMachine();
+      for (let part = frozen.next(); part !== undefined; part = frozen.next()) loaded.load(part);
+      loaded.endLoading(appliedIdx);
+      assert.equal(loaded.digest(), digest);
+    },
+  },
+  {
+    id: 82,
+    title: 'an aborted transaction keeps the writes before its failure',
+    takenFrom: 'the atomicity of transactions',
+    edits: [{ file: EXECUTOR, find: "if (reply.kind === 'aborted') return reply;", replace: '' }],
+    async kill(load) {
+      const { machine, execute } = await machineOf(load);
+      const statements: Statement[] = [put('a'), { kind: 'decrement', key: 'b', by: 1n }];
+      execute({ kind: 'transaction', checks: [], statements, onError: 'abort' });
+      assert.equal(machine.keyCount, 0);
+    },
+  },
+  {
+    id: 83,
+    title: 'the fence of a waiter is its ticket, not the entry that gave it the lock',
+    takenFrom: 'rule B1',
+    edits: [{ file: LOCKS, find: 'ticket.fence = index;', replace: 'ticket.fence = ticket.id;' }],
+    async kill(load) {
+      const { machine, execute } = await machineOf(load);
+      const [holder, waiter] = [execute(ACQUIRE), execute(ACQUIRE)];
+      const fence = execute({ kind: 'release', tickets: [holder] });
+      assert.deepEqual(machine.stateOfTicket(waiter), { kind: 'held', fence });
+    },
+  },
+  {
+    id: 84,
+    title: 'a release gives the lock to two waiters',
+    takenFrom: 'rule B2',
+    edits: [{ file: LOCKS, find: 'holders.size >= limit) break;', replace: 'holders.size > limit) break;' }],
+    async kill(load) {
+      const { machine, execute } = await machineOf(load);
+      const [holder, , last] = [execute(ACQUIRE), execute(ACQUIRE), execute(ACQUIRE)];
+      execute({ kind: 'release', tickets: [holder] });
+      assert.equal(machine.stateOfTicket(last).kind, 'waiting');
+    },
+  },
+  {
+    id: 85,
+    title: 'a watch skips the entries of a snapshot that its node loaded',
+    takenFrom: 'etcd #18089, rule W6',
+    edits: [{ file: LONG_POLLS, find: 'this.#history = new ChangeHistory(appliedIdx, this.#sizes);', replace: '' }],
+    async kill(load) {
+      const { LongPolls } = await load<typeof LongPollsModule>(LONG_POLLS);
+      const stateMachine = { appliedIdx: 1, stateOfTicket: () => ({ kind: 'gone' }) as const };
+      const polls = new LongPolls({ stateMachine });
+      polls.onLoaded((stateMachine.appliedIdx = 9));
+      const kinds: string[] = [];
+      polls.submit(
+        { sink: { reply: (_id, { kind }) => kinds.push(kind) }, requestId: 1, arrivedAtMs: 0, deadlineAtMs: 100 },
+        { kind: 'watch', selector: ALL_KEYS, since: 1, waitMs: 0 },
+      );
+      polls.answer(0);
+      assert.deepEqual(kinds, ['refused']);
+    },
+  },
+  {
+    id: 86,
+    title: 'a full response to a watch ends in the middle of an entry',
+    takenFrom: 'python-etcd3 #729, rule W2',
+    edits: [{ file: HISTORY, find: 'if (index > lastIdx) {', replace: 'if (index >= lastIdx) {' }],
+    unseenBySimulator: 'the changes of a run do not fill a response',
+    async kill(load) {
+      const { ChangeHistory } = await load<typeof ChangeHistoryModule>(HISTORY);
+      const history = new ChangeHistory(0);
+      for (const key of ['a', 'b']) history.put(1, key, { kind: 'bytes', value: new Uint8Array(300_000) });
+      assert.equal(history.read(ALL_KEYS, 1, 2)?.next, 2);
+    },
+  },
+  {
+    id: 87,
+    title: 'an operation is proposed without the feature level that it needs',
+    takenFrom: 'rule O7',
+    edits: [
+      {
+        file: 'src/core/replica/requests/feature-levels.ts',
+        find: 'if (level <= stateMachine.level)',
+        replace: 'if (level <= HIGHEST_LEVEL)',
+      },
+    ],
+    async kill(load) {
+      const { leader, write } = await clusterOf(load);
+      write(put('k', 100));
+      assert.equal(leader.stateMachine.level, 2);
+    },
+  },
+  {
+    id: 88,
+    title: 'a write passes while any of the quota is left',
+    takenFrom: 'rule O14',
+    edits: [{ file: EXECUTOR, find: 'this.#freeBytes >= LARGEST_KEY_BYTES', replace: 'this.#freeBytes > 0' }],
+    async kill(load) {
+      const { machine, execute } = await machineOf(load);
+      execute({ kind: 'setQuota', quotaBytes: 50 });
+      execute(put('k'));
+      assert.equal(machine.keyCount, 0);
+    },
+  },
+];
