@@ -52,4 +52,12 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [67, 1n],
   [69, 20n],
   [76, 1n],
+  [78, 11n],
+  [80, 2n],
+  [81, 11n],
+  [82, 6n],
+  [83, 2n],
+  [84, 2n],
+  [87, 6n],
+  [88, 17n],
 ]);
