@@ -40,12 +40,19 @@ describe('a lock waiter', () => {
     const stateMachine = {
       appliedIdx: 5,
       stateOfTicket: () =>
-        stateMachine.appliedIdx > 7 ? ({ kind: 'held', fence: 7 } as const) : ({ kind: 'waiting' } as const),
+        stateMachine.appliedIdx > 7
+          ? ({ kind: 'held', fence: 7 } as const)
+          : ({ kind: 'waiting' } as const),
     };
     const polls = new LongPolls({ stateMachine });
     const replies: unknown[] = [];
     polls.submit(
-      { sink: { reply: (_id, body) => replies.push(body) }, requestId: 1, arrivedAtMs: 0, deadlineAtMs: 9_000 },
+      {
+        sink: { reply: (_id, body) => replies.push(body) },
+        requestId: 1,
+        arrivedAtMs: 0,
+        deadlineAtMs: 9_000,
+      },
       { kind: 'ticket', ticket: 3, waitMs: 5_000 },
     );
     polls.answer(0);

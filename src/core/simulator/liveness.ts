@@ -143,7 +143,9 @@ export function requireConvergence(world: World): void {
   // It knows every node: that of a confined client may have been damaged for good.
   const reader = world.clients.get(PROBE_ID) ?? world.addClient(PROBE_ID, PROBE_PLAN);
   const keys = Array.from({ length: MAX_KEY_COUNT }, (_, index) => keyName(index));
-  reader.readAll(world.invariants.coordination.level > 1 ? [...keys, ...COORDINATION_KEYS, ...ACCOUNTS] : keys);
+  reader.readAll(
+    world.invariants.coordination.level > 1 ? [...keys, ...COORDINATION_KEYS, ...ACCOUNTS] : keys,
+  );
   if (!world.run(world.queue.nowUs + FINAL_READS_MS * 1_000, () => isIdle(world))) {
     fail(world, `the final reads were not answered within ${FINAL_READS_MS} ms`);
   }

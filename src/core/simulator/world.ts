@@ -178,7 +178,13 @@ export class World {
       mixFor: (callerId, own) => new CoordinationMix(callerId, plan, own),
       actorsFor: (process) => [
         ...Array.from({ length: plan.lockUserCount }, (_, i) => {
-          return new LockUser({ process, plan, prng: prng.split(`locks ${i}`), holders: this.#holders, marks });
+          return new LockUser({
+            process,
+            plan,
+            prng: prng.split(`locks ${i}`),
+            holders: this.#holders,
+            marks,
+          });
         }),
         ...Array.from({ length: plan.watcherCount }, (_, i) => {
           return new Watcher({ process, prng: prng.split(`watcher ${i}`), log, marks });

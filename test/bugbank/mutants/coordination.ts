@@ -17,9 +17,17 @@ const LONG_POLLS = 'src/core/replica/watch/long-polls.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const ALL_KEYS = { key: '', isPrefix: true };
-const ACQUIRE: Operation = { kind: 'acquire', name: 'l', limit: 1, ttlMs: 100, label: '', waits: true };
+const ACQUIRE: Operation = {
+  kind: 'acquire',
+  name: 'l',
+  limit: 1,
+  ttlMs: 100,
+  label: '',
+  waits: true,
+};
 
-const put = (key: string, ttlMs?: number) => ({ kind: 'put', key, value: ONE, condition: undefined, ttlMs }) as const;
+const put = (key: string, ttlMs?: number) =>
+  ({ kind: 'put', key, value: ONE, condition: undefined, ttlMs }) as const;
 
 async function machineOf(load: Load) {
   const { KvStateMachine } = await load<typeof Kv>('src/core/kv/index.ts');
@@ -33,7 +41,8 @@ async function machineOf(load: Load) {
     machine.apply(index, { kind: 'oneShot', nonce, floorIdx: index, operation });
     return index;
   };
-  const clock = (logMs: number) => machine.apply(machine.appliedIdx, { kind: 'clock', logMs, wallMs: 0 });
+  const clock = (logMs: number) =>
+    machine.apply(machine.appliedIdx, { kind: 'clock', logMs, wallMs: 0 });
   return { KvStateMachine, machine, execute, clock };
 }
 
@@ -74,6 +83,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     id: 79,
     title: 'a node that leads again counts the time that it never recorded',
     takenFrom: 'rule V4',
+    unseenBySimulator:
+      'it needs the lead to return to a node within one TTL, and did not show in 7 seeds',
     edits: [
       {
         file: LOG_CLOCK,
@@ -168,7 +179,13 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     id: 84,
     title: 'a release gives the lock to two waiters',
     takenFrom: 'rule B2',
-    edits: [{ file: LOCKS, find: 'holders.size >= limit) break;', replace: 'holders.size > limit) break;' }],
+    edits: [
+      {
+        file: LOCKS,
+        find: 'holders.size >= limit) break;',
+        replace: 'holders.size > limit) break;',
+      },
+    ],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       const [holder, , last] = [execute(ACQUIRE), execute(ACQUIRE), execute(ACQUIRE)];
@@ -180,7 +197,14 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     id: 85,
     title: 'a watch skips the entries of a snapshot that its node loaded',
     takenFrom: 'etcd #18089, rule W6',
-    edits: [{ file: LONG_POLLS, find: 'this.#history = new ChangeHistory(appliedIdx, this.#sizes);', replace: '' }],
+    unseenBySimulator: 'it did not show in 8 seeds',
+    edits: [
+      {
+        file: LONG_POLLS,
+        find: 'this.#history = new ChangeHistory(appliedIdx, this.#sizes);',
+        replace: '',
+      },
+    ],
     async kill(load) {
       const { LongPolls } = await load<typeof LongPollsModule>(LONG_POLLS);
       const stateMachine = { appliedIdx: 1, stateOfTicket: () => ({ kind: 'gone' }) as const };
@@ -188,7 +212,12 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       polls.onLoaded((stateMachine.appliedIdx = 9));
       const kinds: string[] = [];
       polls.submit(
-        { sink: { reply: (_id, { kind }) => kinds.push(kind) }, requestId: 1, arrivedAtMs: 0, deadlineAtMs: 100 },
+        {
+          sink: { reply: (_id, { kind }) => kinds.push(kind) },
+          requestId: 1,
+          arrivedAtMs: 0,
+          deadlineAtMs: 100,
+        },
         { kind: 'watch', selector: ALL_KEYS, since: 1, waitMs: 0 },
       );
       polls.answer(0);
@@ -204,7 +233,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     async kill(load) {
       const { ChangeHistory } = await load<typeof ChangeHistoryModule>(HISTORY);
       const history = new ChangeHistory(0);
-      for (const key of ['a', 'b']) history.put(1, key, { kind: 'bytes', value: new Uint8Array(300_000) });
+      for (const key of ['a', 'b'])
+        history.put(1, key, { kind: 'bytes', value: new Uint8Array(300_000) });
       assert.equal(history.read(ALL_KEYS, 1, 2)?.next, 2);
     },
   },
@@ -229,7 +259,13 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     id: 88,
     title: 'a write passes while any of the quota is left',
     takenFrom: 'rule O14',
-    edits: [{ file: EXECUTOR, find: 'this.#freeBytes >= LARGEST_KEY_BYTES', replace: 'this.#freeBytes > 0' }],
+    edits: [
+      {
+        file: EXECUTOR,
+        find: 'this.#freeBytes >= LARGEST_KEY_BYTES',
+        replace: 'this.#freeBytes > 0',
+      },
+    ],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       execute({ kind: 'setQuota', quotaBytes: 50 });

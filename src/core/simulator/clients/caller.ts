@@ -16,7 +16,13 @@ import { InvariantViolation } from '../invariants/invariant-violation.js';
 import type { Life } from '../base/life.js';
 import type { Prng } from '../base/prng.js';
 import type { ClientPlan } from './client-plan.js';
-import { OperationMix, read, type ClientOperation, type ClientResponse, type Mix } from './operation-mix.js';
+import {
+  OperationMix,
+  read,
+  type ClientOperation,
+  type ClientResponse,
+  type Mix,
+} from './operation-mix.js';
 
 export interface CallerOptions {
   /** Names it in the history; no other caller of any client has it. */

@@ -82,10 +82,25 @@ export class CoordinationMix implements Mix {
     const key = prng.pick(COORDINATION_KEYS);
     const condition = prng.chance(0.3) ? this.#condition(key) : undefined;
     const ttlMs = prng.chance(0.8) ? prng.int(1, this.#plan.maxTtlMs) : undefined;
-    const kind = prng.pick(['put', 'put', 'put', 'touch', 'touch', 'delete', 'increment', 'decrement'] as const);
+    const kind = prng.pick([
+      'put',
+      'put',
+      'put',
+      'touch',
+      'touch',
+      'delete',
+      'increment',
+      'decrement',
+    ] as const);
     switch (kind) {
       case 'put':
-        return { kind, key, value: this.#newValue(), condition, ttlMs: prng.chance(0.1) ? 'keep' : ttlMs };
+        return {
+          kind,
+          key,
+          value: this.#newValue(),
+          condition,
+          ttlMs: prng.chance(0.1) ? 'keep' : ttlMs,
+        };
       case 'touch':
         return { kind, key, ttlMs, condition };
       case 'delete':
@@ -101,7 +116,9 @@ export class CoordinationMix implements Mix {
     if (seen === undefined || this.#prng.chance(0.3)) {
       return { kind: this.#prng.pick(['absent', 'present'] as const) };
     }
-    return this.#prng.chance(0.5) ? { kind: 'version', version: seen.version } : { kind: 'equal', value: seen.value };
+    return this.#prng.chance(0.5)
+      ? { kind: 'version', version: seen.version }
+      : { kind: 'equal', value: seen.value };
   }
 
   /** No value is written twice. Long strings go to the watch history's ring of large values. */

@@ -14,7 +14,12 @@ const LOCKS = [
   { name: 'lock', limit: 1 },
   { name: 'semaphore', limit: 2 },
 ];
-const IMPOSSIBLE: readonly ErrorId[] = ['OMNIKV_USAGE', 'OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL', 'OMNIKV_LOCK_LIMIT'];
+const IMPOSSIBLE: readonly ErrorId[] = [
+  'OMNIKV_USAGE',
+  'OMNIKV_PROTOCOL',
+  'OMNIKV_INTERNAL',
+  'OMNIKV_LOCK_LIMIT',
+];
 const DIED = new OmnikvError('OMNIKV_ABORTED', 'the simulated holder has died');
 
 /** The clients that believe that they hold each lock, by their own signals. */
@@ -25,7 +30,8 @@ export class Holders {
   began(user: LockUser, { name, limit }: (typeof LOCKS)[number], fence: number): void {
     this.#holding.set(user, name);
     const count = [...this.#holding.values()].filter((each) => each === name).length;
-    if (count > limit) throw new InvariantViolation(23, `${count} clients hold the ${name} at once`);
+    if (count > limit)
+      throw new InvariantViolation(23, `${count} clients hold the ${name} at once`);
     const last = this.#lastFences.get(name) ?? -1;
     if (limit === 1 && fence <= last) {
       throw new InvariantViolation(23, `a client got fence ${fence} after fence ${last}`);
@@ -105,7 +111,9 @@ export class LockUser implements Actor {
     const claim = this.#claims.open(request, {
       held: (_ticket, fence) => {
         holders.began(this, lock, fence);
-        process.ports.scheduler.after(prng.fraction() * 1.5 * ttlMs, () => leave(prng.chance(0.25)));
+        process.ports.scheduler.after(prng.fraction() * 1.5 * ttlMs, () =>
+          leave(prng.chance(0.25)),
+        );
       },
       busy: end,
       failed: (error) => {

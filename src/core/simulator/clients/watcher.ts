@@ -75,7 +75,11 @@ export class Watcher implements Actor {
   }
 
   #open(): void {
-    const request = { selector: this.#selector, since: this.#cursor, isFromState: this.#isFromState };
+    const request = {
+      selector: this.#selector,
+      since: this.#cursor,
+      isFromState: this.#isFromState,
+    };
     this.#stream = this.#watches.open(request, {
       started: () => undefined,
       events: (events) => {
@@ -92,9 +96,17 @@ export class Watcher implements Actor {
       if (prng.chance(0.9)) this.#stream?.resume();
       else {
         this.#stream?.stop();
+        if (!this.#isFromState && !this.#isEnding && prng.chance(0.5)) this.#rewind();
         this.#open();
       }
     });
+  }
+
+  /** An old cursor meets the start of a node's history, which a snapshot may have moved. */
+  #rewind(): void {
+    const { log, prng } = this.#options;
+    this.#cursor = prng.int(0, log.appliedIdx);
+    this.#position = log.positionOf(this.#cursor);
   }
 
   #onEnded(error: OmnikvError | undefined): void {
@@ -125,7 +137,10 @@ export class Watcher implements Actor {
     const expected = this.#expected();
     if (!areEntriesEqual(change, expected)) {
       const what = expected === undefined ? 'none' : `that of ${expected.key} at ${expected.index}`;
-      throw new InvariantViolation(24, `a watcher got a change of ${key} at ${index}, but ${what} was next`);
+      throw new InvariantViolation(
+        24,
+        `a watcher got a change of ${key} at ${index}, but ${what} was next`,
+      );
     }
     this.#position += 1;
   }
@@ -134,7 +149,8 @@ export class Watcher implements Actor {
   #expected(): KeyChange | undefined {
     const { changes } = this.#options.log;
     let position = this.#position!;
-    while (position < changes.length && !isSelected(this.#selector, changes[position]!.key)) position += 1;
+    while (position < changes.length && !isSelected(this.#selector, changes[position]!.key))
+      position += 1;
     this.#position = position;
     return changes[position];
   }

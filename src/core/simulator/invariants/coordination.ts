@@ -68,7 +68,8 @@ export class CoordinationCheck {
     this.#options = options;
     machine.observe({
       onPut: (index, key, value) => this.changes.push({ kind: 'put', index, key, value }),
-      onDelete: (index, key, isExpired) => this.changes.push({ kind: 'delete', index, key, isExpired }),
+      onDelete: (index, key, isExpired) =>
+        this.changes.push({ kind: 'delete', index, key, isExpired }),
       onTicket: (ticket) => this.#changedTickets.add(ticket),
       onLoaded: () => undefined,
     });
@@ -109,7 +110,11 @@ export class CoordinationCheck {
   }
 
   /** A node has answered one request of a watch. */
-  checkChanges(pid: number, { selector, since }: RequestOf<'watch'>, answer: AnswerTo<'watch'>): void {
+  checkChanges(
+    pid: number,
+    { selector, since }: RequestOf<'watch'>,
+    answer: AnswerTo<'watch'>,
+  ): void {
     const { next } = answer;
     const expected = this.changes
       .slice(this.positionOf(since), this.positionOf(next))
@@ -133,9 +138,13 @@ export class CoordinationCheck {
       this.#level = command.level;
       if (this.changes.length > 0) this.#options.mark('level raised in a cluster with data');
     }
-    const needed = 'operation' in command ? levelOf(command.operation) : command.kind === 'clock' ? 2 : 1;
+    const needed =
+      'operation' in command ? levelOf(command.operation) : command.kind === 'clock' ? 2 : 1;
     if (needed <= this.#level) return;
-    throw new InvariantViolation(26, `entry ${index} needs level ${needed}, the log has ${this.#level}`);
+    throw new InvariantViolation(
+      26,
+      `entry ${index} needs level ${needed}, the log has ${this.#level}`,
+    );
   }
 
   #onChange(change: KeyChange): void {
@@ -156,7 +165,11 @@ export class CoordinationCheck {
   }
 
   #onExecuted(index: number, { operation, reply, arrivedUs }: Execution): void {
-    const leaseOf = (ttlMs: number): Lease => ({ ttlMs, arrivedUs, appliedUs: this.#options.nowUs() });
+    const leaseOf = (ttlMs: number): Lease => ({
+      ttlMs,
+      arrivedUs,
+      appliedUs: this.#options.nowUs(),
+    });
     if (reply.kind === 'quotaExceeded') this.#options.mark('write rejected by the quota');
     switch (operation.kind) {
       case 'setQuota':
@@ -166,7 +179,13 @@ export class CoordinationCheck {
         if (reply.kind !== 'held' && reply.kind !== 'waiting') return;
         const { name, limit, label, ttlMs } = operation;
         const sizeBytes = TICKET_BYTES + name.length + label.length;
-        this.#tickets.set(index, { name, limit, sizeBytes, lease: leaseOf(ttlMs), isHolding: false });
+        this.#tickets.set(index, {
+          name,
+          limit,
+          sizeBytes,
+          lease: leaseOf(ttlMs),
+          isHolding: false,
+        });
         this.#usedBytes += sizeBytes;
         this.#changedTickets.add(index);
         return;
@@ -183,14 +202,20 @@ export class CoordinationCheck {
         if (reply.kind === 'aborted') this.#options.mark('transaction aborted');
         if (reply.kind !== 'committed') return;
         this.#options.mark('transaction committed');
-        operation.statements.forEach((each, at) => this.#onStatement(each, reply.replies[at]!, leaseOf));
+        operation.statements.forEach((each, at) =>
+          this.#onStatement(each, reply.replies[at]!, leaseOf),
+        );
         return;
       default:
         this.#onStatement(operation, reply, leaseOf);
     }
   }
 
-  #onStatement(statement: Statement, reply: OperationReply, leaseOf: (ttlMs: number) => Lease): void {
+  #onStatement(
+    statement: Statement,
+    reply: OperationReply,
+    leaseOf: (ttlMs: number) => Lease,
+  ): void {
     if (statement.kind === 'delete' && reply.kind === 'deleted') {
       for (const key of statement.keys) this.#leases.delete(key);
     }
@@ -234,7 +259,8 @@ export class CoordinationCheck {
     const last = this.#lastFences.get(name) ?? -1;
     // One entry can give a semaphore several holders, which then share a fence.
     const hasGrown = limit === 1 ? fence > last : fence >= last;
-    if (!hasGrown || fence !== index) fail(`has fence ${fence} at entry ${index}, after fence ${last}`);
+    if (!hasGrown || fence !== index)
+      fail(`has fence ${fence} at entry ${index}, after fence ${last}`);
     this.#lastFences.set(name, fence);
     if (id < index) this.#options.mark('lock passed to a waiter');
   }
