@@ -6,7 +6,14 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { recordsOfLine } from '../../src/cli/operations/import-lines.js';
 import { ageingOf } from '../../src/core/backup/ageing.js';
-import { backupSource, nodeSource, openBackup, restoreCluster, sortRecords, verifyFiles } from '../../src/core/backup/index.js';
+import {
+  backupSource,
+  nodeSource,
+  openBackup,
+  restoreCluster,
+  sortRecords,
+  verifyFiles,
+} from '../../src/core/backup/index.js';
 import type { StateSource } from '../../src/core/backup/state-source.js';
 import { Input } from '../../src/core/files/index.js';
 import { stageImport, writeRecords, type KeyRecord } from '../../src/core/formats/index.js';
@@ -52,7 +59,15 @@ it('the snapshot and log of a node, and its backup, have the recorded digest', a
 describe('a restore', () => {
   async function restore(source: StateSource, nowMs: number, keepsDeadlines = false) {
     const directory = mkdtempSync(join(root, 'restored-'));
-    const options = { source, directory, nodeCount: 1, mode: 'new', typed: '', nowMs, keepsDeadlines } as const;
+    const options = {
+      source,
+      directory,
+      nodeCount: 1,
+      mode: 'new',
+      typed: '',
+      nowMs,
+      keepsDeadlines,
+    } as const;
     const report = await restoreCluster(options).finally(() => source.close());
     return { counts: report.state, source: await nodeSource(join(directory, 'data')) };
   }
@@ -78,7 +93,11 @@ describe('a restore', () => {
     ['the deadlines are kept', HOUR_MS, true],
     ['the clock went back', -HOUR_MS, false],
   ])('shortens no TTL if %s', async (_, offsetMs, keepsDeadlines) => {
-    const { counts, source } = await restore(await backupSource(BACKUP), WALL_MS + offsetMs, keepsDeadlines);
+    const { counts, source } = await restore(
+      await backupSource(BACKUP),
+      WALL_MS + offsetMs,
+      keepsDeadlines,
+    );
     expect(counts).toMatchObject({ overdueKeyCount: 0, ageing: { isClockBehind: offsetMs < 0 } });
     expect(ttlsOf(source)).toEqual([60_000, 24 * HOUR_MS, 5_000]);
   });
@@ -121,10 +140,15 @@ describe('an export', () => {
     return records;
   }
 
-  async function imported(text: string, format: 'jsonl' | 'csv' | 'operations'): Promise<readonly KeyRecord[]> {
+  async function imported(
+    text: string,
+    format: 'jsonl' | 'csv' | 'operations',
+  ): Promise<readonly KeyRecord[]> {
     writeFileSync(join(root, 'export'), text);
     const input = new Input(join(root, 'export'), '');
-    const staged = await stageImport(input, { format, readOperation: recordsOfLine }).finally(() => input.close());
+    const staged = await stageImport(input, { format, readOperation: recordsOfLine }).finally(() =>
+      input.close(),
+    );
     const records = [...staged.records()];
     staged.close();
     expect(staged.notes).toEqual([]);
@@ -133,8 +157,14 @@ describe('an export', () => {
 
   it('has the remaining TTLs, and no key that has expired since the backup', async () => {
     const ttlsOf = (records: readonly KeyRecord[]) =>
-      Object.fromEntries(records.flatMap(({ key, ttlMs }) => (ttlMs === undefined ? [] : [[key, ttlMs]])));
-    expect(ttlsOf(await exported())).toEqual({ minute: 60_000, day: 24 * HOUR_MS, unstarted: 5_000 });
+      Object.fromEntries(
+        records.flatMap(({ key, ttlMs }) => (ttlMs === undefined ? [] : [[key, ttlMs]])),
+      );
+    expect(ttlsOf(await exported())).toEqual({
+      minute: 60_000,
+      day: 24 * HOUR_MS,
+      unstarted: 5_000,
+    });
     const aged = await exported(WALL_MS + HOUR_MS);
     expect(ttlsOf(aged)).toEqual({ day: 23 * HOUR_MS, unstarted: 5_000 });
     expect(aged.map(({ key }) => key)).not.toContain('minute');
