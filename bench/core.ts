@@ -1,7 +1,7 @@
 /**
  * How fast the library's core is without disks and sockets: entries proposed one at a time, and 256 at a time.
  *
- * npm run bench:core -- --against v0.1.0 --pairs 9
+ * npm run bench:core -- --against 220eb36 --pairs 9
  *
  * `--against` names a commit that is built beside this checkout and measured in turns with it.
  */

@@ -5,7 +5,7 @@
  * No request may fail, every acknowledged write must be there, and all nodes must hold one state. The
  * earlier commit is built once and cached; --prepare stops after that step.
  *
- * npm run soak:upgrade -- --from v0.1.0 --concurrency 16
+ * npm run soak:upgrade -- --from 220eb36 --concurrency 16
  */
 
 import { join } from 'node:path';
