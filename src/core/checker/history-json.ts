@@ -1,5 +1,5 @@
 /**
- * Operations, results and values of a history as JSON, and back (docs/formats.md).
+ * Operations, results and values of a history as JSON, and back (docs/internals/formats.md).
  *
  * Numbers of 64 bits are decimal text, bytes are hex. Whatever is read may be anything.
  */

@@ -1,5 +1,5 @@
 /**
- * A history as lines of JSON (docs/formats.md): a header, then events or whole operations.
+ * A history as lines of JSON (docs/internals/formats.md): a header, then events or whole operations.
  *
  * A recorder writes the beginning of each operation before it sends anything, so that a file that
  * ends early is a history too. By hand, one line an operation is easier.

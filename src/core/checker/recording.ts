@@ -1,5 +1,5 @@
 /**
- * A client handle that writes down what it was asked and what it was answered (docs/formats.md).
+ * A client handle that writes down what it was asked and what it was answered (docs/internals/formats.md).
  *
  * The beginning of an operation is written before anything of it is sent; an unknown outcome has no
  * end. Left out: scans, watches, locks, reads of one node's own state (Q6), and repeats of an earlier request, whose

@@ -1,5 +1,5 @@
 /**
- * docs/client.md is true: its programs compile, and do what is written beside them.
+ * The examples of the guides, and the programs of the README, compile and do what their pages say.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -8,54 +8,56 @@ import { createServer, type AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { readRoot } from '../style/sources.js';
+import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
 import { Examples } from '../support/examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-const programs = [...readRoot('docs/client.md').matchAll(/^```ts\n([^]*?)^```$/gm)].map(
-  ([, program = '']) => program,
-);
-/** Which of them import from a door. */
-const importing = (door: string) =>
-  [...programs.keys()].filter((at) => programs[at]?.includes(`from '${door}';`));
+/** These pages share one cluster. The first creates it, and the last changes its members. */
+const COMMAND_PAGES = ['getting-started', 'cli', 'import-export', 'operations'];
+const PROGRAM_PAGES = ['README.md', 'docs/client.md', 'docs/testing.md', 'docs/replicated-log.md'];
 
-/** The port that the log's program begins to count at. */
+/** The TCP server of the replicated log listens on the three ports after this one. */
 const PORT = '7000';
+
+const programs = PROGRAM_PAGES.flatMap((page) =>
+  codeBlocks(page, 'ts|js').map((source, index) => ({ page, number: index + 1, source })),
+).map((program, at) => ({ ...program, at }));
+const isServer = ({ source }: { readonly source: string }) => source.includes(PORT);
+
 let examples: Examples;
 beforeAll(async () => {
   const port = String((await freePorts()) - 1);
-  examples = await Examples.compile(programs.map((program) => program.replace(PORT, port)));
+  examples = await Examples.compile(programs.map(({ source }) => source.replace(PORT, port)));
 });
 afterAll(() => examples.remove());
 
-const promisesOf = (at: number): string => {
-  const promised = [...programs[at]!.matchAll(/console\.log\(.*\/\/ (.*)$/gm)];
-  expect(promised.length).toBeGreaterThan(0);
-  return promised.map(([, line]) => `${line}\n`).join('');
-};
-
-describe('programs that end', () => {
+describe('on one cluster', () => {
   const cluster = new TempCluster();
-  beforeAll(async () => {
-    await cluster.ok('init', '--nodes', '3');
-    await cluster.ok('start');
-  });
   afterAll(async () => await cluster.dispose());
 
-  it.each(importing('omnikv/client'))('example %i prints what it promises', async (at) => {
-    expect(await examples.run(at, cluster.directory)).toBe(promisesOf(at));
+  describe.each(COMMAND_PAGES)('docs/%s.md', (name) => {
+    it.each(consoleExamples(`docs/${name}.md`))('$command', (example) =>
+      expectExample(cluster, example),
+    );
   });
 
-  it.each(importing('omnikv').filter((at) => !programs[at]!.includes(PORT)))(
-    'example %i prints what it promises, by a log of its own',
-    async (at) => {
-      expect(await examples.run(at)).toBe(promisesOf(at));
-    },
-  );
+  describe('programs', () => {
+    beforeAll(async () => void (await cluster.ok('wait', '--for', 'leader')));
 
-  it.each(importing('node:test'))('example %i is a test that passes', async (at) => {
-    expect(await examples.run(at)).toMatch(/^(?:#|ℹ) pass 1$/m);
+    it.each(programs.filter((program) => !isServer(program)))(
+      'example $number of $page passes, or prints what its comments say',
+      async ({ source, at }) => {
+        const stdout = await examples.run(at, cluster.directory);
+        if (source.includes("from 'node:test'")) {
+          expect(stdout).toMatch(/^(?:#|ℹ) pass 1$/m);
+          return;
+        }
+        const comments = [...source.matchAll(/console\.log\(.*\/\/ (.*)$/gm)];
+        expect(comments.length).toBeGreaterThan(0);
+        expect(stdout).toBe(comments.map(([, line]) => `${line}\n`).join(''));
+      },
+    );
   });
 });
 
@@ -73,18 +75,17 @@ async function freePorts(): Promise<number> {
       }
       return port;
     } catch {
-      // One of them was taken: others will do.
+      // One of the ports is in use, so try others.
     } finally {
       for (const server of servers) server.close();
     }
   }
 }
 
-describe('the log over a network of its own', () => {
+describe('the TCP server of docs/replicated-log.md', () => {
   const running = new Map<number, { child: ChildProcess; lines: string[] }>();
-  it('gives three servers the same orders, and back what a killed one has missed', async () => {
-    const server = importing('omnikv').find((at) => programs[at]!.includes(PORT));
-    const program = examples.program(server!);
+  it('gives three servers the same orders, including those that a killed one missed', async () => {
+    const program = examples.program(programs.findIndex(isServer));
     const start = (pid: number): void => {
       const child = spawn(process.execPath, [program, String(pid)], {
         cwd: examples.project,
