@@ -78,8 +78,8 @@ describe('omnikv backup', () => {
     const cases = [
       ['taken', 74, 'taken is there already'],
       ['folder', 74, 'folder is a directory'],
-      ['nowhere/file', 74, 'a file or a directory of it is not there'],
-      ['taken/file', 74, 'a part of it is not a directory'],
+      ['nowhere/file', 74, 'one of its directories does not exist'],
+      ['taken/file', 74, 'one of its parts is not a directory'],
       ['', 64, 'FILE is empty'],
     ] as const;
     for (const [file, status, text] of cases) {
