@@ -3,7 +3,7 @@
  *
  * In the core one node reaches an accept and a prepare quorum; every other link may be cut, every
  * other node down, stopped or cut off. That is all that OmniPaxos asks for: within the election
- * budget of docs/rules.md, and an allowance for connections and logs to be repaired, something new
+ * budget of docs/internals/rules.md, and an allowance for connections and logs to be repaired, something new
  * must be decided. A run in which nothing is is reported like a broken invariant.
  */
 

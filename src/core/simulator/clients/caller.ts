@@ -1,7 +1,7 @@
 /**
  * A caller of a client: one call after the other, each followed to one of its three ends (C4).
  *
- * It concludes from an answer or an error what docs/library.md lets a program conclude, and writes that
+ * It concludes from an answer or an error what docs/client.md lets a program conclude, and writes that
  * down: `UnknownOutcomeError` is the only "maybe". Every call is in the history before it is made.
  */
 
