@@ -12,6 +12,7 @@ import { indexFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
+import type { RestoreReport } from '../core/backup/restore-cluster.js';
 import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
@@ -78,6 +79,12 @@ export default class Restore extends ClusterCommand {
       });
       return { ...made, undecidedCount: node?.undecidedCount, from: node?.path };
     });
+    this.#show(report);
+  }
+
+  #show(
+    report: RestoreReport & { undecidedCount: number | undefined; from: string | undefined },
+  ): void {
     const { undecidedCount, movedTo, pids, directory, from, state } = report;
     this.output.line(`a cluster of ${counted(pids.length, 'node')} in ${directory}`);
     if (from !== undefined) {
