@@ -100,7 +100,7 @@ describe('omnikv backup', () => {
     try {
       await client.put('large', { kind: 'text', value: 'x'.repeat(200_000) });
       const { status, stderr } = await cluster.run(['backup', 'small/state']);
-      expect([status, stderr]).toEqual([74, expect.stringContaining('Free space')]);
+      expect([status, stderr]).toEqual([74, expect.stringContaining('Free some space')]);
       const restored = await cluster.run(['restore', 'load0', '--dir', 'small/lab']);
       expect([restored.status, restored.stderr]).toEqual([
         74,

@@ -47,7 +47,7 @@ describe('omnikv bench', () => {
 
   it.concurrent.each([
     ['--concurrency', '0'],
-    ['--concurrency', '5000'],
+    ['--concurrency', '20000'],
     ['--keys', '1e3'],
     ['--value-size', '2000000'],
     ['--duration', '5'],

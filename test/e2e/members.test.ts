@@ -212,7 +212,7 @@ describe('omnikv member', () => {
       if (who === 'the leader') expect(status, stderr).toBe(0);
       else {
         // It ends with its new node, as it would at a power cut.
-        expect(stderr).toContain('omnikv member replace 2 goes on');
+        expect(stderr).toContain('omnikv member replace 2 resumes the change');
         await cluster.ok('member', 'replace', '2');
       }
       expect(await members()).toEqual([1, 3, 4]);

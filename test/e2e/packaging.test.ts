@@ -137,11 +137,12 @@ describe('the published package', () => {
     ['zod', 'ZodError'],
     ['execa', 'getSubprocessResult'],
     ['@iarna/toml', 'class TomlError'],
-  ])('contains %s once per module format', (_name, marker) => {
-    for (const format of [/^dist.*[.]js$/, /^dist.*[.]cjs$/]) {
-      const copies = installedFiles(format).filter((path) => readInstalled(path).includes(marker));
-      expect(copies).toHaveLength(1);
-    }
+  ])('contains %s at most once per module format', (_name, marker) => {
+    const copiesIn = (format: RegExp) =>
+      installedFiles(format).filter((path) => readInstalled(path).includes(marker));
+    expect(copiesIn(/^dist.*[.]js$/)).toHaveLength(1);
+    // CommonJS has only the library, which does not need every package.
+    expect(copiesIn(/^dist.*[.]cjs$/).length).toBeLessThanOrEqual(1);
   });
 
   it('contains every file that its documents link to', () => {

@@ -177,7 +177,7 @@ describe('what a test leaves behind', () => {
     vi.stubEnv('TMPDIR', directory);
     vi.stubEnv('OMNIKV_NODE_OPTIONS', '--no-such-option');
     try {
-      await expect(startCluster()).rejects.toThrow(/node \d ended .*--no-such-option/);
+      await expect(startCluster()).rejects.toThrow(/node \d died .*--no-such-option/);
     } finally {
       vi.unstubAllEnvs();
     }

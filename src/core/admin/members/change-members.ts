@@ -309,7 +309,15 @@ class Change {
   }
 
   async #launch(pids: readonly number[]): Promise<void> {
-    if (pids.length > 0) this.#joining.push(...(await this.#provisioner.start(pids)));
+    if (pids.length === 0) return;
+    try {
+      this.#joining.push(...(await this.#provisioner.start(pids)));
+    } catch (error) {
+      if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_NODE_EXITED') throw error;
+      // Restarting the node by itself would not complete the change.
+      const suggestions = [resumeHint(this.#change), `omnikv logs ${pids.join(',')}`];
+      throw new OmnikvError(error.code, error.message, { suggestions });
+    }
   }
 
   /** Whether a new node is still applying its log. All new nodes must have responded. */
