@@ -30,7 +30,7 @@ const commands = Object.values(manifest.commands);
 /** What an example needs first, and how it ends where that is not 0. */
 const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: number }>> = {
   'omnikv put key 6 --if-version 12': { status: 5 },
-  'omnikv del key --if-version 12': { status: 5 },
+  'omnikv del key --if-version 12': { before: [['del', 'key']], status: 5 },
   'omnikv decr counter': { before: [['put', 'counter', '1']] },
   'omnikv decr counter 10': { before: [['put', 'counter', '10']] },
   "omnikv transaction 'check a 5; incr a; put b 6'": { before: [['put', 'a', '5']] },
