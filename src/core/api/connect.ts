@@ -1,6 +1,4 @@
-/**
- * Finds the cluster as the command line does, and gives a handle on it.
- */
+/** Locates a cluster as the command line does, and opens a handle on it. */
 
 import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
 import { findCluster } from '../cluster/directory/find-cluster.js';
@@ -15,16 +13,16 @@ import type { Client, SocketOptions } from '../compat/client-types.js';
 export interface ConnectOptions extends DirectoryOptions, Partial<SocketOptions> {}
 
 /**
- * A handle on the cluster around the working directory, or on the one that `dir` or `OMNIKV_DIR`
- * names. It connects when the first call needs it, and again by itself: the nodes need not run yet.
- * OMNIKV_NOT_A_CLUSTER.
+ * Returns a handle on the cluster in `dir`, in `OMNIKV_DIR`, or in or above the working directory.
+ * The handle connects on its first call and reconnects automatically, so the nodes need not be
+ * running yet. Rejects with OMNIKV_NOT_A_CLUSTER if no cluster is found.
  */
 export function connect(
   options?: DirectoryOptions & { readonly clusterId?: undefined },
 ): Promise<Kv>;
 /** @deprecated Use `await connect({ dir })`, which returns a `Kv`. */
 export function connect(options: SocketOptions): Client;
-/** The type of the options does not show which handle they select, so the result has both types. */
+/** The overload for options whose type does not show which handle they select. */
 export function connect(options: ConnectOptions): Promise<Kv> & Client;
 /** TypeScript uses the last signature for `ReturnType<typeof connect>`. */
 export function connect(options?: ConnectOptions): Promise<Kv>;

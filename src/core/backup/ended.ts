@@ -1,5 +1,5 @@
 /**
- * Waiting for calls that say by `done` how they ended, and stopping between two of them.
+ * Helpers for long-running work: awaiting a callback-style call, and stopping on an abort signal.
  */
 
 import { setImmediate } from 'node:timers/promises';
@@ -22,7 +22,7 @@ export function stopIfAborted(signal: AbortSignal | undefined, command: string):
   });
 }
 
-/** Between two parts of long work: else nobody would hear Ctrl-C. */
+/** Yields to the event loop between steps of long work, so that Ctrl-C can be handled. */
 export async function nextTurn(): Promise<void> {
   await setImmediate();
 }

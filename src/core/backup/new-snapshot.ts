@@ -1,8 +1,8 @@
 /**
- * Has the leader make a snapshot with every write that was acknowledged before, and opens its file.
+ * Asks the leader for a new snapshot that contains every acknowledged write, and opens its file.
  *
- * The newest one that a node already has may lack the last minutes. An open file stays readable,
- * whatever the node does with its name.
+ * An existing snapshot may lack recent writes. The open file stays readable even if the node
+ * deletes or replaces it.
  */
 
 import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
@@ -18,7 +18,7 @@ const MAX_ATTEMPTS = 5;
 
 export interface NewSnapshot {
   readonly path: string;
-  /** The caller closes it. */
+  /** The caller must close this file. */
   readonly file: FileHandle;
 }
 

@@ -1,9 +1,9 @@
 /**
- * The state of one node that is stopped, for when most nodes of its cluster are lost.
+ * Reads the state of one stopped node, for disaster recovery when a majority is lost.
  *
- * It has all entries that the node has accepted: an acknowledged one may be among those of which it
- * never heard that they were decided. Nothing in its directory is changed, which may be all that is
- * left, on a disk that can only be read: so the log is inspected, not opened.
+ * The state includes every entry that the node accepted, because an entry may have been
+ * acknowledged without this node learning that it was decided. The directory may be the last copy,
+ * on a read-only disk, so the log is inspected instead of opened and nothing is modified.
  */
 
 import { dirname, join } from 'node:path';
@@ -26,13 +26,13 @@ import type { StateSource } from './state-source.js';
 
 export interface NodeSource extends StateSource {
   readonly path: string;
-  /** Entries that this node has accepted, and did not know to be decided. */
+  /** The number of entries that the node had accepted but did not know to be decided. */
   readonly undecidedCount: number;
 }
 
 /**
- * `given`: the data of one node, or all that is left of a cluster; then the node that knows the most. Throws
- * OMNIKV_DATA_MISSING, OMNIKV_DATA_IN_USE, OMNIKV_CORRUPT_DATA.
+ * `given` is the data directory of one node, or a directory of several, in which case the most
+ * up-to-date node is used. Throws OMNIKV_DATA_MISSING, OMNIKV_DATA_IN_USE or OMNIKV_CORRUPT_DATA.
  */
 export async function nodeSource(given: string): Promise<NodeSource> {
   const { path, state } = await newestNode(given);
@@ -46,7 +46,7 @@ export async function nodeSource(given: string): Promise<NodeSource> {
     replay.applyBelow(then.decidedIdx);
   }
   replay.applyBelow(state.acceptedIdx);
-  // It may have been started meanwhile, and gone on.
+  // Check again, because the node may have been started while its log was being read.
   await refuseRunning(path);
   const { stateMachine } = replay;
   if (stateMachine.appliedIdx === 0) {
@@ -70,7 +70,7 @@ export async function nodeSource(given: string): Promise<NodeSource> {
         frozen.thaw();
       }
     },
-    // It is all in memory.
+    // The state is in memory, so there is nothing to close.
     close: () => undefined,
   };
 }
@@ -81,8 +81,9 @@ interface StoppedNode {
 }
 
 /**
- * The one whose log a new leader would take: with half of the nodes left, it has every acknowledged write. With fewer,
- * one that was catching up may know more as decided.
+ * Returns the node whose log a new leader would adopt. If at least half of the nodes survive, that
+ * log has every acknowledged write. With fewer, a node that was catching up may have decided
+ * entries beyond the end of that log, and is then preferred.
  */
 async function newestNode(given: string): Promise<StoppedNode> {
   const names = fileSystem.status(given)?.kind === 'directory' ? fileSystem.list(given) : [];
@@ -103,7 +104,7 @@ async function newestNode(given: string): Promise<StoppedNode> {
 
 type LogRecord = Extract<InspectedItem, { kind: 'record' }>;
 
-/** All of them, or an error: a torn end is what every crash leaves, and nothing else may be wrong. */
+/** Yields every log record. A torn tail is normal after a crash; any other damage throws. */
 async function* recordsOf(path: string): AsyncGenerator<LogRecord, void> {
   for (const item of inspectLog({ fileSystem, path })) {
     if (item.kind === 'problem') throw damaged(item.what);
@@ -112,11 +113,11 @@ async function* recordsOf(path: string): AsyncGenerator<LogRecord, void> {
   }
 }
 
-/** Applies what is decided at once, so that a long log needs no memory. */
+/** Applies entries as soon as they are decided, so that a long log is never held in memory. */
 class Replay {
   readonly stateMachine = new KvStateMachine();
   loggedBytes = 0;
-  /** Accepted entries from `appliedIdx` on. */
+  /** The accepted entries from `appliedIdx` onwards. */
   #waiting: Uint8Array[] = [];
   readonly #path: string;
 
@@ -130,7 +131,7 @@ class Replay {
     this.stateMachine.endLoading(snapshotIdx);
   }
 
-  /** What the snapshot holds already is passed over. */
+  /** Replaces the entries from `fromIdx` onwards, skipping any that are already applied. */
   append(fromIdx: number, entries: readonly Uint8Array[]): void {
     const at = fromIdx - this.stateMachine.appliedIdx;
     if (at > this.#waiting.length) return;

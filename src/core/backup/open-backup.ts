@@ -11,9 +11,9 @@ import type { FileHandle } from '../platform/ports/index.js';
 import { withIo } from '../storage/format/storage-errors.js';
 
 export interface OpenBackup {
-  /** What messages call the file. */
+  /** The name of the file in messages. */
   readonly name: string;
-  /** The caller closes it. */
+  /** The caller must close this file. */
   readonly file: Pick<FileHandle, 'read' | 'close'>;
 }
 

@@ -1,6 +1,4 @@
-/**
- * Reads a snapshot from a file, part by part, each of them checked.
- */
+/** Reads a snapshot file one part at a time, validating each part. */
 
 import { OmnikvError } from '../errors.js';
 import type { FileHandle, FileSystem } from '../platform/ports/index.js';
@@ -12,14 +10,14 @@ import {
   type SnapshotPart,
 } from '../wire/snapshot-codec.js';
 
-/** A part, its bytes, and the index of the snapshot that it is of. */
+/** A decoded part, its encoded bytes, and the index of the snapshot that it belongs to. */
 export interface ReadPart {
   readonly snapshotIdx: number;
   readonly part: SnapshotPart;
   readonly chunk: Uint8Array;
 }
 
-/** The last part is the end. Throws OMNIKV_CORRUPT_DATA, OMNIKV_IO. */
+/** Yields all parts, including the final `end`. Throws OMNIKV_CORRUPT_DATA or OMNIKV_IO. */
 export function* readSnapshot(fileSystem: FileSystem, path: string): Generator<ReadPart, void> {
   const file = withIo(path, 'opening', () => fileSystem.open(path, 'read'));
   try {
@@ -29,7 +27,7 @@ export function* readSnapshot(fileSystem: FileSystem, path: string): Generator<R
   }
 }
 
-/** The same of a file that is open, and stays open. */
+/** Like `readSnapshot`, but reads an open file and leaves it open. */
 export function* readOpenSnapshot(
   file: Pick<FileHandle, 'read'>,
   path: string,
@@ -71,7 +69,9 @@ function notWhole(path: string, position: number, isShort: boolean): OmnikvError
   );
 }
 
-/** What is whole, and not known, is of a later version. */
+/**
+ * An intact chunk with unknown content comes from a later version, and is not reported as damage.
+ */
 function refused(path: string, position: number, reason: string): OmnikvError {
   if (reason.includes('not known')) return unsupportedFormat(path, reason);
   return damaged(`${path} at offset ${position}: ${reason}`);

@@ -1,9 +1,10 @@
 /**
- * Makes a new cluster whose nodes all begin with the state of a backup, or of one old node.
+ * Creates a new cluster whose nodes all start with the state of a backup or of one old node.
  *
- * It has an id of its own, so that nodes of the old cluster never talk to it. The version of a
- * key is a log index, and a version that a client has seen must never be given to another value. So
- * the new log begins above the old one, and above every earlier restore of the same backup (D39).
+ * The new cluster has its own id, so that nodes of the old cluster cannot talk to it. The version
+ * of a key is a log index, and a version that a client has seen must never be given to another
+ * value. The new log therefore begins above the old one, and above every earlier restore of the
+ * same backup (D39).
  */
 
 import type { Cluster } from '../cluster/directory/find-cluster.js';
@@ -19,7 +20,10 @@ import { ended, stopIfAborted } from './ended.js';
 import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';
 
-/** The clock stays ahead of any log that grows by less than a million entries per second. */
+/**
+ * The first index is the wall clock times this factor, which stays ahead of any log that grows by
+ * less than a million entries per second.
+ */
 const INDICES_PER_MS = 1_024;
 /** How far above its source a log begins if the clock cannot be used. */
 const RESTORED_DISTANCE = 2 ** 40;
@@ -30,9 +34,9 @@ export interface RestoreOptions {
   readonly source: StateSource;
   readonly directory: string;
   readonly nodeCount: number;
-  /** `replace`: what is there is moved aside first. */
+  /** With `replace`, an existing cluster is moved aside first. */
   readonly mode: 'new' | 'replace';
-  /** What a person types for it, for advice. */
+  /** The command as a user would type it, for suggestions in errors. */
   readonly typed: string;
   readonly signal?: AbortSignal | undefined;
   /** The wall clock. Default: `Date.now()`. */
@@ -47,11 +51,12 @@ export interface RestoreReport extends InitReport {
   readonly state: Readonly<Omit<RestoredState, 'convert'>>;
 }
 
-/** Throws what `initCluster` throws, OMNIKV_CORRUPT_DATA and OMNIKV_INTERRUPTED. */
+/** Throws the errors of `initCluster`, OMNIKV_CORRUPT_DATA or OMNIKV_INTERRUPTED. */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoreReport> {
   const { source, directory, nodeCount, mode, typed, nowMs = Date.now() } = options;
   const clockIdx = Math.floor(nowMs) * INDICES_PER_MS;
-  // A machine without a real-time clock starts in 1970, within reach of the old log.
+  // A machine without a real-time clock starts in 1970, which gives an index that the old log may
+  // reach.
   const hasUniqueVersions =
     clockIdx > Math.max(source.snapshotIdx, RESTORED_DISTANCE) && clockIdx <= MAX_CLOCK_IDX;
   const snapshotIdx = hasUniqueVersions ? clockIdx : source.snapshotIdx + RESTORED_DISTANCE;

@@ -1,4 +1,6 @@
-/** Turns the state of an old cluster into that of a new one: no locks (D40), aged deadlines (D41). */
+/**
+ * Converts an old cluster's state for a new cluster: drops locks (D40) and ages deadlines (D41).
+ */
 
 import { isDue, NO_EXPIRY } from '../kv/model/expiry.js';
 import type { CommandReply } from '../kv/operations/replies.js';

@@ -1,6 +1,4 @@
-/**
- * The keys and values of a snapshot in key order, without holding its state in memory.
- */
+/** Sorts the keys and values of a snapshot by key, without holding the whole state in memory. */
 
 import { RecordSorter, type KeyRecord } from '../formats/index.js';
 import { isDue, NO_EXPIRY, timeLeftMs } from '../kv/model/expiry.js';
@@ -18,7 +16,7 @@ export interface SortOptions {
 }
 
 export interface SortedRecords {
-  /** The caller closes it. */
+  /** The caller must close the sorter. */
   readonly sorter: RecordSorter;
   readonly ageing: Ageing;
   /** The keys that have a TTL, including the overdue ones. */

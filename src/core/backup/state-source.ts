@@ -1,6 +1,4 @@
-/**
- * A whole state to make a cluster of.
- */
+/** A source of the complete state from which a cluster is restored. */
 
 import type { SnapshotEnd, SnapshotPart } from '../wire/snapshot-codec.js';
 import { nextTurn } from './ended.js';
@@ -10,16 +8,16 @@ import { readOpenSnapshot } from './read-snapshot.js';
 export type StatePart = Exclude<SnapshotPart, SnapshotEnd>;
 
 export interface StateSource {
-  /** The state holds the entries below. */
+  /** The state reflects all log entries below this index. */
   readonly snapshotIdx: number;
-  /** All but the end, as often as it is asked for. */
+  /** Yields every part except `end`. This may be called repeatedly. */
   parts(): Iterable<StatePart>;
   close(): void;
 }
 
 /**
- * Reads the whole file once, so that a damaged one is refused before anything is made. It stays open: `restore --force`
- * moves what lies in the data of the old cluster.
+ * Reads the whole file once, so that a damaged backup is rejected before anything is created. The
+ * file stays open, because `restore --force` moves the old cluster's data, which may contain it.
  */
 export async function backupSource(path: string): Promise<StateSource> {
   const { file, name } = await openBackup(path);

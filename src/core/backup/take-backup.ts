@@ -1,8 +1,9 @@
 /**
- * Takes a backup while the cluster works: one state, with every write that was acknowledged before.
+ * Takes a backup of a running cluster: one consistent state with every write that was acknowledged
+ * before the call.
  *
- * Each chunk is checked on its way, and all of it is on the disk before the file has its name.
- * Whatever ends this early leaves nothing behind.
+ * Each chunk is validated as it is copied, and the file is synced before it gets its final name. A
+ * failure or interruption leaves no file behind.
  */
 
 import type { Cluster } from '../cluster/directory/find-cluster.js';
@@ -16,7 +17,7 @@ import { readOpenSnapshot } from './read-snapshot.js';
 export interface TakeBackupOptions {
   /** A new file, a pipe, or `-` for standard output. A name that ends in .gz is compressed. */
   readonly file: string;
-  /** For the leader to make the snapshot. */
+  /** How long the leader may take to create the snapshot. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   readonly note?: (text: string) => void;
@@ -24,14 +25,14 @@ export interface TakeBackupOptions {
 
 export interface BackupReport {
   readonly file: string;
-  /** The entries below are in it. */
+  /** The backup reflects all log entries below this index. */
   readonly snapshotIdx: number;
   readonly keyCount: number;
-  /** Before compression. */
+  /** The size before compression. */
   readonly sizeBytes: number;
 }
 
-/** Throws OMNIKV_IO, OMNIKV_DISK_FULL, OMNIKV_INTERRUPTED, and what a read of the cluster throws. */
+/** Throws OMNIKV_IO, OMNIKV_DISK_FULL, OMNIKV_INTERRUPTED, or any error of a cluster read. */
 export async function takeBackup(
   cluster: Cluster,
   { file, timeoutMs, signal, note }: TakeBackupOptions,
@@ -53,7 +54,7 @@ export async function takeBackup(
   try {
     await writeOutput(file, chunks(), { isBinary: true, signal, note });
   } catch (error) {
-    // A closed pipe also aborts the signal, and has the better explanation.
+    // A closed pipe also aborts the signal, but its own error explains the failure better.
     if (errorIdOf(error) !== 'OMNIKV_IO') stopIfAborted(signal, 'backup');
     throw error;
   }

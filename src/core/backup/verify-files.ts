@@ -1,5 +1,6 @@
 /**
- * Could a node start from its files? The log, and every byte of the snapshot that it names. Reads only (D31).
+ * Checks whether a node could start from its files, by reading the log and every byte of the
+ * snapshot that the log refers to. Nothing is modified (D31).
  */
 
 import { OmnikvError } from '../errors.js';
@@ -13,7 +14,10 @@ import {
 import { corruptData, missingSnapshot } from '../storage/format/storage-errors.js';
 import { readSnapshot } from './read-snapshot.js';
 
-/** Damage is a verdict. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT, OMNIKV_IO. */
+/**
+ * Damage is reported in the result. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT or
+ * OMNIKV_IO.
+ */
 export function verifyFiles(options: InspectionOptions): LogVerification {
   for (let goneIdx = 0; ;) {
     const log = verifyLog(options);
@@ -28,7 +32,7 @@ export function verifyFiles(options: InspectionOptions): LogVerification {
       if (problem === undefined) throw error;
       return { ...log, verdict: 'corrupt', problems: [...log.problems, problem] };
     }
-    // A running node may have named a later one meanwhile.
+    // The snapshot is gone. A running node may have replaced it, so read the log again.
     goneIdx = snapshotIdx;
   }
 }

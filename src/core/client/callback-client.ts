@@ -1,9 +1,9 @@
 /**
- * The client between an operation and its outcome, without a promise: calls in, callbacks out.
+ * The callback-based core of the client.
  *
- * `Client` wraps it in promises, and the simulator runs the same code on virtual time. It
- * gives each call its exchange and its limits; dispatcher.ts carries it to nodes, outcome.ts says
- * what may be concluded. Each call ends in exactly one of the two callbacks of its `Settle`.
+ * `Client` wraps it in promises, and the simulator runs the same code on virtual time. It creates
+ * an exchange and a deadline for each call. dispatch/dispatcher.ts sends the call to nodes, and
+ * dispatch/outcome.ts classifies failures. Each call invokes exactly one callback of its `Settle`.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -30,7 +30,7 @@ import { parseRequestId } from './exchanges/request-id.js';
 import { SessionExchange } from './exchanges/session-exchange.js';
 import { SessionPool } from './exchanges/session-pool.js';
 
-/** Enough for one round of renewals of the most tickets that a cluster holds, and for releases. */
+/** Enough sessions to renew the maximum number of tickets in one round, and to send releases. */
 const MAX_URGENT_SESSIONS = 80;
 const ANY_ROUTE: CallRoute = {};
 const URGENT_ROUTE: CallRoute = { lane: 'urgent' };
@@ -73,7 +73,7 @@ export class CallbackClient implements Sender {
     else this.change(request, options, settleAny);
   }
 
-  /** One change under a session. */
+  /** Sends a write under a session. */
   change(operation: Operation, options: SendOptions, settle: Settle<OperationReply>): void {
     const limits = this.#limitsOf(options);
     const isUrgent = operation.kind === 'renew' || operation.kind === 'release';
@@ -98,7 +98,7 @@ export class CallbackClient implements Sender {
     });
   }
 
-  /** One change without a session, or the repetition of one. */
+  /** Sends a write with an idempotency key instead of a session, or retries an earlier one. */
   execute(operation: Operation, options: SendOptions, settle: Settle<OperationReply>): void {
     const { requestId, node } = options;
     const repeated = requestId === undefined ? undefined : parseRequestId(requestId);
@@ -113,7 +113,7 @@ export class CallbackClient implements Sender {
     }
   }
 
-  /** A question that changes no data. */
+  /** Sends a query, which changes no data. */
   ask<Kind extends Query['kind']>(
     question: ClientRequestBody & { readonly kind: Kind },
     options: SendOptions,
@@ -132,7 +132,7 @@ export class CallbackClient implements Sender {
     }
   }
 
-  /** Ends all connections and all calls. */
+  /** Closes all connections and settles all pending calls. */
   close(): void {
     this.#dispatcher.close();
   }
@@ -163,7 +163,7 @@ export class CallbackClient implements Sender {
     };
   }
 
-  /** The call has ended before it began. */
+  /** Returns an error if the handle is closed or the signal has already aborted. */
   #endedBefore({ signal }: CallLimits): OmnikvError | undefined {
     if (this.#dispatcher.isClosed) return closedError();
     return signal?.aborted === true
@@ -171,7 +171,7 @@ export class CallbackClient implements Sender {
       : undefined;
   }
 
-  /** The queue for sessions is bounded (R1). */
+  /** Returns an error if the bounded queue of calls that wait for a session is full (R1). */
   #overload(pool: SessionPool): OmnikvError | undefined {
     const waitingCount = pool.waitingCount + (pool === this.#pool ? this.#gatedCount : 0);
     if (waitingCount < MAX_CLIENT_WAITING_CALLS) return undefined;
@@ -183,7 +183,7 @@ export function isQuery(request: Request): request is Query {
   return request.kind in REQUESTS;
 }
 
-/** Rejects what the encoder would throw on later, far from the caller. */
+/** Validates a query now. Otherwise the encoder would throw later, far from the caller. */
 export function checkQuery(body: ClientRequestBody): Violation | undefined {
   switch (body.kind) {
     case 'get':

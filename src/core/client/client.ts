@@ -25,11 +25,11 @@ export class Client {
   constructor(readonly sender: Sender) {}
 
   /**
-   * Sends a request, following redirects and retrying until the deadline. The caller must not change
-   * the request until the promise settles.
+   * Sends a request, following redirects and retrying until the deadline. The caller must not
+   * change the request until the promise settles.
    *
-   * The promise ends in one of three ways (C4): a response, an error that guarantees that nothing
-   * changed, or `UnknownOutcomeError`. A failed condition is a response; see `expectReply`.
+   * The promise settles in one of three ways (C4): a response, an error that guarantees that
+   * nothing changed, or `UnknownOutcomeError`. A failed condition is a response; see `expectReply`.
    */
   send<R extends Request>(request: R, options: SendOptions = {}): Promise<ResponseTo<R>> {
     return new Promise((resolve, reject) => {

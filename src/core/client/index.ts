@@ -29,9 +29,9 @@ export type { Consistency, ScanItem } from '../wire/client-messages.js';
 export type { NodeStatus } from '../wire/node-status.js';
 
 /**
- * A handle on the cluster; it connects when the first call needs it. OMNIKV_USAGE.
+ * Returns a client that connects on its first call. Throws OMNIKV_USAGE for invalid options.
  *
- * Calls under way keep the process alive, open connections do not.
+ * Pending calls keep the process alive; idle connections do not.
  */
 export function openHandle(options: HandleOptions): Client {
   const findNodes = (): readonly number[] => [...options.nodes.keys()];
@@ -45,7 +45,7 @@ export function openHandle(options: HandleOptions): Client {
       try {
         return findNodes();
       } catch {
-        // The nodes that are known may still be there.
+        // An empty list makes the dispatcher keep the nodes that it already knows.
         return [];
       }
     },

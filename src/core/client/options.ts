@@ -1,46 +1,44 @@
-/**
- * What the calls of a client take and give: the shapes of the public interface, no behaviour.
- */
+/** The types of the options and results of client calls. */
 
 import type { Endpoints } from '../endpoint.js';
 import type { ClientPorts, Connector } from './dispatch/connector.js';
 
 declare global {
-  /** A program may be compiled without the types of Node and of the DOM. */
+  /** Declared here so that programs compile without the type libraries of Node and the DOM. */
   interface AbortSignal {
     readonly aborted: boolean;
   }
 }
 
-/** `deadlineMs` and `signal` are for the calls that name none of their own. */
+/** The options of `openHandle`. `deadlineMs` and `signal` are the defaults for its calls. */
 export interface HandleOptions extends CallOptions {
-  /** The cluster's id, as cluster.toml has it: nodes of another cluster are refused. */
+  /** The cluster id from cluster.toml. Connections to nodes of another cluster are rejected. */
   readonly clusterId: string;
   readonly nodes: Endpoints;
-  /** Clock, scheduler and randomness; the machine's own unless a test brings others. */
+  /** Replaces the real clock, scheduler and randomness, for tests. */
   readonly ports?: ClientPorts;
-  /** How to reach a node; Unix sockets unless a test brings something else. */
+  /** Replaces the socket transport, for tests. */
   readonly connector?: Connector;
-  /** Sessions of this handle: as many changes are in flight at once. */
+  /** The maximum number of sessions, and therefore of writes that are in flight at once. */
   readonly maxSessions?: number;
 }
 
-/** When a call ends, at the latest. */
+/** The deadline and the abort signal of a call. */
 export interface CallOptions {
-  /** How long the call may take, in milliseconds. Default: what the handle was told, or 5,000. */
+  /** How long the call may take, in milliseconds. Default: the handle's `deadlineMs`, or 5,000. */
   readonly deadlineMs?: number;
   /**
-   * Ends the call as its deadline would. A change that was already sent is then unknown
-   * (`UnknownOutcomeError`), not undone.
+   * Aborts the call. A write that was already sent is not undone: the call then rejects with
+   * `UnknownOutcomeError`.
    */
   readonly signal?: AbortSignal;
 }
 
-/** Under which condition a value is stored, and for how long. */
+/** The condition and the TTL of a put. */
 export interface PutOptions extends CallOptions {
-  /** Only if the key has no value. */
+  /** Writes only if the key has no value. */
   readonly ifAbsent?: boolean;
-  /** Only if the key has this version. */
+  /** Writes only if the key has this version. */
   readonly ifVersion?: number;
   /**
    * The key expires after this many milliseconds. `'keep'` leaves its expiry as it is. Without this
@@ -49,9 +47,9 @@ export interface PutOptions extends CallOptions {
   readonly ttlMs?: number | 'keep';
 }
 
-/** Under which condition a key is deleted. */
+/** The condition of a delete. */
 export interface DeleteOptions extends CallOptions {
-  /** Only if the key has this version. The call must then name exactly one key. */
+  /** Deletes only if the key has this version. The call must then name exactly one key. */
   readonly ifVersion?: number;
 }
 
@@ -62,17 +60,20 @@ export interface ReadOptions extends CallOptions {
    * `local` read sees the state of one node, however old it is.
    */
   readonly consistency?: 'linearizable' | 'local';
-  /** The node to ask; with `linearizable`, the one to ask first. `Kv` does not accept this option. */
+  /**
+   * The node to ask, or with `linearizable` the first node to ask. `Kv` does not accept this
+   * option.
+   */
   readonly node?: number;
 }
 
 /** Which keys a scan returns, and in which order. */
 export interface ScanOptions extends ReadOptions {
-  /** Only keys that begin with this string. */
+  /** Returns only keys that begin with this string. */
   readonly prefix?: string;
-  /** The first key, inclusive. */
+  /** The lower bound of the keys, inclusive. */
   readonly from?: string;
-  /** The last key, exclusive. */
+  /** The upper bound of the keys, exclusive. */
   readonly to?: string;
   /** The maximum number of entries. Default: unlimited. */
   readonly limit?: number;
@@ -83,7 +84,10 @@ export interface ScanOptions extends ReadOptions {
 }
 
 export interface SendOptions extends CallOptions {
-  /** The node to ask; the one to ask first if only the leader can answer. A write under a session ignores it. */
+  /**
+   * The node to ask, or the first node to ask if only the leader can respond. A write under a
+   * session ignores this option.
+   */
   readonly node?: number;
   /**
    * Sends an operation with an idempotency key instead of a session, which saves a round trip on a
@@ -100,9 +104,9 @@ export interface SendOptions extends CallOptions {
   readonly gate?: (open: () => void) => void;
 }
 
-/** The answer to a change. */
+/** The result of a write. */
 export interface Written {
-  /** The version that the key has now; it grows with each change. */
+  /** The new version of the key. Versions increase with each write. */
   readonly version: number;
 }
 

@@ -1,6 +1,4 @@
-/**
- * Turns an answer into the result of a call, or into an error.
- */
+/** Converts responses into the results or errors of calls. */
 
 import { OmnikvError, type OmnikvErrorOptions } from '../errors.js';
 import type { OperationReply } from '../kv/operations/command.js';
@@ -9,7 +7,10 @@ import type { NodeStatus } from '../wire/node-status.js';
 import type { Client } from './client.js';
 import type { CallOptions } from './options.js';
 
-/** A `Kv` handle reports a plain value, the deprecated `Client` a tagged one. Code for either must compile. */
+/**
+ * `Kv` reports a plain value and the deprecated `Client` a tagged one. This intersection lets code
+ * for either compile.
+ */
 type ActualValue = Value['value'] & Value;
 
 /** The condition of a write did not hold. Nothing was changed. */
@@ -21,7 +22,7 @@ export class ConditionFailedError extends OmnikvError {
    */
   readonly actual: { readonly value: ActualValue; readonly version: number } | undefined;
 
-  /** Calls with a condition create this error. */
+  /** The client creates this error when a conditional write fails. */
   constructor(
     message: string,
     actual: { readonly value: Value['value'] | Value; readonly version: number } | undefined,
@@ -37,7 +38,7 @@ const RETRY_WITH_VERSION =
 
 type ReplyKind = OperationReply['kind'];
 
-/** Returns a reply of this kind. Any other one is thrown as an error. */
+/** Returns the reply if it has this kind, and otherwise throws the matching error. */
 export function expectReply<K extends ReplyKind>(
   reply: OperationReply,
   kind: K,
@@ -47,7 +48,10 @@ export function expectReply<K extends ReplyKind>(
   throw errorOfReply(reply, key);
 }
 
-/** Nothing was changed, in each of these cases. Keys are printed as JSON: they may hold anything. */
+/**
+ * Returns the error for a reply that reports a failed write, which changed nothing. The key is
+ * quoted as JSON because it may contain any character.
+ */
 export function errorOfReply(reply: OperationReply, key: string): OmnikvError {
   const name = JSON.stringify(key);
   switch (reply.kind) {

@@ -15,7 +15,7 @@ export interface ScanPage {
   readonly appliedIdx: number;
 }
 
-/** Joins all pages. `appliedIdx` is that of the last one. */
+/** Joins all pages. The result has the `appliedIdx` of the last page. */
 export async function scanAll(
   client: Pick<Client, 'send'>,
   options: ScanOptions,

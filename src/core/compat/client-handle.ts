@@ -108,7 +108,7 @@ export class LegacyHandle implements Legacy.Client {
     return this.#write(operation, { ...options, isOneShot: true });
   }
 
-  /** The old union of replies has none for the quota, so that one becomes an error. */
+  /** The deprecated `OperationReply` has no `quotaExceeded`, so that reply becomes an error. */
   async #write(operation: Legacy.Operation, options: SendOptions): Promise<Legacy.OperationReply> {
     const reply = await this.send(deepCopy(operation), options);
     if (reply.kind === 'quotaExceeded') fail(reply, keysOf(operation)[0]!);

@@ -1,4 +1,7 @@
-/** The types of the first client API. The unions are fixed, so that an exhaustive `switch` keeps compiling. */
+/**
+ * The types of the first client API. The unions are frozen, so that an exhaustive `switch` keeps
+ * compiling.
+ */
 
 import type * as Dispatch from '../client/dispatch/connector.js';
 import type * as Ids from '../client/exchanges/request-id.js';
@@ -40,7 +43,10 @@ export interface Client {
   scanPages(options?: ScanOptions): AsyncGenerator<ScanPage, void>;
   /** Executes an operation under a session. A failed condition is a reply, not an error. */
   change(operation: Operation, options?: CallOptions): Promise<OperationReply>;
-  /** Executes an operation without a session. An `UnknownOutcomeError` has the `requestId` for a safe retry. */
+  /**
+   * Executes an operation without a session. An `UnknownOutcomeError` has the `requestId` for a
+   * safe retry.
+   */
   execute(operation: Operation, options?: ExecuteOptions): Promise<OperationReply>;
   /** Returns the status that one node reports. */
   status(pid: number, options?: CallOptions): Promise<NodeStatus>;

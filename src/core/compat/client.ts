@@ -36,7 +36,7 @@ export function connect(options: SocketOptions): Client {
 export function recordHistory(client: Client, options: RecordHistoryOptions): Client {
   const { sender } = startRecording(options)(new SendingClient(senderOver(client)));
   const recorded: Client = new LegacyHandle(sender);
-  // A history contains none of these calls.
+  // These calls are not recorded, so they go directly to the wrapped client.
   recorded.scan = (...args) => client.scan(...args);
   recorded.scanPages = (...args) => client.scanPages(...args);
   recorded.status = (...args) => client.status(...args);
@@ -46,7 +46,10 @@ export function recordHistory(client: Client, options: RecordHistoryOptions): Cl
   return recorded;
 }
 
-/** Sends gets and operations through the public methods, because a program may pass its own `Client`. */
+/**
+ * Sends gets and operations through the public methods, because a program may pass its own
+ * `Client`.
+ */
 function senderOver(client: Client): Sender {
   const send = async (request: Request, options: SendOptions): Promise<ResponseTo<Request>> => {
     if (request.kind !== 'get') {

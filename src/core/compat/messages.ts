@@ -1,8 +1,9 @@
 /**
  * The field names that messages had in release 35b0596.
  *
- * Programs of that release serialise messages themselves, and their servers read the old names. The library therefore
- * sends both spellings and accepts either. omnikv's own nodes use the protocol directly and never run this code.
+ * Programs of that release serialise messages themselves, and their servers read the old names. The
+ * library therefore sends both spellings and accepts either. omnikv's own nodes use the protocol
+ * directly and never run this code.
  */
 
 import type { Ballot } from '../omnipaxos/model/ballot.js';
@@ -28,8 +29,8 @@ const OLD_NAMES = {
 const HEARTBEAT_PARTS = ['progress', 'accepted'] as const;
 
 /**
- * A field that one release requires and another omits. `any` is the only type that lets a program leave the field out
- * and also read it without a check for undefined.
+ * A field that one release requires and another omits. `any` is the only type that lets a program
+ * leave the field out and also read it without a check for undefined.
  */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any
 type OptionalField = any;
@@ -58,8 +59,8 @@ export type MessageBody<T> = OldFields &
   (Exclude<current.MessageBody<T>, Heartbeat> | HeartbeatWithOldFields);
 
 /**
- * A message from one server to another. `encodeMessage` turns it into bytes. The network may lose, duplicate and
- * reorder messages, but must not change them.
+ * A message from one server to another. `encodeMessage` turns it into bytes. The network may lose,
+ * duplicate and reorder messages, but must not change them.
  */
 export interface Message<T> extends Omit<current.Message<T>, 'body'> {
   readonly body: MessageBody<T>;
@@ -93,8 +94,8 @@ const RENAMED_FIELDS = new Map<unknown, readonly (readonly [string, string])[]>(
 );
 
 /**
- * Gives each renamed field both of its names, in place. If a field has both already, the current name wins. A
- * malformed message stays malformed, so that the protocol rejects it.
+ * Gives each renamed field both of its names, in place. If a field has both already, the current
+ * name wins. A malformed message stays malformed, so that the protocol rejects it.
  */
 export function addBothNames(message: unknown): void {
   const body = isFields(message) ? message.body : undefined;

@@ -1,6 +1,6 @@
 /**
- * The next step after an error, in the words of a test: the cluster room advises people who type
- * commands.
+ * Suggestions for errors in tests. The cluster module suggests shell commands, so these replace
+ * them with calls of `TestCluster`.
  */
 
 import { OmnikvError, type ErrorId } from '../errors.js';
@@ -21,7 +21,9 @@ const ADVICE: Partial<Record<ErrorId, readonly string[]>> = {
   OMNIKV_NOT_HANDED_OVER: ["await cluster.waitFor('synced'), then try again"],
 };
 
-/** Gives back whatever else was thrown. */
+/**
+ * Replaces the suggestions of an error with those for tests. Other values are returned unchanged.
+ */
 export function inWordsOfTest(thrown: unknown): unknown {
   if (!(thrown instanceof OmnikvError)) return thrown;
   const suggestions = ADVICE[thrown.code];
@@ -29,7 +31,7 @@ export function inWordsOfTest(thrown: unknown): unknown {
   return new OmnikvError(thrown.code, thrown.message, { suggestions, cause: thrown.cause });
 }
 
-/** The type says it; a test in JavaScript is told so. */
+/** Throws OMNIKV_USAGE for a wrong call, with an example as the suggestion. */
 export function refuse(message: string, example: string, cause?: unknown): never {
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [example], cause });
 }

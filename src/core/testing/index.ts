@@ -1,7 +1,7 @@
 /**
- * The door of `omnikv/testing`: a real cluster inside a test, with faults on a switch.
+ * The entry point of `omnikv/testing`: a real cluster for tests, with fault injection.
  *
- * Plain functions and promises, so that every test runner will do.
+ * The API uses only plain functions and promises, so it works with any test runner.
  */
 
 export { startCluster, type StartClusterOptions } from './start-cluster.js';

@@ -1,7 +1,6 @@
 /**
- * What `verify` says: an error that names what is wrong, or nothing.
- *
- * Commands answer the same questions with an exit status; a test needs the next step in its own words.
+ * The checks behind `TestCluster.verify`. Each returns an error that describes the problem, with
+ * suggestions for the author of a test, or undefined if the check passes.
  */
 
 import { assert } from '../assert.js';
@@ -14,7 +13,7 @@ import {
 import type { VerifyReport } from '../admin/index.js';
 import { OmnikvError } from '../errors.js';
 
-/** Undefined: every node holds the same state. */
+/** Returns undefined if all nodes are running and hold the same state. */
 export function judgeStates(report: VerifyReport): OmnikvError | undefined {
   const missing = report.nodes.find(({ state }) => state !== 'running' && state !== 'starting');
   const { verdict, reason = '' } = report;
@@ -36,7 +35,7 @@ export function judgeStates(report: VerifyReport): OmnikvError | undefined {
   });
 }
 
-/** `lines`: as `startRecording` writes them. Undefined: some order explains every answer. */
+/** Returns undefined if the history is linearizable. `lines` is the output of `startRecording`. */
 export function judgeHistory(
   lines: readonly string[],
   limits: CheckLimits,

@@ -1,6 +1,7 @@
 /**
- * The process that tidies up after a test process that is gone: kills the nodes of its cluster, also
- * paused ones, and removes the directory. `spawn-reaper.ts` says when it runs.
+ * Cleans up after a test process that exited without closing its cluster: kills the nodes,
+ * including paused ones, and removes the directory. spawn-reaper.ts arranges for this script to
+ * run.
  */
 
 import { discardCluster } from '../cluster/discard-cluster.js';

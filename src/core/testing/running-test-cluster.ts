@@ -1,7 +1,6 @@
 /**
- * The cluster of one test, and its faults: the functions behind the commands, in their words.
- *
- * Nothing here is a fault of its own kind: what a test finds, a command line can repeat.
+ * Implements `TestCluster` with the same functions that the CLI commands use, so every fault that a
+ * test injects can be reproduced on the command line.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -50,7 +49,7 @@ import type { ChaosOptions, FaultOptions, TestCluster, WaitTarget } from './test
 export interface TestClusterParts {
   readonly cluster: Cluster;
   readonly reaper: Reaper;
-  /** What the handles are asked and answered is written down. */
+  /** Whether the calls of all handles are recorded for the linearizability check. */
   readonly isRecorded: boolean;
 }
 
@@ -58,14 +57,14 @@ export class RunningTestCluster implements TestCluster {
   readonly dir: string;
   readonly #cluster: LocalCluster;
   readonly #reaper: Reaper;
-  /** Of a history (docs/internals/formats.md), the header first; none if nothing is recorded. */
+  /** The recorded history (docs/internals/formats.md), header first. Empty if recording is off. */
   readonly #lines: string[] = [];
   readonly #record: ((handle: Client) => Client) | undefined;
   readonly #handles = new Set<Kv>();
   readonly #underWay = new Set<Promise<void>>();
   readonly #closing = new AbortController();
   #closed: Promise<void> | undefined;
-  /** A verdict against omnikv: the files are the evidence. */
+  /** Set when `verify` finds a violation, so that `close` keeps the directory as evidence. */
   #isEvidence = false;
 
   constructor({ cluster, reaper, isRecorded }: TestClusterParts) {
@@ -167,7 +166,7 @@ export class RunningTestCluster implements TestCluster {
         const { problem } = await runChaos(this.#cluster, {
           durationMs,
           mix: kinds,
-          // As the command does it: a seed means the same faults in both.
+          // This matches `omnikv chaos`, so that a seed produces the same faults in both.
           randomOf: (lane) => randomOf(BigInt(seed), `lane ${lane}`),
           atOnce: 'minority',
           signal: this.#closing.signal,
@@ -194,7 +193,7 @@ export class RunningTestCluster implements TestCluster {
       const lines = this.#lines;
       const shouldStop = () => nowMs() > deadlineMs;
       const history = lines.length === 0 ? undefined : judgeHistory(lines, { shouldStop });
-      // A wrong answer says more than a node that cannot be compared.
+      // A linearizability violation matters more than a node that cannot be compared.
       const error = history?.code === 'OMNIKV_NOT_LINEARIZABLE' ? history : (states ?? history);
       if (error !== undefined) throw this.#withEvidence(error, lines);
     });
@@ -213,7 +212,8 @@ export class RunningTestCluster implements TestCluster {
     this.#closing.abort();
     for (const handle of this.#handles) await handle.close();
     if (this.#underWay.size > 0) {
-      // Without its nodes a call ends soon. It may still write files, and start a node.
+      // Killing the nodes makes pending calls end soon. Those calls may still write files or start
+      // a node, so the cluster is discarded again afterwards.
       await discardCluster(this.dir, 'keep');
       await Promise.all(this.#underWay);
     }
@@ -222,8 +222,9 @@ export class RunningTestCluster implements TestCluster {
   }
 
   /**
-   * `close` waits for every call, since one may be starting a node. A call that the test did not await
-   * is not forgiven: its error reaches the test runner.
+   * Runs a call and tracks it, because `close` must wait for calls that may be starting a node. A
+   * call that fails after `close` still rejects, so that the test runner reports the missing
+   * `await`.
    */
   async #track<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#isClosed()) refuse('the cluster is closed', AWAIT_ALL);
@@ -247,7 +248,7 @@ export class RunningTestCluster implements TestCluster {
     return this.#closing.signal.aborted;
   }
 
-  /** For what goes on beside the test: closing the cluster is an end like any other. */
+  /** Runs work that may continue alongside the test, and ignores its errors after `close`. */
   async #beside(work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -282,7 +283,7 @@ export class RunningTestCluster implements TestCluster {
 
 const AWAIT_ALL = 'await every call before cluster.close()';
 
-/** Each word is one argument of the command. */
+/** Splits a string into the arguments that the CLI command would receive. */
 function wordsOf(call: string, text: unknown, example: string): readonly string[] {
   if (typeof text === 'string') return text.split(/\s+/);
   return refuse(`${call} takes a text, not ${nameOf(text)}`, `cluster.${call}(${example})`);

@@ -1,10 +1,10 @@
 /**
- * Makes sure that a cluster does not outlive the process that started it, however that one ends.
+ * Ensures that a cluster does not outlive the process that started it, however that process exits.
  *
- * A shell reads from a pipe that only this process holds. When the pipe ends without a line, nobody
- * has closed the cluster and nobody will: the shell becomes the reaper. Until then it costs one sleeping
- * process and no Node. It has a process group of its own, as Ctrl-C reaches whole groups. A channel to
- * the nodes would not do: a paused one does not see it close.
+ * A shell reads from a pipe that only this process holds. If the pipe closes without a line, the
+ * cluster was not closed, and the shell executes reaper.ts. Until then the cost is one sleeping
+ * shell instead of a Node process. The shell has its own process group, because Ctrl-C signals a
+ * whole group. A pipe to the nodes themselves would not work: a paused node cannot see it close.
  */
 
 import { spawn } from 'node:child_process';
@@ -18,7 +18,7 @@ const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;
 const SCRIPT = 'read -r line || exec "$@"';
 
 export interface Reaper {
-  /** The cluster is gone: nothing is left to do. */
+  /** Makes the reaper exit without cleaning up. Call this once the cluster has been discarded. */
   dismiss(): Promise<void>;
 }
 
@@ -27,11 +27,12 @@ export async function spawnReaper(directory: string): Promise<Reaper> {
   const child = spawn('/bin/sh', ['-c', SCRIPT, 'sh', process.execPath, entry, directory], {
     cwd: '/',
     detached: true,
-    // Options of Node were meant for the test: a debugger's port, a loader.
+    // Do not inherit Node options, such as a debugger port or a loader, that were meant for the
+    // test.
     env: Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  // It may have been killed, which is no reason to fail a test.
+  // The shell may have been killed, which is no reason to fail a test.
   child.stdin.on('error', () => undefined);
   // The `spawn` event would never arrive if the test has replaced `process.nextTick`.
   if (child.pid === undefined) {

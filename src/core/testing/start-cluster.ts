@@ -1,7 +1,7 @@
 /**
- * Starts a cluster in a directory of its own, and gives it back when a leader serves.
+ * Starts a cluster in a temporary directory, and returns it once a leader is serving.
  *
- * The reaper comes first: from then on nothing is left behind, whatever happens.
+ * The reaper is spawned before the cluster is created, so that no failure leaves anything behind.
  */
 
 import { discardCluster, findCluster, initCluster, startNodes } from '../cluster/index.js';
@@ -13,28 +13,29 @@ import type { TestCluster } from './test-cluster.js';
 import { makeTestDirectory } from './test-directory.js';
 
 export interface StartClusterOptions {
-  /** 1 to 9. Default: 3. */
+  /** The number of nodes, from 1 to 9. Default: 3. */
   readonly nodes?: number;
   /**
-   * Writes down every call of the handles that `connect` gives, so that `verify` can judge the answers.
-   * Nobody else may change keys then: what is not in the history looks like a fault.
+   * Records every call of the handles from `connect`, so that `verify` can check linearizability.
+   * No other client may write keys, because an unrecorded write looks like a violation.
    */
   readonly record?: boolean;
   /**
-   * Syncs every write to the disk, as a cluster does outside of tests. Default: false, which is
-   * faster; a killed node loses nothing all the same, only a power cut would tell.
+   * Syncs every write to disk, as a production cluster does. Default: false, which is faster. A
+   * killed node loses nothing either way; only a power failure would show the difference.
    */
   readonly isDurable?: boolean;
 }
 
-/** A test writes little, and each node makes its segments ready in advance. */
+/** Segments are small, because each node preallocates them and a test writes little. */
 const SEGMENT_BYTES = 256 * 1024;
 
 /**
  * Starts a real cluster for a test. Close it, or declare it with `await using`.
  *
- * Each has a directory and sockets of its own: any number of them run side by side. If the test process
- * ends without closing it, even by SIGKILL, its nodes end and its directory goes.
+ * Each cluster has its own directory and sockets, so any number can run in parallel. If the test
+ * process exits without closing the cluster, even by SIGKILL, the nodes are killed and the
+ * directory is removed.
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<TestCluster> {
   const { nodes = 3, record = false, isDurable = false } = options;

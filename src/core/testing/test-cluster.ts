@@ -1,26 +1,27 @@
 /**
- * The cluster of one test, as the test sees it. Types only: a program's compiler reads no more than this.
+ * The public types of a test cluster. They are kept apart from the implementation, so that a
+ * program's compiler need not read it.
  */
 
 import type { Kv } from '../api/index.js';
 
 /** How long a fault lasts. */
 export interface FaultOptions {
-  /** Undo it after so many milliseconds. Default: it stays. */
+  /** Undoes the fault after this many milliseconds. By default the fault remains. */
   readonly forMs?: number;
 }
 
-/** Which faults, and for how long. */
+/** Which faults `chaos` injects, and for how long. */
 export interface ChaosOptions {
-  /** Milliseconds of faults. */
+  /** How long to inject faults, in milliseconds. */
   readonly forMs: number;
-  /** Decides what happens when. Default: 1, the same faults in every run. */
+  /** Seeds the schedule of faults. Default: 1, so every run has the same schedule. */
   readonly seed?: number;
-  /** `crash`, `pause` or, by default, `crash,pause`. */
+  /** The kinds of fault: `crash`, `pause` or `crash,pause` (the default). */
   readonly mix?: string;
 }
 
-/** What `waitFor` waits for, in the words of `omnikv wait --for`. */
+/** A condition for `waitFor`, in the syntax of `omnikv wait --for`. */
 export type WaitTarget =
   'leader' | 'quorum' | 'synced' | `decided=${number}` | `node=${number}:${'up' | 'down'}`;
 
@@ -29,41 +30,48 @@ export type WaitTarget =
  * `'leader'`, `'followers'`, `'random'`, `'minority'`, `'down'`.
  */
 export interface TestCluster extends AsyncDisposable {
-  /** The directory of the cluster: `omnikv status --dir …` works on it, and `logs/` is in it. */
+  /** The cluster directory, which contains `logs/` and works with `omnikv status --dir`. */
   readonly dir: string;
-  /** A handle on the cluster. `close` closes it, too. */
+  /** Opens a handle on the cluster. Closing the cluster also closes the handle. */
   connect(): Promise<Kv>;
-  /** Kills nodes (SIGKILL). They lose nothing that was acknowledged. */
+  /** Kills nodes with SIGKILL. No acknowledged write is lost. */
   crash(nodes: string): Promise<void>;
-  /** Starts nodes again on their data, by default all that are down, and waits until they caught up. */
+  /**
+   * Restarts nodes on their data and waits until they have caught up. Default: all that are down.
+   */
   recover(nodes?: string): Promise<void>;
   /**
-   * Puts new nodes in the place of others, as after a lost disk, while programs go on. The new ones have new numbers; the
-   * others and their data are gone.
+   * Replaces nodes with new ones, as after a disk failure, while the cluster keeps serving. The new
+   * nodes get new ids. The old nodes and their data are removed.
    */
   replace(nodes: string): Promise<void>;
-  /** Stops nodes where they stand (SIGSTOP). With `forMs` it ends when they go on. */
+  /** Pauses nodes with SIGSTOP. With `forMs`, the promise resolves once they have been resumed. */
   pause(nodes: string, options?: FaultOptions): Promise<void>;
-  /** Lets nodes go on, by default all that are paused. */
+  /** Resumes paused nodes. Default: all of them. */
   resume(nodes?: string): Promise<void>;
   /**
-   * Cuts links, in silence: `'1-3'`, `'1>3'` for one direction, `'leader-followers'`. With `forMs` they
-   * heal by themselves; the call does not wait for that.
+   * Cuts links so that they silently drop messages: `'1-3'`, `'1>3'` for one direction, or
+   * `'leader-followers'`. With `forMs` the links heal automatically, but the call does not wait for
+   * that.
    */
   cut(links: string, options?: FaultOptions): Promise<void>;
-  /** Heals links, by default all. */
+  /** Heals links. Default: all of them. */
   heal(links?: string): Promise<void>;
-  /** Hands the lead over without a fault, and gives the new leader. */
+  /** Transfers leadership gracefully, and returns the id of the new leader. */
   moveLeader(): Promise<number>;
-  /** Kills and pauses a minority of the nodes for a while. In the end every node runs again. */
+  /**
+   * Repeatedly kills and pauses a minority of the nodes. Afterwards every node is running again.
+   */
   chaos(options: ChaosOptions): Promise<void>;
-  /** Waits for a leader, or until every node has all that was decided: `'leader'`, `'synced'`. */
+  /**
+   * Waits for a condition, such as `'leader'` or `'synced'` (every node has all decided entries).
+   */
   waitFor(what: WaitTarget): Promise<void>;
   /**
-   * Fails if two nodes hold different states; with `record` also if an answer that a handle got is
-   * wrong: a stale read, a write that was lost or done twice.
+   * Rejects if two nodes hold different states. With `record`, it also rejects if the responses are
+   * not linearizable, for example after a stale read or a lost or duplicated write.
    */
   verify(): Promise<void>;
-  /** Ends the nodes and removes the directory. */
+  /** Stops the nodes and removes the directory. */
   close(): Promise<void>;
 }

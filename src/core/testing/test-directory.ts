@@ -1,7 +1,7 @@
 /**
- * The directory of a test's cluster: one for each, so that tests that run side by side never meet.
+ * Each test cluster has its own temporary directory, so that parallel tests cannot interfere.
  *
- * What has another name is not ours, and never removed.
+ * The reaper never removes a directory whose name lacks the prefix.
  */
 
 import { mkdtempSync, realpathSync } from 'node:fs';

@@ -14,11 +14,11 @@ import { persistent, persistentPoll } from './persistent.js';
 import type { Releases } from './releases.js';
 import type { Renewable, Renewals } from './renewals.js';
 
-/** A holder gives up after this share of the TTL. The rest allows for clocks that differ in rate (B4). */
+/** A holder gives up after this share of the TTL. The rest is a margin for clock drift (B4). */
 const VALID_SHARE = 0.9;
-/** A ticket whose last confirmation is older than this share of the TTL is renewed before it is used. */
+/** A ticket last confirmed more than this share of the TTL ago is renewed before it is used. */
 const FRESH_SHARE = 0.6;
-/** An `acquire` that its caller has given up gets this long to return a ticket that can be released. */
+/** How long an abandoned `acquire` may take to return a ticket, so that it can be released. */
 const CLEANUP_MS = 5_000;
 /** An abort without a reason would create an exception with a stack trace. */
 const NOT_NEEDED = 'the claim has moved on';
@@ -98,7 +98,10 @@ export class Claim implements Renewable {
     if (isWaiting) this.#handlers.failed(error);
   }
 
-  /** Stops renewing. The ticket stays until `release`, so the holder has the rest of the TTL to stop. */
+  /**
+   * Stops renewing. The ticket stays until `release`, so the holder has the rest of the TTL to
+   * stop.
+   */
   lose(error: OmnikvError): void {
     if (this.#phase !== 'held') return;
     this.#phase = 'lost';
@@ -125,7 +128,7 @@ export class Claim implements Renewable {
   }
 
   renewed(state: TicketState, sentAtMs: number): void {
-    // A lock that was once reported as not held must not come back.
+    // Once `isHeld` has been false, a late renewal must not make it true again.
     if (this.#phase === 'held' && !this.isHeld) this.#loseByTime();
     else {
       if (state.kind !== 'gone') this.#confirmedAtMs = sentAtMs;
@@ -217,7 +220,7 @@ export class Claim implements Renewable {
       return;
     }
     const isNew = this.#phase === 'waiting';
-    // The response may be old. A renewal is then overdue, and its reply leads here again.
+    // The confirmation is too old to rely on. A renewal is overdue, and its reply calls this again.
     if (isNew && this.#ageMs >= FRESH_SHARE * this.ttlMs) return;
     this.#phase = 'held';
     this.#alarm.set(this.#confirmedAtMs + VALID_SHARE * this.ttlMs);

@@ -5,7 +5,7 @@ export function persistent(signal: AbortSignal, attemptMs = 2_000): SendOptions 
   return { signal, attemptMs, deadlineMs: Infinity, isPersistent: true };
 }
 
-/** The same for a long poll, which a node must be allowed to hold for `waitMs`. */
+/** Like `persistent`, but for a long poll, which a node may hold for `waitMs`. */
 export function persistentPoll(signal: AbortSignal, waitMs: number): SendOptions {
   return persistent(signal, waitMs + 2_000);
 }

@@ -27,7 +27,9 @@ export class ReadIndex {
   readonly #sender: Sender;
   readonly #ports: ClientPorts;
   #sent: Batch | undefined;
-  /** A reader that comes after a request was sent needs the next one, or its index could be stale. */
+  /**
+   * Readers that arrived after `#sent` left. They need a new request, or could get a stale index.
+   */
   #queued: Batch | undefined;
   #sentAtMs = -Infinity;
 
@@ -40,7 +42,7 @@ export class ReadIndex {
     return this.#sent !== undefined;
   }
 
-  /** The index is above that of every write that was acknowledged before this call. */
+  /** Reads an index that is above that of every write acknowledged before this call. */
   read(reader: Settle<number>): void {
     this.#queued ??= { readers: new Set(), followers: [], controller: new AbortController() };
     this.#queued.readers.add(reader);
@@ -61,8 +63,8 @@ export class ReadIndex {
   };
 
   /**
-   * Any node answers a watch, so a handle that only watches would never learn of a new leader, which
-   * hears of changes first. An occasional read makes the dispatcher follow the redirect.
+   * Any node can serve a watch, so a handle that only watches would never learn of a new leader,
+   * which sees changes first. An occasional read makes the dispatcher follow the redirect.
    */
   findLeader(): void {
     const nowMs = this.#ports.clock.nowMs();

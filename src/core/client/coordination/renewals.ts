@@ -10,7 +10,10 @@ import { persistent } from './persistent.js';
 const RENEWALS_PER_TTL = 3;
 /** The pause after a renewal that the cluster rejected. */
 const RETRY_MS = 50;
-/** A leader that has lost its quorum gets a sixth of the TTL to answer, within these bounds. */
+/**
+ * An attempt may take a sixth of the TTL, within these bounds, in case the leader has lost its
+ * quorum.
+ */
 const MIN_ATTEMPT_MS = 250;
 const MAX_ATTEMPT_MS = 1_000;
 
@@ -44,7 +47,7 @@ export class Renewals {
   remove(ticket: number): void {
     this.#owners.delete(ticket);
     if (this.#owners.size > 0) return;
-    // A timer or a call would keep the process alive.
+    // A pending timer or call would keep the process alive.
     this.#alarm.clear();
     this.#round?.abort();
   }

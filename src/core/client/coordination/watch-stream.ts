@@ -1,9 +1,9 @@
 /**
- * One watch, as a sequence of long polls that each continue at the cursor of the one before (W1, W3).
+ * One watch, as a sequence of long polls. Each poll continues at the cursor of the last (W1, W3).
  *
- * A watch from the state alternates pages of the state with changes. Invariant: the events so far
- * describe the keys up to `#boundary` exactly as they were at `#cursor`. Each page is read at some
- * index, and is delivered after the changes below that index of the keys that were delivered before.
+ * A watch with `isFromState` alternates pages of the state with changes. Invariant: the events so
+ * far describe the keys up to `#boundary` exactly as they were at `#cursor`. Each page is read at
+ * some index. Before it is delivered, the keys of earlier pages are brought up to that index.
  */
 
 import { compareKeys } from '../../codec/utf8.js';
@@ -22,11 +22,15 @@ import { persistent, persistentPoll } from './persistent.js';
 import type { ReadIndex } from './read-index.js';
 
 const PAGE_KEYS = 2_000;
-/** A consumer that needs longer for a page than the history lasts would start over for ever. */
+/**
+ * Without this limit, a consumer that is slower than the history's retention would restart forever.
+ */
 const MAX_RESETS = 3;
 /** The pause before a node that has not reached an index yet is asked again. */
 const LAG_PAUSE_MS = 10;
-/** The `next` of an event before `synced`. A watch from the state that resumes there starts over. */
+/**
+ * The `next` of an event before `synced`. An `isFromState` watch that resumes there starts over.
+ */
 const NO_CURSOR = 0;
 
 export interface WatchRequest {
@@ -42,7 +46,7 @@ export interface WatchHandlers {
   started(): void;
   /** Delivers at least one event. The stream sends no further request until `resume` is called. */
   events(events: readonly WatchEvent[]): void;
-  /** The last call. There is no error if the stream was stopped. */
+  /** The last callback. `error` is undefined if the stream was stopped on purpose. */
   ended(error: OmnikvError | undefined): void;
 }
 
@@ -66,7 +70,9 @@ export class WatchStream {
   readonly #lagPause: Alarm;
   #cursor = 0;
   #isSynced = true;
-  /** The last key of the state that was delivered; undefined if the consumer has all keys or none. */
+  /**
+   * The last key of the state that was delivered. Undefined if the consumer has all keys or none.
+   */
   #boundary: string | undefined;
   /** The page that waits for the cursor to reach its index. */
   #page: Page | undefined;

@@ -1,8 +1,8 @@
 /**
- * A call on its way: its exchange, its deadline, and where it is now.
+ * A pending call: its exchange, its deadline and its routing state.
  *
- * Invariant: a call is in exactly one place: held (it needs a session), at a link (waiting to be
- * sent, or sent), or parked until a certain time.
+ * Invariant: a call is in exactly one state. It waits for a session, is at a link (queued or sent),
+ * or waits until `wakeAtMs` to be retried.
  */
 
 import type { Exchange } from '../exchanges/exchange.js';
@@ -14,11 +14,13 @@ export interface CallRoute {
   readonly only?: number | undefined;
   /** The node to ask first. */
   readonly first?: number | undefined;
-  /** An `urgent` call overtakes those that wait for a connection. A node may hold a `longPoll` for seconds. */
+  /**
+   * An `urgent` call goes to the front of a link's queue. A node may hold a `longPoll` for seconds.
+   */
   readonly lane?: 'urgent' | 'longPoll' | undefined;
 }
 
-/** What ends a call that gets no answer. */
+/** The limits that end a call if it gets no response. */
 export interface CallLimits {
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
@@ -27,7 +29,7 @@ export interface CallLimits {
   readonly isPersistent?: boolean | undefined;
 }
 
-/** The link to a node that holds a call. */
+/** The part of `NodeLink` that a call refers to. */
 interface CallLink {
   readonly pid: number;
   forget(call: Call): void;
@@ -44,20 +46,22 @@ export class Call {
 
   isEnded = false;
   link: CallLink | undefined;
-  /** The id of the request under way at the link; 0: none. */
+  /** The id of the request that is in flight on the link, or 0 if there is none. */
   requestId = 0;
-  /** When it is tried again; undefined: it is at a link, or held. */
+  /** When to retry the call. Undefined while the call is at a link or waits for a session. */
   wakeAtMs: number | undefined;
-  /** The node that refused last. Others are asked first. */
+  /** The node on which the last attempt failed. Other nodes are tried first. */
   avoid: number | undefined;
-  /** Attempts that were refused or lost. */
+  /** The number of attempts that were rejected or lost. */
   failedAttempts = 0;
   /** Redirects followed since the last pause. */
   hopCount = 0;
-  /** Its neighbours among the calls of the handle (`CallList`). */
+  /** The neighbours of this call in its `CallList`. */
   previous: Call | undefined;
   next: Call | undefined;
-  /** The refusal that tells the most so far. A missing quorum is not replaced by later ones. */
+  /**
+   * The most informative rejection so far. A "no quorum" is kept until a reachable leader is known.
+   */
   refusal: Refusal | undefined;
   /** Set once a node has rejected a long poll that another node may serve. */
   search: NodeSearch | undefined;
@@ -107,7 +111,7 @@ export class CallList {
     call.next = undefined;
   }
 
-  /** A copy, because calls may end while the caller goes through them. */
+  /** Returns a copy, because calls may end while the caller iterates. */
   snapshot(): readonly Call[] {
     const calls: Call[] = [];
     for (let call = this.#first; call !== undefined; call = call.next) calls.push(call);

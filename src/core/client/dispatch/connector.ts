@@ -1,9 +1,9 @@
 /**
- * How a client reaches a node, over whatever transport.
+ * The transport-independent interface between a client and a node.
  *
- * A connection is announced once by `opened` (after the handshake) or never, and ends with exactly one
- * `closed`; nothing comes after that. No handler is called before the connector has returned, and
- * none after the owner has called `close`.
+ * A connection calls `opened` at most once, after the handshake. It ends with exactly one `closed`,
+ * which is its last callback. No handler is called before the connector has returned, or after the
+ * owner has called `close`.
  */
 
 import type { Clock, Random, Scheduler } from '../../platform/ports/index.js';
@@ -12,7 +12,7 @@ import type { ConnectionHandlers } from '../../wire/connection-handlers.js';
 
 export type { ConnectionHandlers, NodeHello } from '../../wire/connection-handlers.js';
 
-/** What a client needs of the machine. */
+/** The client's sources of time and randomness, which tests and the simulator replace. */
 export interface ClientPorts {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -20,7 +20,11 @@ export interface ClientPorts {
 }
 
 export interface NodeConnection {
-  /** Only when open. False: taken, but no more before `drained`. One turn leaves in one write. */
+  /**
+   * Queues a request on an open connection. A result of false means that the request was queued,
+   * but the caller must wait for `drained` before it sends more. Requests from one turn of the
+   * event loop are sent in one write.
+   */
   send(request: ClientRequest): boolean;
   close(): void;
 }

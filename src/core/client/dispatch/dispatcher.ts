@@ -1,10 +1,11 @@
 /**
- * Carries calls to nodes until they are settled: chooses the node, follows redirects, tries again,
- * and keeps the deadlines.
+ * Sends calls to nodes until they settle: chooses a node, follows redirects, retries, and enforces
+ * deadlines.
  *
- * What a caller may conclude is decided in outcome.ts. Trying again is always safe here: an exchange
- * sends the same (session, sequence), the same nonce, or a read. No promise and no timer per call:
- * one timer for all, and only while calls are under way. Long polls have a slower timer of their own.
+ * Retrying is always safe here, because an exchange resends the same (session, sequence), the same
+ * nonce, or a read. outcome.ts decides which error the caller gets. There is no promise or timer
+ * per call: all calls share one timer, which runs only while calls are pending. Long polls share a
+ * second, slower timer.
  */
 
 import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
@@ -22,25 +23,28 @@ import { NOBODY, Routing } from './routing.js';
 const TICK_MS = 10;
 /** A tick visits every call, and a handle may have tens of thousands of long polls. */
 const LONG_POLL_TICK_MS = 50;
-/** How many redirects are followed at once, before the call pauses (C6). */
+/** How many redirects a call follows without backing off (C6). */
 const MAX_HOPS = 4;
 /**
- * Longer than an election: if a majority refuses connections for this long, it will not be back
- * soon.
+ * A call fails early if a majority refuses connections and it has waited this long. This is longer
+ * than an election.
  */
 const NO_QUORUM_TIMEOUT_MS = 1_500;
 
 /**
- * After this time, a call tries the leader itself again: there may be another one that can be
- * reached (X7).
+ * How long calls are relayed before the client tries the leader directly again. By then there may
+ * be a new leader that is reachable (X7).
  */
 const RELAY_PERIOD_MS = 1_000;
 
-/** How often it is looked whether there are other nodes, while none can be asked. */
+/** The minimum interval between two calls of `findNodes`. */
 const FIND_NODES_PERIOD_MS = 250;
 
 export interface DispatcherOptions {
-  /** Asked again when no node answers, or one names a leader that is not known: nodes come and go. */
+  /**
+   * Lists the node ids. Members change, so this is called again when no node is available or a node
+   * names an unknown leader.
+   */
   readonly findNodes: () => readonly number[];
   readonly connector: Connector;
   readonly ports: ClientPorts;
@@ -70,7 +74,7 @@ export class Dispatcher implements LinkOwner {
   });
   #floorIdx = 0;
   #isClosed = false;
-  /** The leader cannot be reached, so until then nodes are asked to pass calls on (X7). */
+  /** While the leader is unreachable, nodes are asked to relay calls to it until this time (X7). */
   #relayUntilMs = 0;
   #findNodesAtMs = -Infinity;
 
@@ -85,7 +89,7 @@ export class Dispatcher implements LinkOwner {
     return this.#isClosed;
   }
 
-  /** The highest applied index that any node has named. */
+  /** The highest applied index that any node has reported. */
   get floorIdx(): number {
     return this.#floorIdx;
   }
@@ -113,7 +117,10 @@ export class Dispatcher implements LinkOwner {
     return call;
   }
 
-  /** `nowMs`: for a caller that has just asked the clock. */
+  /**
+   * Sends the call to the best available node. A caller that has just read the clock passes
+   * `nowMs`.
+   */
   send(call: Call, nowMs = this.nowMs()): void {
     if (this.#isClosed || call.isEnded) return;
     if (call.search !== undefined) {
@@ -149,7 +156,7 @@ export class Dispatcher implements LinkOwner {
 
   linkOpened(link: NodeLink, hello: NodeHello): void {
     this.#routing.opened(link.pid);
-    // It may be the leader, or know another one.
+    // Stop relaying: this node may be the leader, or may know of a new one.
     this.#relayUntilMs = 0;
     this.#floorIdx = Math.max(this.#floorIdx, hello.appliedIdx);
     this.#wakeAll();
@@ -157,7 +164,8 @@ export class Dispatcher implements LinkOwner {
     if (this.#routing.leader === 0) this.#routing.learnLeader(hello.leader, this.nowMs());
     if (hello.leader === link.pid) return;
     for (const call of link.takeUnsent()) {
-      // The node would only redirect it; a pinned call stays.
+      // The node is not the leader and would only redirect the call. Pinned calls stay on this
+      // link.
       if (call.exchange.isForLeader && call.route.first === undefined) this.send(call);
       else link.submit(call, this.nowMs());
     }
@@ -170,7 +178,7 @@ export class Dispatcher implements LinkOwner {
       return;
     }
     if (body.kind === 'unknown') {
-      // The server does not know either. Asking again may settle it.
+      // The server does not know the outcome either. A retry may reveal it.
       call.exchange.attemptLost();
       this.#routing.askOthersFirst(link.pid);
       this.#pause(call, link.pid);
@@ -218,12 +226,15 @@ export class Dispatcher implements LinkOwner {
     this.#sendElsewhere(link, unsent);
   }
 
-  /** True if there are nodes that were not known. Those that have gone are not asked any more. */
+  /**
+   * Refreshes the list of nodes, and returns true if it has new ones. Nodes that are no longer
+   * listed are dropped unless their connection is open.
+   */
   #findNodes(nowMs: number): boolean {
     if (nowMs < this.#findNodesAtMs) return false;
     this.#findNodesAtMs = nowMs + FIND_NODES_PERIOD_MS;
     const pids = this.#options.findNodes();
-    // They may lie in a directory that cannot be read now.
+    // The cluster directory may be unreadable at the moment, so keep the known nodes.
     if (pids.length === 0) return false;
     const added = pids.filter((pid) => !this.#links.has(pid));
     for (const pid of added) this.#links.set(pid, new NodeLink(pid, this.#options.connector, this));
@@ -256,7 +267,7 @@ export class Dispatcher implements LinkOwner {
     }
   }
 
-  /** A node is back: calls that waited for one are sent with the next tick. */
+  /** Retries all waiting calls on the next tick, because a node has become reachable. */
   #wakeAll(): void {
     for (const call of this.#allCalls()) {
       if (call.wakeAtMs !== undefined) call.wakeAtMs = 0;
@@ -275,7 +286,7 @@ export class Dispatcher implements LinkOwner {
         return;
       }
     }
-    // What was sent before may have taken effect, so a refusal settles nothing (C4).
+    // If an earlier attempt may have taken effect, a rejection does not settle the call (C4).
     if (action === 'fail' && !call.exchange.isInDoubt) {
       this.#end(call, new OmnikvError(refusal.code, refusal.message));
       return;
@@ -292,13 +303,13 @@ export class Dispatcher implements LinkOwner {
     const canBeAsked = isRedirect && this.#routing.learnLeader(leader, this.nowMs());
     const nowMs = this.nowMs();
     if (isRedirect && !canBeAsked && !this.needsRelayAt(nowMs)) {
-      // A node that can reach the leader passes the call on; this one is tried first (X7).
+      // The leader is unreachable from here, so resend the call for another node to relay (X7).
       this.#relayUntilMs = nowMs + RELAY_PERIOD_MS;
       this.send(call, nowMs);
       return;
     }
     if (canBeAsked) {
-      // A leader is known and can be asked, so it is not a quorum that is missing.
+      // The leader is known and reachable, so an earlier "no quorum" no longer applies.
       call.refusal = refusal;
       if (call.hopCount < MAX_HOPS) {
         call.hopCount += 1;
@@ -335,7 +346,8 @@ export class Dispatcher implements LinkOwner {
     const nowMs = this.nowMs();
     for (const link of this.#links.values()) link.tick(nowMs);
     const calls = group.calls.snapshot();
-    // The newest first, as where a signal ends them (AbortWatch).
+    // Expire the newest calls first: ending an older call frees a session, which would send a
+    // waiting call.
     for (const call of calls.toReversed()) {
       if (!call.isEnded && nowMs >= call.deadlineAtMs) this.#expire(call);
     }
@@ -357,8 +369,8 @@ export class Dispatcher implements LinkOwner {
   }
 
   /**
-   * Each node that it could go to has refused or missed two connections in a row, and nothing is in
-   * doubt.
+   * Whether the call should fail early: none of its attempts is in doubt, and two connections in a
+   * row have failed to each node that could serve it.
    */
   #isHopeless(call: Call): boolean {
     if (call.isPersistent) return false;
@@ -412,7 +424,7 @@ export class Dispatcher implements LinkOwner {
   }
 }
 
-/** What an answer says of the state that it comes from; 0: nothing. */
+/** Returns the applied index that a response implies, or 0 if it implies none. */
 function appliedIdxIn(body: ServerReplyBody): number {
   if ('appliedIdx' in body) return body.appliedIdx;
   if (body.kind !== 'executed' || body.reply.kind !== 'executed') return 0;
@@ -421,7 +433,7 @@ function appliedIdxIn(body: ServerReplyBody): number {
   return 'version' in reply ? reply.version : 0;
 }
 
-/** The node that must be asked, or asked first. */
+/** Returns the node that the next attempt must go to, or undefined if any node will do. */
 function pinnedOf(call: Call): number | undefined {
   const { only, first } = call.route;
   if (only !== undefined) return only;
@@ -448,6 +460,6 @@ function brokenAnswer(
   const kind = body.kind === 'executed' ? body.reply.kind : body.kind;
   const message = `node ${pid} answered with "${kind}", which is not an answer to the request`;
   const error = new OmnikvError('OMNIKV_PROTOCOL', message);
-  // Whatever the answer means, a change that was in doubt stays so (C4).
+  // A malformed response does not resolve a write whose outcome was in doubt (C4).
   return isInDoubt ? new UnknownOutcomeError(message, { requestId, cause: error }) : error;
 }

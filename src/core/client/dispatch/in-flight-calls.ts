@@ -1,8 +1,9 @@
 /**
- * The calls that were sent over a connection and have no answer yet, found by request id.
+ * The calls that await a response on one connection, indexed by request id.
  *
- * A ring of slots, not a Map: a Map that is filled and emptied a hundred thousand times a second
- * leaves old tables behind, which keep finished calls alive through many collections.
+ * This uses a ring of slots instead of a Map. A Map that is filled and emptied 100,000 times a
+ * second leaves old tables behind, which keep finished calls alive through many garbage
+ * collections.
  */
 
 import { assert } from '../../assert.js';
@@ -13,12 +14,15 @@ const CAPACITY = MAX_CLIENT_INFLIGHT_REQUESTS;
 
 export class InFlightCalls {
   readonly #slots: (Call | undefined)[] = new Array<Call | undefined>(CAPACITY).fill(undefined);
-  /** A node does not count these as requests in flight (W4), and they stay for seconds. */
+  /**
+   * Long polls are kept apart: they stay for seconds, and a node's in-flight limit excludes them
+   * (W4).
+   */
   readonly #longPolls = new Map<number, Call>();
   #count = 0;
   #lastId = 0;
 
-  /** Without long polls. */
+  /** The number of calls, excluding long polls. */
   get count(): number {
     return this.#count;
   }
@@ -27,14 +31,16 @@ export class InFlightCalls {
     return this.#count === 0 && this.#longPolls.size === 0;
   }
 
-  /** An id that no call here has, and that was never given before. */
+  /**
+   * Returns a request id that was never used before and, unless the ring is full, has a free slot.
+   */
   nextId(): number {
     do this.#lastId += 1;
     while (this.#count < CAPACITY && this.#slots[this.#lastId % CAPACITY] !== undefined);
     return this.#lastId;
   }
 
-  /** Gives the call its request id. */
+  /** Adds the call and assigns its request id. */
   add(call: Call): void {
     if (call.isLongPoll) {
       call.requestId = this.nextId();
@@ -47,7 +53,7 @@ export class InFlightCalls {
     this.#count += 1;
   }
 
-  /** Takes out the call with this id; undefined if it has ended. */
+  /** Removes and returns the call with this id, or returns undefined if that call has ended. */
   take(id: number): Call | undefined {
     const inSlot = this.#slots[id % CAPACITY];
     const call = inSlot?.requestId === id ? inSlot : this.#longPolls.get(id);
@@ -55,7 +61,7 @@ export class InFlightCalls {
     return call;
   }
 
-  /** Does nothing if the call is not here. */
+  /** Does nothing if the call is not in flight on this connection. */
   remove(call: Call): void {
     if (call.isLongPoll) this.#longPolls.delete(call.requestId);
     const slot = call.requestId % CAPACITY;
@@ -65,7 +71,7 @@ export class InFlightCalls {
     this.#count -= 1;
   }
 
-  /** All of them, in the order in which they were sent. */
+  /** Removes and returns all calls, in the order in which they were sent. */
   takeAll(): readonly Call[] {
     const calls = [...this.#slots, ...this.#longPolls.values()].filter(
       (call) => call !== undefined,

@@ -1,9 +1,9 @@
 /**
- * The one connection to a node: what was sent and not answered, what waits to be sent.
+ * The connection to one node, with its queued and in-flight calls.
  *
- * It routes nothing and judges no answer. But it judges silence: the kernel accepts connections
- * even for a stopped process (N4). So a link that gets no answer asks for a sign of life, and is
- * given up if none comes.
+ * The link neither routes calls nor interprets responses, but it detects an unresponsive node. The
+ * kernel accepts connections even for a stopped process (N4), so a link that gets no response sends
+ * a ping, and closes if the ping is not answered either.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -14,31 +14,33 @@ import { InFlightCalls } from './in-flight-calls.js';
 import type { ConnectionHandlers, Connector, NodeConnection, NodeHello } from './connector.js';
 
 const CONNECT_TIMEOUT_MS = 1_000;
-/** A handshake takes a millisecond. A call that waits this long for one should ask another node. */
+/** A handshake normally takes a millisecond. After this long, queued calls try another node. */
 const SLOW_CONNECT_MS = 200;
 const SILENCE_MS = 500;
 /**
- * The server's deadline is a little earlier than ours, so that its answer comes before we stop
- * listening.
+ * The server gets this share of the remaining time, so that its response arrives before the
+ * client's deadline.
  */
 const DEADLINE_SHARE = 0.95;
 
 export interface LinkOwner {
   readonly floorIdx: number;
   nowMs(): number;
-  /** The leader cannot be reached from here (X7). */
+  /** Whether requests should ask to be relayed, because the leader is unreachable (X7). */
   needsRelayAt(nowMs: number): boolean;
   linkOpened(link: NodeLink, hello: NodeHello): void;
   linkAnswered(link: NodeLink, call: Call, body: ServerReplyBody): void;
-  /** The link is still connecting, and has given back the calls in `unsent`. */
+  /** The link is still connecting, and returns its queued calls in `unsent`. */
   linkSlow(link: NodeLink, unsent: readonly Call[]): void;
-  /** `sent` will never be answered. `unsent` was never sent. */
+  /**
+   * The calls in `ended.sent` will get no response. The calls in `ended.unsent` were never sent.
+   */
   linkClosed(link: NodeLink, ended: LinkEnd): void;
 }
 
 export interface LinkEnd {
   readonly cause: OmnikvError;
-  /** The connection was open, but nobody answered. */
+  /** The link timed out waiting for the handshake or for the response to a ping. */
   readonly isHung: boolean;
   readonly sent: readonly Call[];
   readonly unsent: readonly Call[];
@@ -53,7 +55,9 @@ export class NodeLink {
   #isClogged = false;
   readonly #sent = new InFlightCalls();
   #unsent: Call[] = [];
-  /** When the connection was begun, or the last sign of life with questions open. */
+  /**
+   * When the current silence began: the start of connecting, the last response, or the last ping.
+   */
   #quietSinceMs = 0;
   #hasHeard = false;
   #pingId = 0;
@@ -77,14 +81,14 @@ export class NodeLink {
     else this.#connect();
   }
 
-  /** The call has ended. A later answer to it will find nobody. */
+  /** Drops a call that has ended. A late response to it is ignored. */
   forget(call: Call): void {
-    // A call that waits stays in the queue and is skipped, as it has ended.
+    // A queued call stays in the queue, and is skipped later because it has ended.
     this.#sent.remove(call);
     call.link = undefined;
   }
 
-  /** Takes back what has not been sent, to send it elsewhere. */
+  /** Removes and returns the queued calls, so that they can be sent to another node. */
   takeUnsent(): Call[] {
     const unsent = this.#unsent.filter((call) => !call.isEnded);
     this.#unsent = [];
@@ -92,7 +96,7 @@ export class NodeLink {
     return unsent;
   }
 
-  /** To be called every few milliseconds while calls are under way. */
+  /** Checks the timeouts. The owner calls this every few milliseconds while calls are pending. */
   tick(nowMs: number): void {
     if (this.#connection === undefined) return;
     if (this.#isOpen) this.#tickOpen(nowMs);
@@ -163,7 +167,7 @@ export class NodeLink {
     if (!this.#isOpen || this.#unsent.length === 0) return;
     const nowMs = knownNowMs ?? this.#owner.nowMs();
     let count = 0;
-    // One place is kept for a ping.
+    // One slot is reserved for a ping.
     while (count < this.#unsent.length && this.#sent.count < MAX_CLIENT_INFLIGHT_REQUESTS - 1) {
       if (this.#isClogged) break;
       const call = this.#unsent[count]!;
@@ -178,7 +182,7 @@ export class NodeLink {
     this.#sent.add(call);
     const remainingMs = (call.deadlineAtMs - nowMs) * DEADLINE_SHARE;
     const body = call.exchange.body(this.#owner.floorIdx);
-    // Must come before the bytes leave, so that nothing that was sent is ever taken for unsent.
+    // Mark the attempt before sending it, so that a sent request is never mistaken for unsent.
     call.exchange.attemptSent();
     const deadlineMs = Math.max(1, Math.floor(Math.min(remainingMs, call.attemptMs)));
     const isRelayable = this.#owner.needsRelayAt(nowMs);
@@ -193,7 +197,7 @@ export class NodeLink {
   #replied(reply: ServerReply): void {
     this.#hasHeard = true;
     const call = this.#sent.take(reply.id);
-    // A ping, or a call that has ended.
+    // The response belongs to a ping, or to a call that has ended.
     if (call === undefined) return;
     call.link = undefined;
     this.#owner.linkAnswered(this, call, reply.body);

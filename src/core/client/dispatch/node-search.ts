@@ -4,8 +4,8 @@ import type { Refusal } from './outcome.js';
 const GRACE_MS = 2_000;
 
 /**
- * Looks for a node that can serve a long poll that another node has rejected. Each node has a history
- * of its own (W5), and during an upgrade a version of its own.
+ * Searches for a node that can serve a long poll that another node has rejected. Nodes differ in
+ * how much history they keep (W5) and, during an upgrade, in their version.
  */
 export class NodeSearch {
   readonly #rejecting = new Set<number>();

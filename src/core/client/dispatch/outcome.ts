@@ -1,8 +1,9 @@
 /**
- * What a caller may conclude: ok, failed (certainly without effect) or unknown (C4).
+ * Classifies the outcome of a call: success, failure (certainly without effect) or unknown (C4).
  *
- * A refusal says that *this* attempt was not proposed; the exchange knows whether an earlier one
- * may have been. A refusal never fails a call in doubt: it ends with an answer, or as unknown.
+ * A rejection means only that *this* attempt was not proposed. The exchange knows whether an
+ * earlier attempt may have been. Such a call is "in doubt", and a rejection never fails it: it ends
+ * with a response, or with an unknown outcome.
  */
 
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
@@ -10,16 +11,16 @@ import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js'
 export interface Refusal {
   readonly code: ErrorId;
   readonly message: string;
-  /** 0: the server knows no leader. */
+  /** The id of the leader, or 0 if the server knows of none. */
   readonly leader: number;
 }
 
 export type RefusalAction =
-  /** Another node may take it. */
+  /** Another node may accept the request. */
   | 'askAnother'
-  /** The same node may take it in a moment. */
+  /** The same node may accept the request shortly. */
   | 'askLater'
-  /** Every node would say the same. */
+  /** Every node would reject the request. */
   | 'fail';
 
 /** What to do with a call that a node did not propose. */
@@ -30,8 +31,7 @@ export function actionAfter(code: ErrorId): RefusalAction {
     case 'OMNIKV_SHUTTING_DOWN':
     case 'OMNIKV_PENDING_RECONFIGURATION':
     case 'OMNIKV_UNREACHABLE':
-    // The node had the whole time of the call to find a leader, so the next call should begin
-    // elsewhere.
+    // The node found no leader within the deadline, so the next attempt should go to another node.
     case 'OMNIKV_TIMEOUT':
       return 'askAnother';
     case 'OMNIKV_OVERLOADED':
@@ -41,7 +41,7 @@ export function actionAfter(code: ErrorId): RefusalAction {
   }
 }
 
-/** No leader, or one without a quorum: the cluster as a whole cannot agree now. */
+/** Whether the rejection says that there is no leader, or that the leader has no quorum. */
 export function isQuorumMissing(refusal: Refusal | undefined): boolean {
   if (refusal === undefined) return false;
   if (refusal.code === 'OMNIKV_NO_QUORUM') return true;
@@ -55,11 +55,11 @@ export interface Ending {
   readonly waitedMs: number;
   readonly nodeCount: number;
   readonly reachableCount: number;
-  /** The last error of a connection, if none could be made. */
+  /** The last connection error, if there was one. */
   readonly connectError: OmnikvError | undefined;
 }
 
-/** The error of a call that got no answer: at its deadline, or when waiting cannot help. */
+/** Returns the error for a call that got no response by its deadline, or that fails early. */
 export function errorOf(ending: Ending): OmnikvError {
   if (ending.isInDoubt) return unknownOutcome(ending);
   if (isQuorumMissing(ending.refusal)) {
@@ -79,7 +79,7 @@ export function errorOf(ending: Ending): OmnikvError {
   );
 }
 
-/** The caller gave the call up. What was sent may take effect all the same (C4). */
+/** Returns the error for an aborted call. A write that was sent may still take effect (C4). */
 export function abortedError(
   signal: AbortSignal | undefined,
   { isInDoubt, requestId }: Pick<Ending, 'isInDoubt' | 'requestId'>,

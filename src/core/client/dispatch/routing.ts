@@ -1,23 +1,25 @@
 /**
- * Which node to ask next (C6): the leader as far as it is known, else the node that served last,
- * else each in turn. Pure: times come as arguments, jitter from the port.
+ * Chooses the node for the next attempt (C6): the known leader, else the node that served the last
+ * request, else each node in turn. This module is pure: the time and the randomness are passed in.
  *
- * A hint is only a hint: a node that could not be reached is left alone until its back-off has
- * passed, even if others name it as the leader.
+ * A leader hint does not override the backoff. An unreachable node is not tried again until its
+ * backoff has passed, even if other nodes name it as the leader.
  */
 
 import type { OmnikvError } from '../../errors.js';
 import type { Random } from '../../platform/ports/index.js';
 
 const CONNECT_BACKOFF_MIN_MS = 20;
-/** Low, so that a call over a dead cluster ends soon: two refusals of each node end it. */
+/**
+ * This is low so that a call to a dead cluster fails soon, after two failed connections per node.
+ */
 const CONNECT_BACKOFF_MAX_MS = 250;
 const RETRY_BACKOFF_MIN_MS = 5;
 const RETRY_BACKOFF_MAX_MS = 80;
 
 interface NodeHealth {
   isOpen: boolean;
-  /** Connections in a row that could not be made. */
+  /** The number of consecutive failed connection attempts. */
   failureCount: number;
   lastFailureMs: number;
   previousFailureMs: number;
@@ -25,7 +27,7 @@ interface NodeHealth {
   lastError: OmnikvError | undefined;
 }
 
-/** No node can be asked now. Nodes count from 1. */
+/** The result when no node is available. Node ids start at 1. */
 export const NOBODY = 0;
 
 export class Routing {
@@ -34,7 +36,9 @@ export class Routing {
   readonly #random: Random;
   #leader = 0;
   #lastServed = 0;
-  /** Whose turn it is. Calls of the same moment go to one node, not to all. */
+  /**
+   * The round-robin position in `pids`. It moves only on failure, so concurrent calls use one node.
+   */
   #turn = 0;
 
   constructor(random: Random) {
@@ -69,7 +73,7 @@ export class Routing {
     return this.#pids.filter((pid) => this.#health.get(pid)?.isOpen).length;
   }
 
-  /** The node to ask, or NOBODY. `avoid`: it has just refused, so any other one first. */
+  /** Returns the node to try, or `NO_NODE`. The node `avoid` is chosen only as a last resort. */
   choose(nowMs: number, avoid?: number): number {
     if (this.#leader !== avoid && this.#isUsable(this.#leader, nowMs)) return this.#leader;
     if (this.#lastServed !== avoid && this.#isUsable(this.#lastServed, nowMs)) {
@@ -84,12 +88,12 @@ export class Routing {
     return avoid !== undefined && this.#isUsable(avoid, nowMs) ? avoid : NOBODY;
   }
 
-  /** The same for a call that only one node can answer. */
+  /** Like `choose`, but for a call that only node `pid` can serve. */
   chooseOnly(pid: number, nowMs: number): number {
     return this.#isUsable(pid, nowMs) ? pid : NOBODY;
   }
 
-  /** When one of these nodes may be asked again. */
+  /** Returns the earliest time at which the backoff of one of these nodes ends. */
   earliestRetryMs(pids: readonly number[]): number {
     return Math.min(...pids.map((pid) => this.#health.get(pid)?.retryAtMs ?? -Infinity));
   }
@@ -102,7 +106,7 @@ export class Routing {
     health.lastError = undefined;
   }
 
-  /** The connection ended, or could not be made. */
+  /** Records that a connection was lost or could not be established. */
   closed(pid: number, nowMs: number, cause: OmnikvError): void {
     const health = this.#health.get(pid)!;
     const wasOpen = health.isOpen;
@@ -110,7 +114,7 @@ export class Routing {
     health.lastError = cause;
     this.askOthersFirst(pid);
     if (wasOpen) {
-      // A connection that was lost says little about the next one.
+      // Losing an open connection does not predict a failure to reconnect, so retry soon.
       health.retryAtMs = nowMs + this.#jittered(CONNECT_BACKOFF_MIN_MS);
       return;
     }
@@ -124,32 +128,34 @@ export class Routing {
     health.retryAtMs = nowMs + this.#jittered(backoffMs);
   }
 
-  /** It hangs, or is slow to connect: left alone for a moment, unless it opens meanwhile. */
+  /**
+   * Avoids a node that hangs or is slow to connect, until a backoff passes or its connection opens.
+   */
   suspect(pid: number, nowMs: number): void {
     this.askOthersFirst(pid);
     this.#health.get(pid)!.retryAtMs = nowMs + CONNECT_BACKOFF_MAX_MS;
   }
 
-  /** False if it cannot be asked now, or is not a node of this cluster. */
+  /** Records a leader hint. Returns false if that node is backing off or is not in the cluster. */
   learnLeader(pid: number, nowMs: number): boolean {
     if (!this.#pids.includes(pid)) return false;
     this.#leader = pid;
     return this.#isUsable(pid, nowMs);
   }
 
-  /** It could not help, so the next call begins elsewhere (C9). */
+  /** Records that the node could not serve a call, so that the next call starts elsewhere (C9). */
   askOthersFirst(pid: number): void {
     if (this.#leader === pid) this.#leader = 0;
     if (this.#lastServed === pid) this.#lastServed = 0;
     if (this.pids[this.#turn] === pid) this.#turn = (this.#turn + 1) % this.pids.length;
   }
 
-  /** It answered a request that needs a leader: as one, or through one that it can reach (X7). */
+  /** Records that the node served a request for the leader, either as leader or as a relay (X7). */
   served(pid: number): void {
     this.#lastServed = pid;
   }
 
-  /** True if each of these nodes has refused or missed two connections in a row since then. */
+  /** Whether two consecutive connections to each of these nodes have failed since `sinceMs`. */
   isHopelessSince(sinceMs: number, pids: readonly number[]): boolean {
     return pids.every((pid) => {
       const health = this.#health.get(pid)!;
@@ -157,7 +163,7 @@ export class Routing {
     });
   }
 
-  /** True if so many nodes refuse connections that the others are not a majority. */
+  /** Whether so many nodes refuse connections that the rest are not a majority. */
   isMajorityDown(): boolean {
     const up = this.#pids.filter((pid) => (this.#health.get(pid)?.failureCount ?? 0) < 2);
     return 2 * up.length <= this.#pids.length;
@@ -170,7 +176,9 @@ export class Routing {
     return errors.find(isTelling) ?? errors.find((error) => error !== undefined);
   }
 
-  /** How long a call waits before its next attempt, so that many do not come at once. */
+  /**
+   * Returns the backoff before a call's next attempt, with jitter so that retries are spread out.
+   */
   retryDelayMs(attemptCount: number): number {
     const exponent = Math.min(attemptCount, 16);
     return this.#jittered(Math.min(RETRY_BACKOFF_MIN_MS * 2 ** exponent, RETRY_BACKOFF_MAX_MS));

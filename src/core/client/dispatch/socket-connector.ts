@@ -1,6 +1,4 @@
-/**
- * Reaches nodes over their Unix sockets: the transport's connection as a connector.
- */
+/** A `Connector` that reaches nodes through the transport's `ClientConnection`. */
 
 import { bytesOfHex } from '../../bytes.js';
 import type { Endpoint, Endpoints } from '../../endpoint.js';
@@ -34,7 +32,7 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
     return {
       send: (request) => {
         const { version } = connection;
-        // An older node would close the connection over what it does not know (N5).
+        // An older node closes the connection if it receives a request that it does not know (N5).
         if (version >= versionOfRequest(request.body)) {
           const isRelayable = request.isRelayable === true && version >= RELAY_VERSION;
           return connection.send(

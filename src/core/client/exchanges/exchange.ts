@@ -1,43 +1,44 @@
 /**
- * One call's side of the conversation: what to send, and what an answer means to it.
+ * An exchange is the protocol state of one call: it builds the requests and interprets the
+ * responses.
  *
- * The dispatcher carries it to nodes and tells what became of each attempt; there is one attempt at a
- * time. An exchange ends exactly once: by `answered` giving `settled`, or by `end`.
+ * The dispatcher sends one attempt at a time and reports the result of each. An exchange ends
+ * exactly once, either when `answered` returns `settled` or when `end` is called.
  */
 
 import type { OmnikvError } from '../../errors.js';
 import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
 
 export type ExchangeStep =
-  /** The caller has its answer. */
+  /** The caller has received its result. */
   | 'settled'
-  /** There is more to send, to the same node. */
+  /** The exchange has another request for the same node. */
   | 'sendAgain'
-  /** Certainly without effect; try again in a moment. */
+  /** The attempt certainly had no effect, and should be retried after a backoff. */
   | 'retry'
-  /** The outcome cannot be learned any more. */
+  /** The outcome can no longer be determined. */
   | 'unknown'
-  /** The answer does not belong to the question. */
+  /** The response does not match the request. */
   | 'broken';
 
 export interface Exchange {
-  /** An attempt may have had an effect that we do not know of. Never true of a read. */
+  /** Whether an attempt may have taken effect without a response. Always false for a read. */
   readonly isInDoubt: boolean;
-  /** Names the request for a repetition by another process. */
+  /** The id with which another process can retry the request, if it has one. */
   readonly requestId: string | undefined;
   /** False if any node can answer. */
   readonly isForLeader: boolean;
-  /** `floorIdx`: the highest applied index that a node has named so far. */
+  /** Builds the next request. `floorIdx` is the highest applied index that a node has reported. */
   body(floorIdx: number): ClientRequestBody;
   attemptSent(): void;
   attemptRefused(): void;
   attemptLost(): void;
   answered(answer: AnswerBody): ExchangeStep;
-  /** No answer will come any more. */
+  /** Fails the call. No response is delivered afterwards. */
   end(error: OmnikvError): void;
 }
 
-/** Where the result of a call goes. Exactly one of the two is called, once. */
+/** The callbacks for the result of a call. Exactly one of them is called, once. */
 export interface Settle<T> {
   readonly resolve: (result: T) => void;
   readonly reject: (error: OmnikvError) => void;

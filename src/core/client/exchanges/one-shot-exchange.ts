@@ -1,13 +1,14 @@
 /**
- * A change without a session, on its way: one log entry, known by its nonce (K6, C4).
+ * A "one-shot" write has an idempotency key (a nonce) instead of a session, and needs only one log
+ * entry (K6, C4).
  *
- * Nonce and floor are fixed by the first sending (K7): a repetition, by this process or a later one,
- * is the very same command. It is in doubt from the start, since the first sending may have taken
- * effect.
+ * The command also carries a floor: an applied index from before its first attempt, which lets the
+ * cluster tell whether it would still remember the nonce (K7). The first attempt fixes both, so a
+ * retry from any process is the same command. A retry of an earlier call is in doubt from the
+ * start, because that call may have taken effect.
  *
- * A handle that has not heard from the cluster for long names a floor that is too old (K7). If the
- * change was certainly not executed, a read brings a newer floor, and the change goes out under
- * another nonce.
+ * A handle that has been idle for long may send a floor that is too old. If the write certainly was
+ * not executed, the exchange fetches a newer floor with a read, and resends under a new nonce.
  */
 
 import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
@@ -17,7 +18,7 @@ import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.j
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import { formatRequestId, type RequestId } from './request-id.js';
 
-/** The read that fetches a newer floor needs a key, which an operation on locks does not have. */
+/** The read that fetches a newer floor needs a key. This one is used if the operation has none. */
 const ANY_KEY = 'floor';
 
 export class OneShotExchange implements Exchange {
@@ -26,13 +27,13 @@ export class OneShotExchange implements Exchange {
   readonly #newNonce: () => Uint8Array;
   readonly #settle: Settle<OperationReply>;
   #nonce: Uint8Array;
-  /** Undefined before the first sending. */
+  /** Undefined before the first attempt. */
   #floorIdx: number | undefined;
   #isFloorTooOld = false;
   #isAwaiting = false;
   #wasLost: boolean;
 
-  /** `repeated`: the request of an earlier call, whose outcome is unknown. */
+  /** `repeated` identifies an earlier call with an unknown outcome that this call retries. */
   constructor(
     operation: Operation,
     repeated: RequestId | undefined,
@@ -67,7 +68,7 @@ export class OneShotExchange implements Exchange {
   }
 
   attemptSent(): void {
-    // A read of a newer floor changes nothing.
+    // The read that fetches a newer floor changes nothing, so it is never in doubt.
     this.#isAwaiting = !this.#isFloorTooOld;
   }
 
@@ -93,7 +94,7 @@ export class OneShotExchange implements Exchange {
       return 'settled';
     }
     if (reply.kind !== 'requestExpired') return 'broken';
-    // If the request was sent before, this does not say what became of it (K3).
+    // `requestExpired` does not reveal whether an earlier, lost attempt took effect (K3).
     if (this.#wasLost) {
       this.#settle.reject(expired(this.requestId));
       return 'settled';
@@ -109,7 +110,7 @@ export class OneShotExchange implements Exchange {
   }
 }
 
-/** The only "maybe" that asking again cannot settle (C4). */
+/** The only unknown outcome that a retry cannot resolve (C4). */
 function expired(requestId: string | undefined): UnknownOutcomeError {
   return new UnknownOutcomeError(
     `the cluster no longer remembers whether request ${requestId ?? ''} took effect; it was not executed now`,

@@ -1,6 +1,4 @@
-/**
- * A question that changes no data, so it may be asked any number of times.
- */
+/** The exchange for a query. A query changes no data, so it can be retried any number of times. */
 
 import type { OmnikvError } from '../../errors.js';
 import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
@@ -28,15 +26,15 @@ export class ReadExchange<Kind extends RequestKind> implements Exchange {
   }
 
   attemptSent(): void {
-    // A read leaves no trace.
+    // A read is never in doubt, so there is nothing to track.
   }
 
   attemptRefused(): void {
-    // A read leaves no trace.
+    // See `attemptSent`.
   }
 
   attemptLost(): void {
-    // A read leaves no trace.
+    // See `attemptSent`.
   }
 
   answered(answer: AnswerBody): ExchangeStep {

@@ -1,12 +1,10 @@
-/**
- * The request id that a person can repeat: `<nonce, 32 hex digits>@<floor index>`.
- */
+/** The id with which a user can retry a write: `<nonce, 32 hex digits>@<floor index>`. */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
 
 export interface RequestId {
   readonly nonce: Uint8Array;
-  /** The applied index that a server named before the first sending. */
+  /** An applied index that a server reported before the first attempt. */
   readonly floorIdx: number;
 }
 
@@ -16,7 +14,7 @@ export function formatRequestId(id: RequestId): string {
   return `${hexOf(id.nonce)}@${id.floorIdx}`;
 }
 
-/** Undefined if the text is not a request id. */
+/** Returns undefined if the string is not a request id. */
 export function parseRequestId(text: string): RequestId | undefined {
   const match = PATTERN.exec(text);
   if (match === null) return undefined;

@@ -1,5 +1,6 @@
 /**
- * A change under a session. It waits for a free session, and returns it when it ends.
+ * The exchange for a write under a session. It waits for a free session, and returns the session to
+ * the pool when it ends.
  */
 
 import type { OmnikvError } from '../../errors.js';
@@ -16,7 +17,7 @@ export class SessionExchange implements Exchange, SessionUser {
   readonly #operation: Operation;
   readonly #pool: SessionPool;
   readonly #settle: Settle<OperationReply>;
-  /** Called once, when it has a session and can be sent. */
+  /** Called once, when the exchange has a session and can be sent. */
   readonly #onReady: () => void;
   #session: Session | undefined;
   #isEnded = false;

@@ -1,8 +1,9 @@
 /**
- * The sessions of one handle: each has one request in flight, further calls wait their turn (K8).
+ * The sessions of one handle. Each session has at most one request in flight, and further calls
+ * wait in a queue (K8).
  *
- * The session used last is taken first, so that a quiet client keeps few sessions alive. A session
- * that is no longer usable leaves the pool; a new one takes its place when it is needed.
+ * The most recently used session is reused first, so that a quiet client keeps few sessions alive.
+ * An unusable session is dropped, and a new one is created on demand.
  */
 
 import { assert } from '../../assert.js';
@@ -10,7 +11,7 @@ import { Session } from './session.js';
 
 /** A call that needs a session. */
 export interface SessionUser {
-  /** It has ended while it waited. */
+  /** True if the call ended while it was queued. */
   readonly isEnded: boolean;
   takeSession(session: Session): void;
 }
@@ -24,7 +25,7 @@ export class SessionPool {
   readonly #options: SessionPoolOptions;
   readonly #free: Session[] = [];
   #count = 0;
-  /** First come, first served; what lies before `#next` has been served. */
+  /** A FIFO queue. The entries before `#next` have been served. */
   #waiting: SessionUser[] = [];
   #next = 0;
   #isServing = false;
@@ -42,7 +43,7 @@ export class SessionPool {
     return this.#waiting.length - this.#next;
   }
 
-  /** Gives the user a session, now or when its turn comes. */
+  /** Gives `user` a session, at once or when it reaches the front of the queue. */
   request(user: SessionUser): void {
     const session = this.waitingCount === 0 ? this.#acquire() : undefined;
     if (session === undefined) this.#waiting.push(user);
@@ -51,18 +52,19 @@ export class SessionPool {
 
   release(session: Session): void {
     this.#putBack(session);
-    // Where no node can be reached, whoever gets a session gives it back at once: one loop, not one within the other.
+    // If no node is reachable, each call releases its session as soon as it gets it. Serve the
+    // queue in one loop, because recursion could overflow the stack.
     if (this.#isServing) return;
     this.#isServing = true;
     try {
       while (this.#serveNext());
     } finally {
-      // Else one call that throws would leave all others waiting.
+      // Otherwise one call that throws would leave all other calls waiting.
       this.#isServing = false;
     }
   }
 
-  /** Another session for a user whose own is spent. */
+  /** Replaces a session that is no longer usable. */
   replace(session: Session): Session {
     assert(!session.isUsable, 'only a spent session is replaced');
     this.#putBack(session);
@@ -71,7 +73,7 @@ export class SessionPool {
     return other;
   }
 
-  /** False if nobody waits, or all sessions are taken. */
+  /** Serves the first queued call. Returns false if there is none, or if no session is free. */
   #serveNext(): boolean {
     const user = this.#waiting[this.#next];
     if (user === undefined) return false;

@@ -1,12 +1,12 @@
 /**
- * One session of a client: what to send, and what an answer means (K1, C2–C4).
+ * The state machine of one client session (K1, C2–C4).
  *
- * Pure: no socket, no clock, no randomness; the owner tells what happened to each attempt. One
- * request at a time, and one attempt of it at a time. The same (session, sequence), or the same
- * registration nonce, is sent until it is answered: repeating it is always safe (K5).
+ * It is pure: the owner does the I/O and reports the result of each attempt. A session has one
+ * request at a time, and one attempt of that request at a time. It resends the same (session,
+ * sequence), or the same registration nonce, until there is a response, which is always safe (K5).
  *
- * Invariants: a sequence is used for one operation only, once it may have reached a log; a session
- * whose request ended as unknown is never used again.
+ * Invariants: a sequence number that may have reached a log is never used for another operation,
+ * and a session whose request ended with an unknown outcome is never used again.
  */
 
 import { assert } from '../../assert.js';
@@ -16,26 +16,26 @@ import type { Operation } from '../../kv/operations/index.js';
 export type SessionCommand = Extract<Command, { kind: 'register' | 'request' }>;
 
 export type SessionStep =
-  /** Registered: send the request now. */
+  /** The session is now registered, so the request itself can be sent. */
   | { readonly kind: 'sendAgain' }
   | { readonly kind: 'done'; readonly reply: OperationReply }
-  /** Certainly without effect, but this session is over: another one may send the operation. */
+  /** The operation certainly had no effect, but this session is unusable. Another may resend it. */
   | { readonly kind: 'restart' }
   | { readonly kind: 'unknown'; readonly reason: string }
-  /** No answer that belongs to the question. */
+  /** The response does not match the request. */
   | { readonly kind: 'broken' };
 
 const SEND_AGAIN: SessionStep = { kind: 'sendAgain' };
 
 export class Session {
   readonly #nonce: Uint8Array;
-  /** 0 before the registration is answered: entry 0 of a log registers nobody. */
+  /** The session id, or 0 until the session is registered. No session has the id 0. */
   #id = 0;
   #sequence = 1;
   #operation: Operation | undefined;
-  /** An attempt of the request is under way. */
+  /** An attempt of the request is in flight. */
   #isAwaiting = false;
-  /** An attempt of the request was sent and will never be answered. */
+  /** An attempt of the request was sent and will never get a response. */
   #isInDoubt = false;
   #isSpent = false;
 
@@ -43,12 +43,14 @@ export class Session {
     this.#nonce = nonce;
   }
 
-  /** False once a request of it ended unknown, or the cluster has forgotten it. */
+  /**
+   * False once a request has ended with an unknown outcome, or the cluster has evicted the session.
+   */
   get isUsable(): boolean {
     return !this.#isSpent;
   }
 
-  /** The request may have an effect that nobody has told us of. */
+  /** Whether the request may have taken effect without a response. */
   get isInDoubt(): boolean {
     return this.#isInDoubt || this.#isAwaiting;
   }
@@ -59,7 +61,9 @@ export class Session {
     this.#operation = operation;
   }
 
-  /** What to send now: the registration, then the request, each the same until it is answered. */
+  /**
+   * Returns the command to send: first the registration, then the request. Retries are identical.
+   */
   command(): SessionCommand {
     assert(this.#operation !== undefined, 'a session sends only for a request');
     if (this.#id === 0) return { kind: 'register', nonce: this.#nonce };
@@ -72,16 +76,18 @@ export class Session {
   }
 
   attemptSent(): void {
-    // A registration changes no data, so nobody needs to know whether it took effect.
+    // A registration changes no data, so it is never in doubt.
     this.#isAwaiting = this.#id !== 0;
   }
 
-  /** The server said that this attempt was certainly not proposed. Earlier ones may have been. */
+  /**
+   * The server rejected this attempt without proposing it. Earlier attempts may have been proposed.
+   */
   attemptRefused(): void {
     this.#isAwaiting = false;
   }
 
-  /** No answer will come: the connection ended, or the server does not know (C4). */
+  /** The connection closed before the response, or the server does not know the outcome (C4). */
   attemptLost(): void {
     this.#isInDoubt ||= this.#isAwaiting;
     this.#isAwaiting = false;
@@ -96,7 +102,7 @@ export class Session {
         this.#sequence += 1;
         this.#end();
         return { kind: 'done', reply: reply.reply };
-      // If the request was sent before, these do not say what became of it (K3).
+      // These replies do not reveal whether an earlier, lost attempt took effect (K3).
       case 'sessionExpired':
       case 'gap':
         this.#spend();
@@ -106,7 +112,7 @@ export class Session {
           reason: `the session was lost (${reply.kind}) before the answer`,
         };
       case 'stale':
-        // Somebody else used this session. What became of our request cannot be known.
+        // Another client has used this session, so the outcome of our request cannot be determined.
         this.#spend();
         return { kind: 'unknown', reason: 'a later request of the session has been executed' };
       default:
@@ -115,7 +121,9 @@ export class Session {
     }
   }
 
-  /** The deadline has passed. Says what the caller may conclude (C4). */
+  /**
+   * Abandons the request, and returns whether it certainly failed or its outcome is unknown (C4).
+   */
   giveUp(): 'failed' | 'unknown' {
     if (!this.isInDoubt) {
       this.#end();

@@ -1,5 +1,6 @@
 /**
- * Checks what types do not, or are not there to check, before anything is sent (C8).
+ * Validates arguments at run time, before anything is sent (C8). Types cannot express every limit,
+ * and JavaScript callers have no types.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -70,7 +71,7 @@ type OptionName = keyof typeof RULES;
 const CALL: readonly OptionName[] = ['deadlineMs', 'signal'];
 const READ: readonly OptionName[] = [...CALL, 'consistency'];
 const LOCK: readonly OptionName[] = ['ttlMs', 'waitMs', 'label', 'signal'];
-/** The calls whose options differ from CALL. */
+/** The options that each method accepts. Methods that are not listed accept `CALL`. */
 const OPTIONS: Readonly<Record<string, readonly OptionName[]>> = {
   connect: ['dir', ...CALL],
   get: READ,
@@ -88,7 +89,7 @@ const OPTIONS: Readonly<Record<string, readonly OptionName[]>> = {
   scan: ['prefix', 'from', 'to', 'limit', 'isReverse', ...READ],
 };
 
-/** Throws OMNIKV_USAGE. */
+/** Throws OMNIKV_USAGE if an option is unknown to this method or has an invalid value. */
 export function checkOptions(call: string, options: object | undefined): void {
   if (options === undefined) return;
   if (typeof options !== 'object' || (options as object | null) === null) {
@@ -106,13 +107,13 @@ export function checkOptions(call: string, options: object | undefined): void {
   }
 }
 
-/** Throws OMNIKV_USAGE. */
+/** Throws OMNIKV_USAGE if the value breaks the rule for `name`. */
 export function checkArgument(name: OptionName, value: unknown): void {
   const rule = RULES[name];
   if (!rule.isMet(value)) throw wrongCall(`${name} is ${rule.allowed}, not ${nameOf(value)}`);
 }
 
-/** Throws OMNIKV_USAGE. */
+/** Like `checkOptions`, with the additional limits of locks. */
 export function checkLockOptions(
   call: string,
   options: { readonly ttlMs?: number; readonly waitMs?: number } | undefined,
@@ -125,20 +126,20 @@ export function checkLockOptions(
   if (call === 'tryLock' && waitMs > 0) throw wrongCall('tryLock never waits; lock() takes waitMs');
 }
 
-/** Returns the TTL as the operation has it. Throws OMNIKV_USAGE. */
+/** Validates the TTL of `touch`, and converts null to undefined. Throws OMNIKV_USAGE. */
 export function ttlOfTouch(ttlMs: number | null): number | undefined {
   if (ttlMs === null || isTtl(ttlMs)) return ttlMs ?? undefined;
   throw wrongCall(`touch takes ${TTL_RANGE}, or null for no expiry, not ${nameOf(ttlMs)}`);
 }
 
-/** Throws OMNIKV_INVALID_VALUE. */
+/** Throws OMNIKV_INVALID_VALUE unless `by` is a bigint. */
 export function checkAmount(call: 'increment' | 'decrement', by: unknown): bigint {
   if (typeof by === 'bigint') return by;
   const verb = call === 'increment' ? 'adds' : 'subtracts';
   throw invalidValue(`${call} ${verb} a bigint, such as 1n, not ${nameOf(by)}`);
 }
 
-/** Throws OMNIKV_USAGE. */
+/** Like `checkOptions`, but also rejects `ifAbsent` together with `ifVersion`. */
 export function checkPutOptions(options: PutOptions | undefined): void {
   checkOptions('put', options);
   if (options?.ifAbsent !== true || options.ifVersion === undefined) return;
@@ -147,13 +148,13 @@ export function checkPutOptions(options: PutOptions | undefined): void {
   );
 }
 
-/** Throws OMNIKV_INVALID_KEY. */
+/** Throws OMNIKV_INVALID_KEY unless the key is a string. */
 export function checkKeyType(key: unknown): asserts key is string {
   if (typeof key === 'string') return;
   throw new OmnikvError('OMNIKV_INVALID_KEY', `a key is a string, not ${nameOf(key)}`);
 }
 
-/** For a sentence: short, whatever the value is. */
+/** Describes any value briefly, for use in an error message. */
 export function nameOf(value: unknown): string {
   switch (typeof value) {
     case 'string':
@@ -172,7 +173,7 @@ export function nameOf(value: unknown): string {
   }
 }
 
-/** By its shape: a test runner may have an AbortSignal of its own. */
+/** Checks the shape instead of the class, because a test runner may have its own AbortSignal. */
 function isSignal(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return 'aborted' in value && 'addEventListener' in value;

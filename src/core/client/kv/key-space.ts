@@ -1,8 +1,8 @@
 /**
- * The keys behind a prefix, with the values of one codec.
+ * Implements `Space`: the keys under one prefix, with values converted by one codec.
  *
- * `get` and `put` have one promise beside that of the client, and no more: it turns an error into one
- * for programs, whose stack names the caller.
+ * `get` and `put` add only one promise to the client's. That promise translates errors with
+ * `throwForProgram`, so that their stack trace includes the caller.
  */
 
 import { refuse } from '../../kv/model/validate.js';
@@ -288,7 +288,7 @@ export class KeySpace<In, Out> implements Space<In, Out> {
   }
 }
 
-/** A mistake of the caller ends a call as every error does. */
+/** Reports an invalid argument as a rejected promise, like every other error of a call. */
 function rejected(error: Error): Promise<never> {
   return Promise.reject(error);
 }

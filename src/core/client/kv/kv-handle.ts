@@ -1,6 +1,4 @@
-/**
- * The handle of a program on a cluster: a client with plain values.
- */
+/** Implements `Kv`, the public handle, on top of the internal `Client`. */
 
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import { Client } from '../client.js';
@@ -143,7 +141,7 @@ function codecOf(options: unknown): ValueCodec<never, unknown> {
   );
 }
 
-/** arktype's are functions. */
+/** Accepts functions as well as objects, because arktype's schemas are functions. */
 function isStandardSchema(schema: unknown): schema is StandardSchema {
   if (typeof schema !== 'function' && typeof schema !== 'object') return false;
   return schema !== null && '~standard' in schema;

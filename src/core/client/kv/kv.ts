@@ -1,8 +1,9 @@
 /**
- * The store as a program sees it: plain values, and one promise a call. Types only.
+ * The types of the public key-value API.
  *
- * A call ends in one of three ways: a result; an error that says that nothing was changed; or an
- * `UnknownOutcomeError`, the only "maybe": the change was sent, and no answer came.
+ * A call has one of three outcomes: a result, an error that guarantees that nothing changed, or an
+ * `UnknownOutcomeError`. The last means that a write was sent but no response arrived, so the write
+ * may or may not take effect.
  */
 
 import type { OmnikvError } from '../../errors.js';
@@ -19,21 +20,21 @@ import type {
 import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
 
 declare global {
-  /** A program may be compiled without the types of `await using`. */
+  /** Declared here so that programs compile without TypeScript's library for `await using`. */
   interface AsyncDisposable {}
 }
 
 /**
- * A text, a whole number from 0n to 2n ** 64n - 1n, or bytes. The text '5' and the number 5n are two
- * values. A call copies the bytes, so the caller may reuse its buffer at once.
+ * A string, an integer from 0n to 2n ** 64n - 1n, or bytes. The string '5' and the bigint 5n are
+ * different values. A call copies the bytes, so the caller may reuse its buffer at once.
  */
 export type KvValue = string | bigint | Uint8Array;
 
-/** A key, its value, and the version that conditions are made of. */
+/** A key with its value and version. */
 export interface Entry<V> {
   readonly key: string;
   readonly value: V;
-  /** Grows with each change of the key; `ifVersion` takes it. */
+  /** Increases with each write to the key. Pass it as `ifVersion` for a conditional write. */
   readonly version: number;
 }
 
@@ -42,7 +43,7 @@ export type KvReadOptions = Omit<ReadOptions, 'node'>;
 /** The options that `Kv` accepts for a scan. */
 export type KvScanOptions = Omit<ScanOptions, 'node' | 'isKeysOnly'>;
 
-/** One entry for each key that was read, in the order of the keys; undefined if the key has no value. */
+/** Maps each requested key, in request order, to its entry, or to undefined if it has no value. */
 export type Entries<V = KvValue> = ReadonlyMap<string, Entry<V> | undefined>;
 
 /** The writes of an update: pairs of a key and its new value, or undefined to delete the key. */
@@ -50,11 +51,14 @@ export type Writes<V = KvValue> = Iterable<readonly [key: string, value: V | und
 
 /** Which changes a watch reports. Without `key` and `prefix` it covers all keys. */
 export interface WatchOptions {
-  /** Only this key. */
+  /** Watches only this key. */
   readonly key?: string;
-  /** Only keys that begin with this string. */
+  /** Watches only keys that begin with this string. */
   readonly prefix?: string;
-  /** The first log index to report: the `next` of a change, or a version plus 1. Default: from now on. */
+  /**
+   * The first log index to report: the `next` of a change, or a version plus 1. By default, the
+   * watch reports changes from now on.
+   */
   readonly since?: number;
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal;
@@ -63,7 +67,7 @@ export interface WatchOptions {
 /** The changes of some keys in log order, without gaps or repeats. Leaving the loop ends the watch. */
 export interface Watch<T> extends AsyncIterableIterator<T>, AsyncDisposable {
   /**
-   * Resolves when the watch has its starting point: it reports every write that any client starts
+   * Resolves when the watch is established: it reports every write that any client starts
    * afterwards. Writes through the same handle need not wait for this.
    */
   readonly ready: Promise<void>;
@@ -75,26 +79,36 @@ export interface Watch<T> extends AsyncIterableIterator<T>, AsyncDisposable {
 export interface LockOptions {
   /** How long the lock outlives a holder that stops renewing it. Default: 10,000; at least 100. */
   readonly ttlMs?: number;
-  /** How long to wait before OMNIKV_LOCK_TIMEOUT. 0 asks once. Default: no limit. */
+  /** How long to wait before failing with OMNIKV_LOCK_TIMEOUT. 0 tries once. Default: no limit. */
   readonly waitMs?: number;
   /** Identifies the holder in `omnikv lock list`. Default: the process id and the host name. */
   readonly label?: string;
-  /** Ends the wait. It does not release a lock that is already held. */
+  /** Aborts the wait. This does not release a lock that is already held. */
   readonly signal?: AbortSignal;
 }
 
 /** A held lock. The handle renews it, and keeps the process alive, until it is released or lost. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
-  /** Grows from one holder to the next. Give it to the resource, which must reject smaller ones. */
+  /**
+   * A fencing token, which increases from one holder to the next. Pass it to the protected
+   * resource, which must reject tokens below the highest that it has seen.
+   */
   readonly fence: number;
   /** Identifies this holder in `omnikv lock list`. */
   readonly ticket: number;
-  /** Aborts when the lock is released, or before it can expire. A paused process learns of it late. */
+  /**
+   * Aborts when the lock is released or lost, before it can expire. If the process is paused, the
+   * signal fires late; see `isHeld`.
+   */
   readonly signal: AbortSignal;
-  /** Checks the clock, so it is already false when a paused process continues. */
+  /**
+   * Whether the lock is still held. This reads the clock, so it is right even just after a pause.
+   */
   readonly isHeld: boolean;
-  /** Never rejects: if the cluster cannot be reached, the lock expires by its TTL. */
+  /**
+   * Releases the lock. Never rejects: if the cluster is unreachable, the lock expires by its TTL.
+   */
   release(): Promise<void>;
 }
 
@@ -148,55 +162,74 @@ export interface Transaction {
   commit(options?: CallOptions): Promise<Committed>;
 }
 
-/** Keys with a common prefix, which the program neither writes nor sees. */
+/** The keys under a common prefix. The prefix is added to arguments and removed from results. */
 export interface Space<In, Out = In> {
-  /** The value of a key; undefined if it has none. */
+  /** Returns the value of a key, or undefined if it has none. */
   get(key: string, options?: KvReadOptions): Promise<Out | undefined>;
-  /** The value with its version; undefined if the key has none. */
+  /** Returns the value of a key with its version, or undefined if the key has no value. */
   entry(key: string, options?: KvReadOptions): Promise<Entry<Out> | undefined>;
   /** Reads up to 1,024 keys from one consistent state. */
   getMany(keys: readonly string[], options?: KvReadOptions): Promise<Entries<Out>>;
-  /** The milliseconds until a key expires; null if it is permanent, undefined if it has no value. */
+  /**
+   * Returns the milliseconds until a key expires, null if it is permanent, or undefined if it has
+   * no value.
+   */
   ttl(key: string, options?: KvReadOptions): Promise<number | null | undefined>;
-  /** Stores a value. OMNIKV_CONDITION_FAILED if `ifAbsent` or `ifVersion` does not hold. */
+  /**
+   * Stores a value. Rejects with OMNIKV_CONDITION_FAILED if `ifAbsent` or `ifVersion` does not
+   * hold.
+   */
   put(key: string, value: In, options?: PutOptions): Promise<Written>;
-  /** Removes one key or up to 1,024 at once, and says how many of them had a value. */
+  /** Removes one key, or up to 1,024 keys atomically. Returns how many of them had a value. */
   delete(keys: string | readonly string[], options?: DeleteOptions): Promise<number>;
-  /** Gives a key a new TTL, or with null makes it permanent. Says whether the key exists. Its version stays. */
+  /**
+   * Sets the TTL of a key without changing its version; null makes the key permanent. Returns
+   * whether the key exists.
+   */
   touch(key: string, ttlMs: number | null, options?: CallOptions): Promise<boolean>;
   /**
-   * Reads the keys, calls `change`, and commits its writes if none of the keys has changed meanwhile.
-   * Otherwise it tries again until the deadline, so `change` may run several times. Written keys keep
-   * their TTL. If `change` returns undefined, nothing is written and the result is undefined.
+   * Reads the keys, calls `change`, and commits its writes if none of the keys has changed
+   * meanwhile. Otherwise it retries until the deadline, so `change` may run several times. Written
+   * keys keep their TTL. If `change` returns undefined, nothing is written and the result is
+   * undefined.
    */
   update(
     keys: readonly string[],
     change: (entries: Entries<Out>) => Writes<In> | undefined | Promise<Writes<In> | undefined>,
     options?: CallOptions,
   ): Promise<Written | undefined>;
-  /** Reports the current entries and then their changes. If it falls too far behind, it starts over. */
+  /**
+   * Reports the current entries and then their changes. A watch that falls too far behind starts
+   * over with a `reset` event.
+   */
   watch(options: WatchOptions & { readonly isFromState: true }): Watch<StateChange<Out>>;
-  /** Reports changes. It waits through any outage; OMNIKV_HISTORY_GONE if it falls too far behind. */
+  /**
+   * Reports changes. The watch survives any outage, but fails with OMNIKV_HISTORY_GONE if it falls
+   * too far behind.
+   */
   watch(options?: WatchOptions & { readonly isFromState?: false }): Watch<Change<Out>>;
-  /** The same for a program that decides at run time. */
+  /** The overload for an `isFromState` that is known only at run time. */
   watch(options: WatchOptions & { readonly isFromState?: boolean }): Watch<StateChange<Out>>;
   /**
-   * The entries in the order of their keys. They are read in pages while you iterate: each page is
-   * one consistent read with a deadline of its own, all pages together are not.
+   * Iterates over entries in key order, fetching them in pages. Each page is one consistent read
+   * with its own deadline; the scan as a whole is not a snapshot.
    */
   scan(options?: KvScanOptions): AsyncIterableIterator<Entry<Out>>;
 }
 
-/** A handle on a cluster. An idle one does not keep the process alive. */
+/** A handle on a cluster. An idle handle does not keep the process alive. */
 export interface Kv extends Space<KvValue>, AsyncDisposable {
   /**
-   * Adds to a number and gives the sum; a key without a value counts from 0n. OMNIKV_NOT_A_NUMBER,
-   * OMNIKV_OVERFLOW.
+   * Adds `by` (default: 1n) to a number and returns the sum. A key without a value counts as 0n.
+   * Rejects with OMNIKV_NOT_A_NUMBER or OMNIKV_OVERFLOW.
    */
   increment(key: string, by?: bigint, options?: CallOptions): Promise<bigint>;
-  /** Subtracts from a number and returns the rest. OMNIKV_UNDERFLOW if that would go below 0n. */
+  /**
+   * Subtracts `by` (default: 1n) from a number and returns the difference. Rejects with
+   * OMNIKV_UNDERFLOW if that would be below 0n.
+   */
   decrement(key: string, by?: bigint, options?: CallOptions): Promise<bigint>;
-  /** Replaces `expected` by `value`. OMNIKV_CONDITION_FAILED if the key holds something else. */
+  /** Stores `value` if the key holds `expected`. Otherwise rejects with OMNIKV_CONDITION_FAILED. */
   compareAndSet(
     key: string,
     expected: KvValue,
@@ -205,11 +238,14 @@ export interface Kv extends Space<KvValue>, AsyncDisposable {
   ): Promise<Written>;
   /** Starts a transaction. Nothing is sent before `commit`. */
   transaction(): Transaction;
-  /** Waits for a lock. Callers get it in order of arrival. It is not reentrant. */
+  /** Waits for a lock. Callers acquire it in order of arrival. Locks are not reentrant. */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /** Acquires a lock if it is free, and otherwise resolves to undefined. */
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>;
-  /** Waits for one of `limit` places. OMNIKV_LOCK_LIMIT if other callers use another limit. */
+  /**
+   * Waits for one of `limit` permits. Rejects with OMNIKV_LOCK_LIMIT if other callers use a
+   * different limit.
+   */
   semaphore(name: string, limit: number, options?: LockOptions): Promise<Lock>;
   /**
    * Runs `run` while this process holds the lock. If the lock is lost, `term.signal` aborts; once
@@ -221,27 +257,30 @@ export interface Kv extends Space<KvValue>, AsyncDisposable {
     run: (term: Lock) => Promise<void> | void,
     options?: LockOptions,
   ): Promise<void>;
-  /** The keys that begin with `prefix`: `kv.space('user:').get('ada')` reads the key `user:ada`. */
+  /** Returns a view of the keys under `prefix`: `kv.space('user:').get('ada')` reads `user:ada`. */
   space(prefix: string): Space<KvValue>;
-  /** The same with values that are stored as JSON. Nothing checks that what is read is a `T`. */
+  /** Returns a view whose values are stored as JSON. Values are not validated against `T`. */
   space<T>(prefix: string, options: { readonly json: true }): Space<T>;
   /**
-   * The same with JSON that a schema checks before it is sent and after it is read: one of zod,
-   * valibot, arktype, or of any other library that follows Standard Schema.
+   * Returns a view whose JSON values are validated before each write and after each read. The
+   * schema may come from zod, valibot, arktype or any other library that follows Standard Schema.
    */
   space<S extends StandardSchema>(
     prefix: string,
     options: { readonly schema: S },
   ): Space<InputOf<S>, OutputOf<S>>;
-  /** Ends the watches, releases the locks and closes the connections. A call under way fails, or is unknown if it was sent. */
+  /**
+   * Stops the watches, releases the locks and closes the connections. Pending calls fail; a write
+   * that was already sent fails with `UnknownOutcomeError`.
+   */
   close(): Promise<void>;
 }
 
-/** `deadlineMs` and `signal` are for the calls that name none of their own. */
+/** The options of `connect`. `deadlineMs` and `signal` are the defaults for the handle's calls. */
 export interface DirectoryOptions extends CallOptions {
   /**
-   * The directory of the cluster. Default: `OMNIKV_DIR`; without it the working directory, or the
-   * nearest one above it that holds a cluster.
+   * The cluster directory. Default: `OMNIKV_DIR`, or else the nearest directory that holds a
+   * cluster, searching upwards from the working directory.
    */
   readonly dir?: string;
 }

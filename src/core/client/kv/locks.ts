@@ -35,7 +35,7 @@ export class HeldLock implements Lock {
   }
 
   readonly release = (): Promise<void> => {
-    // The signal comes first (B4).
+    // Abort the signal first, so that the holder stops before another can acquire the lock (B4).
     this.abort(new OmnikvError('OMNIKV_ABORTED', `lock ${JSON.stringify(this.name)} was released`));
     return new Promise((resolve) => this.#claim.release(resolve));
   };
@@ -49,7 +49,7 @@ export class HeldLock implements Lock {
     this.#controller.abort(reason);
   }
 
-  /** The cluster has said that the ticket is gone. */
+  /** Marks the lock as lost, because the cluster has reported that its ticket is gone. */
   lose(error: OmnikvError): void {
     this.#claim.lose(error);
   }

@@ -1,14 +1,15 @@
 /**
- * Errors as a program needs them: values as the program gave them, and what its next line can do.
+ * Translates internal errors for programs, with suggestions that name API calls.
  *
- * A new error for each: it is made where the program awaits, so its stack names the caller. `code` is
- * what to tell errors apart by; a process may hold two copies of this module.
+ * Each translation creates a new error at the point where the program awaits, so that its stack
+ * trace includes the caller. Programs should distinguish errors by `code`, because a process may
+ * load two copies of this module.
  */
 
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
 import { ConditionFailedError } from '../results.js';
 
-/** For errors whose advice in the registry is meant for the command line. */
+/** Replaces the suggestions that the error registry words for the command line. */
 const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
   OMNIKV_USAGE: 'Correct the call as the message says. Nothing was sent.',
   OMNIKV_INVALID_VALUE:
@@ -37,7 +38,7 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
   OMNIKV_LOCK_LOST: 'Stop the work that the lock protected, and acquire the lock again.',
 };
 
-/** Rethrows what a call ended with. */
+/** Rethrows the error of a call, translated by `forProgram` if it is an `OmnikvError`. */
 export function throwForProgram(error: unknown): never {
   if (!(error instanceof OmnikvError)) throw error;
   const translated = forProgram(error);

@@ -1,32 +1,33 @@
 /**
- * Standard Schema, version 1 (standardschema.dev): what zod, valibot, arktype and others have in common.
+ * The types of Standard Schema, version 1 (standardschema.dev), the common interface of zod,
+ * valibot, arktype and others.
  *
- * Types only, copied as the specification asks for, so that omnikv depends on none of them.
+ * They are copied, as the specification recommends, so that omnikv depends on none of them.
  */
 
-/** What zod, valibot, arktype and others call a schema. */
+/** A schema from any library that implements Standard Schema. */
 export interface StandardSchema<In = unknown, Out = In> {
   readonly '~standard': {
     readonly version: 1;
     readonly vendor: string;
-    /** Never throws for a value that does not fit. */
+    /** Reports an invalid value through `issues` instead of throwing. */
     readonly validate: (value: unknown) => SchemaResult<Out> | Promise<SchemaResult<Out>>;
     readonly types?: { readonly input: In; readonly output: Out } | undefined;
   };
 }
 
-/** What became of a value that a schema has looked at. */
+/** The result of validation: the output value, or a list of issues. */
 export type SchemaResult<Out> =
   | { readonly value: Out; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
-/** Why a value does not fit, and where. */
+/** One validation error, with the path to the invalid part of the value. */
 export interface SchemaIssue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** What a schema takes. */
+/** The type that a schema accepts. */
 export type InputOf<S extends StandardSchema> = NonNullable<S['~standard']['types']>['input'];
-/** What it makes of that. */
+/** The type that a schema produces. */
 export type OutputOf<S extends StandardSchema> = NonNullable<S['~standard']['types']>['output'];

@@ -1,4 +1,6 @@
-/** Collects the checks and statements of a transaction, and explains its reply. */
+/**
+ * Collects the checks and statements of a transaction, and turns its reply into a result or error.
+ */
 
 import { OmnikvError } from '../../errors.js';
 import type { StatementReply } from '../../kv/operations/replies.js';
@@ -30,7 +32,9 @@ export class TransactionBuilder implements Transaction {
   readonly #checks: Check[] = [];
   readonly #statements: Statement[] = [];
   readonly #locks = new Map<number, Lock>();
-  /** The first invalid argument. `commit` rejects with it, as every other call does. */
+  /**
+   * The first invalid argument. `commit` rejects with it, so that the builder methods never throw.
+   */
   #mistake: OmnikvError | undefined;
 
   constructor(client: Client) {

@@ -10,7 +10,7 @@ import { throwForProgram } from './program-error.js';
 import { transactionOverQuota } from './transaction-builder.js';
 
 const MAX_BACKOFF_MS = 250;
-/** A retry needs this much time left. A commit that meets the deadline has an unknown outcome. */
+/** A retry needs this much time left, because a commit that times out has an unknown outcome. */
 const MIN_RETRY_MS = 50;
 
 type Found = readonly (ValueWithTtl | undefined)[];

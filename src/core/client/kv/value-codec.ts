@@ -1,8 +1,8 @@
 /**
- * Between the values of a program and those of the store: plain ones, JSON, and JSON under a schema.
+ * Converts between a program's values and stored values: plain, JSON, or JSON with a schema.
  *
- * JSON is stored as text, so that `omnikv get` shows it. Whatever does not fit is OMNIKV_INVALID_VALUE
- * and names the key.
+ * JSON is stored as a string, so that `omnikv get` can show it. A value that cannot be converted
+ * causes OMNIKV_INVALID_VALUE, with the key in the message.
  */
 
 import { types } from 'node:util';
@@ -15,7 +15,7 @@ import type { KvValue } from './kv.js';
 import { invalidValue } from './program-error.js';
 import type { SchemaIssue, StandardSchema } from './standard-schema.js';
 
-/** A promise only if a schema returns one. */
+/** The methods return a promise only if a schema validates asynchronously. */
 export interface ValueCodec<In, Out> {
   encode(value: In, key: string): Value | Promise<Value>;
   decode(stored: Value, key: string): Out | Promise<Out>;
@@ -26,15 +26,15 @@ export const plainCodec: ValueCodec<KvValue, KvValue> = {
   decode: (stored) => stored.value,
 };
 
-/** Reads what it finds; nothing checks that this is what the program takes it for. */
+/** Parses any stored JSON, without checking that it has the type that the program expects. */
 export const jsonCodec: ValueCodec<unknown, unknown> = {
   encode: (value, key) => ({ kind: 'text', value: jsonOf(value, key) }),
   decode: parsed,
 };
 
 /**
- * Stores what it was given, as JSON, and checks it as it will be read: a Date, for instance, comes
- * back as a text, and a schema that wants a Date says so before anything is sent.
+ * Stores the input as JSON, and validates it in the form in which it will be read back. A Date, for
+ * instance, comes back as a string, so a schema that requires a Date fails before anything is sent.
  */
 export function schemaCodec(schema: StandardSchema): ValueCodec<unknown, unknown> {
   const standard = schema['~standard'];
@@ -61,7 +61,7 @@ export function plainValue(value: KvValue, key: string): Value {
     case 'bigint':
       return { kind: 'u64', value };
     default:
-      // Not `instanceof`: a test runner may have a Uint8Array of its own.
+      // `instanceof` would fail under a test runner that has its own Uint8Array.
       if (types.isUint8Array(value)) return { kind: 'bytes', value: copyBytes(value) };
       throw invalidValue(
         `${JSON.stringify(key)} cannot hold ${nameOf(value)}: ${adviceFor(value)}`,

@@ -46,7 +46,7 @@ export class WatchIterator<T> implements Watch<T> {
         ended(error as OmnikvError);
       }
     }).catch(throwForProgram);
-    // Most programs never look at `ready`, and get the error from `next`.
+    // Avoid an unhandled rejection: most programs ignore `ready` and get the error from `next`.
     this.ready.catch(() => undefined);
   }
 
