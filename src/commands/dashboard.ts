@@ -4,18 +4,18 @@ import { portFlag } from '../cli/base/flags.js';
 import { showDashboard } from '../cli/show-dashboard.js';
 
 export default class Dashboard extends ClusterCommand {
-  static override summary = 'Show the cluster in a browser, and break it there by hand.';
+  static override summary = 'Inspect the cluster and inject faults in a browser.';
   static override description =
-    'Prints an address of this machine, and opens it. Whoever has the address can crash nodes, cut links and ' +
-    'write keys, as the commands do, and nobody else can. Ctrl-C ends it; the cluster goes on, and an open ' +
-    'page comes back when the dashboard runs again.';
+    'Prints a local address and opens it. The address contains a secret token: anyone who has it can ' +
+    'read and write keys, crash nodes and cut links. Ctrl-C stops the dashboard, but not the cluster. ' +
+    'An open page reconnects when you run the command again.';
   static override examples = [
     '<%= config.bin %> dashboard',
     '<%= config.bin %> dashboard --port 16700 --no-open',
   ];
   static override flags = {
-    port: portFlag({ description: 'the port of 127.0.0.1; else that of the last time, or any' }),
-    'no-open': boolean({ description: 'open no browser' }),
+    port: portFlag({ description: 'port on 127.0.0.1 (default: the previous one, or any)' }),
+    'no-open': boolean({ description: 'do not open a browser' }),
   };
 
   async run(): Promise<void> {

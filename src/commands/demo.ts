@@ -8,17 +8,17 @@ import { findCluster } from '../core/cluster/index.js';
 const NODE_COUNT = 5;
 
 export default class Demo extends BaseCommand {
-  static override summary = 'Break a cluster that is made for it, in four steps.';
+  static override summary = 'Take a guided tour of failures on a temporary cluster.';
   static override description =
-    'Starts five nodes in a temporary directory, lets two writers write, and opens a page that says what to ' +
-    'press and what to watch. Ctrl-C ends the nodes and removes everything.';
+    'Starts five nodes in a temporary directory, and opens the dashboard with a four-step tour. ' +
+    'Ctrl-C stops the nodes and removes the directory.';
   static override examples = [
     '<%= config.bin %> demo',
     '<%= config.bin %> demo --port 16701 --no-open',
   ];
   static override flags = {
-    port: portFlag({ description: 'the port of 127.0.0.1; else any' }),
-    'no-open': boolean({ description: 'open no browser' }),
+    port: portFlag({ description: 'port on 127.0.0.1 (default: any free port)' }),
+    'no-open': boolean({ description: 'do not open a browser' }),
   };
 
   async run(): Promise<void> {
