@@ -18,6 +18,11 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
     'all well: node 2 leads in ballot 4',
   ],
   [
+    'a node reports a warning',
+    { nodes: 3, leader: 2, says: { 1: { warnings: ['the last snapshot failed'] } } },
+    'node 2 leads in ballot 4; node 1 reports a warning',
+  ],
+  [
     'the disk of the leader is full',
     { nodes: 3, leader: 2, full: [2] },
     'node 2 leads in ballot 4; writes are refused: the disk of node 2 is nearly full ' +

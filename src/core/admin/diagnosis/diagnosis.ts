@@ -77,6 +77,7 @@ export type Remark =
   | { readonly kind: 'absent'; readonly state: AbsentState; readonly pids: readonly number[] }
   | { readonly kind: 'silent'; readonly pids: readonly number[] }
   | { readonly kind: 'behind'; readonly pid: number; readonly lag: number }
+  | { readonly kind: 'warnings'; readonly pids: readonly number[] }
   | SnapshotStep
   | { readonly kind: 'harmlessCuts'; readonly links: readonly string[] }
   | { readonly kind: 'faultyLinks'; readonly links: readonly string[] };
@@ -92,7 +93,10 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
   if (leader?.isQuorumConnected === true) {
     const { pid, ballot } = leader;
     const remarks = remarksOn(overview, leader);
-    return { kind: 'leads', pid, n: ballot?.n, remarks, spare: spareOf(overview, remarks) };
+    // Warnings do not affect how many nodes may fail.
+    const spare = spareOf(overview, remarks);
+    remarks.push(...warningRemarks(overview));
+    return { kind: 'leads', pid, n: ballot?.n, remarks, spare };
   }
   const { nodes } = overview;
   const running = nodes.filter((node) => node.state === 'running').length;
@@ -148,6 +152,11 @@ function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
     if (lag >= LAG_TO_MENTION) remarks.push({ kind: 'behind', pid, lag });
   }
   return [...remarks, ...overview.snapshotSteps, ...linkRemarks(overview, remarks)];
+}
+
+function warningRemarks(overview: ClusterOverview): Remark[] {
+  const pids = pidsOf(overview.nodes.filter((node) => node.hasWarning));
+  return pids.length === 0 ? [] : [{ kind: 'warnings', pids }];
 }
 
 function diskRemarks(overview: ClusterOverview, leader: NodeOverview): Remark[] {

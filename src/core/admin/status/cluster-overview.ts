@@ -64,6 +64,8 @@ export interface NodeOverview {
   readonly lag: number | undefined;
   readonly isDiskFull: boolean;
   readonly disk: DiskSpace | undefined;
+  /** The node reports at least one warning, such as a failed snapshot. */
+  readonly hasWarning: boolean;
 }
 
 /** A joining or removed node, which has no vote. */
@@ -216,6 +218,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     lag: status === undefined ? undefined : facts.decidedIdx - status.decidedIdx,
     isDiskFull: lacksDiskSpace(status),
     disk: status?.disk,
+    hasWarning: (status?.warnings?.length ?? 0) > 0,
   };
 }
 
