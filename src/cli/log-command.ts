@@ -30,7 +30,8 @@ export abstract class LogCommand extends ClusterCommand {
       files: { fileSystem: cluster.fileSystem, path: cluster.layout.nodeDataDirectory(pid) },
     }));
     for (const { pid, isRunning } of targets) {
-      if (isRunning) this.output.note(`node ${pid} runs: the end of its log may still change`);
+      if (isRunning)
+        this.output.note(`node ${pid} is running: the end of its log may still change`);
     }
     return targets;
   }

@@ -14,10 +14,10 @@ import { isStandardOutput } from '../core/files/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Backup extends ClusterCommand {
-  static override summary = 'Save all data in one file, while the cluster works.';
+  static override summary = 'Save all data in one file while the cluster is running.';
   static override description =
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
-    'began. It is checked before it has its name, and never replaces another file. A name that ends in .gz is compressed.';
+    'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed.';
   static override examples = [
     '<%= config.bin %> backup today.omnikv',
     '<%= config.bin %> backup "$(date +%F).omnikv"',

@@ -7,13 +7,13 @@ import { BatchCommand, batchFlags } from '../cli/operations/batch-command.js';
 import { Input } from '../core/files/index.js';
 
 export default class Batch extends BatchCommand {
-  static override summary = 'Run many operations, one a line; answer each in JSON.';
+  static override summary = 'Run many operations, one per line, with results in JSON.';
   static override description =
-    "A line is an operation as its command has it (put key 5, put greeting 'hello world', " +
+    "Each line is an operation in the syntax of its command (put key 5, put greeting 'hello world', " +
     'get key, del a b, incr counter 2, cas key 5 6, scan user: --limit 10, ' +
     "transaction 'decr a; incr b'), or a JSON object " +
-    '({"op":"put","key":"a","value":5}). # begins a comment. Operations on different keys run side ' +
-    'by side, those on one key in the order of their lines; scan and quota wait for all before them. Answers ' +
+    '({"op":"put","key":"a","value":5}). # begins a comment. Operations on different keys run ' +
+    'concurrently, and operations on one key run in line order; scan and quota wait for all earlier lines. Results ' +
     'come in the order of the lines.';
   static override examples = [
     '<%= config.bin %> batch operations.txt',
@@ -30,7 +30,7 @@ export default class Batch extends BatchCommand {
     const path = args.file ?? '-';
     this.findCluster(flags);
     const input = new Input(path, 'omnikv batch FILE names a file, - is standard input');
-    if (path === '-') this.askTerminalFor('operations, one a line');
+    if (path === '-') this.askTerminalFor('operations, one per line');
     await this.runBatch(flags, input).finally(() => input.close());
   }
 }

@@ -33,7 +33,7 @@ const PORTS = { clock: nodeClock, scheduler: nodeScheduler, random: nodeRandom }
 type BenchFlags = InferredFlags<typeof Bench.flags> & { readonly keys: number };
 
 export default class Bench extends ClusterCommand {
-  static override summary = 'Measure how many puts, gets or incrs are answered a second.';
+  static override summary = 'Measure the throughput and latency of puts, gets or incrs.';
   static override description =
     'Every put and incr is on the disks of a majority before it counts; every get is linearizable. ' +
     'A value size of 8 stores numbers, any other that many bytes. mixed is half puts, half gets. ' +
@@ -45,7 +45,11 @@ export default class Bench extends ClusterCommand {
     '<%= config.bin %> bench --op mixed --concurrency 16 --duration 1s --record history.ndjson',
   ];
   static override flags = {
-    op: option({ description: 'what is called', options: OPERATIONS, default: 'put' as const })(),
+    op: option({
+      description: 'the operation to measure',
+      options: OPERATIONS,
+      default: 'put' as const,
+    })(),
     concurrency: countFlag({
       command: 'bench',
       name: 'concurrency',
@@ -58,7 +62,7 @@ export default class Bench extends ClusterCommand {
       name: 'value-size',
       max: MAX_VALUE_BYTES,
       typical: 8,
-      description: 'bytes of a value',
+      description: 'the value size in bytes',
     }),
     keys: custom<number>()({
       description: `different keys, 1 to ${MAX_KEYS}; ${RECORDED_KEYS} where a history is recorded`,
@@ -67,7 +71,7 @@ export default class Bench extends ClusterCommand {
     }),
     duration: durationFlag({ description: 'how long to measure', ...byDefault(5_000) }),
     record: string({
-      description: 'write what every call was answered to FILE, for omnikv check',
+      description: 'write every call and its result to FILE, for omnikv check',
       helpValue: 'FILE',
     }),
     timeout: timeoutFlag(),
@@ -92,7 +96,7 @@ export default class Bench extends ClusterCommand {
     if (report.firstError !== undefined)
       this.output.note(`the first error: ${report.firstError.code} ${report.firstError.message}`);
     if (options.record !== undefined && !isRecordPiped)
-      this.output.note(`omnikv check ${shellQuote(options.record)} judges the history`);
+      this.output.note(`omnikv check ${shellQuote(options.record)} checks the history`);
     this.output.success(answer(options, report));
   }
 

@@ -8,7 +8,7 @@ import { CAS } from '../cli/verbs/writes.js';
 export default class Cas extends VerbCommand {
   static override summary = 'Replace a value if it is as expected; print the new value.';
   static override description =
-    'Values are typed as for put: the number 5 and the text 5 (--text) are two. For a key without a value: put --if-absent.';
+    'Values are typed as for put: the number 5 and the text 5 (--text) are different values. For a key without a value: put --if-absent.';
   static override examples = [
     '<%= config.bin %> cas key 5 6',
     '<%= config.bin %> cas greeting hello goodbye',

@@ -22,15 +22,18 @@ export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';
   static override description =
     'At most a minority is broken at once, unless --quorum-loss allows more. In the end, also ' +
-    'after Ctrl-C, every node runs again. A node that ends by itself or does not come back is an ' +
-    'error. Load the cluster meanwhile with bench --record, and judge it with check and verify.';
+    'after Ctrl-C, every node runs again. A node that exits by itself or does not come back is an ' +
+    'error. Load the cluster meanwhile with bench --record, and check the result with check and verify.';
   static override examples = [
     '<%= config.bin %> chaos --for 1s --seed 42',
     '<%= config.bin %> chaos --for 1s --mix pause --json',
   ];
   static override flags = {
     for: durationFlag({ description: 'how long', ...byDefault(60_000) }),
-    seed: seedFlag({ name: 'seed', description: 'repeats a run; drawn and shown otherwise' }),
+    seed: seedFlag({
+      name: 'seed',
+      description: 'repeat a run (default: a random seed, which is printed)',
+    }),
     mix: string({
       description: 'crash, pause or both',
       default: 'crash,pause',

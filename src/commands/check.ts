@@ -10,11 +10,11 @@ import { describeVerdict, verdictError, verdictToJson } from '../cli/proof/rende
 
 export default class Check extends BaseCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Judge whether a recorded history is linearizable.';
+  static override summary = 'Check whether a recorded history is linearizable.';
   static override description =
     'Exit status: 0 VALID, 1 INVALID (with the smallest window of operations that has no order), ' +
     '2 UNDECIDED before the deadline. bench --record FILE writes a history; docs/internals/formats.md ' +
-    'describes it, so that others can be judged too. - is standard input.';
+    'describes it, so histories from other tools can be checked too. - is standard input.';
   static override examples = [
     '<%= config.bin %> check history.ndjson',
     '<%= config.bin %> check history.ndjson --timeout 10m --json',

@@ -9,9 +9,9 @@ import { runningClusters, type RunningCluster } from '../core/cluster/index.js';
 
 export default class Clusters extends BaseCommand {
   static override readonly effect = 'reads';
-  static override summary = 'List the clusters that run on this machine, and their places.';
+  static override summary = 'List the running clusters on this machine and their paths.';
   static override description =
-    'Clusters of other users are left out, as are those of which no node runs. Other commands take ' +
+    'Clusters of other users and clusters without a running node are omitted. Other commands accept ' +
     'a directory of the list as --dir.';
   static override examples = ['<%= config.bin %> clusters', '<%= config.bin %> clusters --json'];
   static override flags = { timeout: timeoutFlag() };
@@ -29,7 +29,9 @@ export default class Clusters extends BaseCommand {
     for (const cluster of clusters) {
       if (cluster.kind !== 'lost') continue;
       const { osPids, problem } = cluster;
-      this.output.note(`${problem}; its nodes go on: kill ${osPids.join(' ')} ends them`);
+      this.output.note(
+        `${problem}; its nodes are still running: kill ${osPids.join(' ')} stops them`,
+      );
     }
     this.output.success({ clusters: clusters.map(toJson) });
   }

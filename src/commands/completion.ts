@@ -19,8 +19,8 @@ export default class Completion extends BaseCommand {
   static override readonly effect = 'reads';
   static override summary = 'Print the script that lets the tab key complete omnikv.';
   static override description = [
-    'It completes commands, flags, and the nodes, links and keys of the cluster around. New shells ' +
-      'have it once one of these was typed:',
+    'It completes commands, flags, and the nodes, links and keys of the current cluster. To enable it ' +
+      'in new shells, run one of these commands:',
     ...Object.values(INSTALL),
   ].join('\n');
   static override examples = [

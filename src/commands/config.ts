@@ -13,8 +13,8 @@ export default class Config extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show the configuration of nodes, and check it.';
   static override description =
-    'Defaults are filled in. A file is checked by itself, beside those of the other nodes, and ' +
-    'beside its data; what is wrong is named with file, line and key.';
+    'Defaults are filled in. Each file is checked on its own, against the files of the other nodes, and ' +
+    'against its data directory. Errors name the file, line and key.';
   static override examples = ['<%= config.bin %> config', '<%= config.bin %> config 2 --json'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),

@@ -11,10 +11,10 @@ import { breakLinks, resolveLinks } from '../core/admin/index.js';
 export default class Cut extends ClusterCommand {
   static override summary = 'Cut links between nodes; heal brings them back.';
   static override description =
-    'A cut swallows all that is sent, in silence: the connection stays open and gives no hint, ' +
-    'unless --reset closes it. It outlives crash and recover. Each link has one time limit (--for): ' +
-    'a new cut replaces it. Then, or with heal, all that was wrong with the link is over, delays ' +
-    'and losses, too. Clients still reach every node.';
+    'A cut silently drops all traffic: the connection stays open, ' +
+    'unless --reset closes it. A cut persists across crash and recover. Each link has one time limit (--for): ' +
+    'a new cut replaces it. When it expires, or on heal, all faults of the link are removed, including ' +
+    'delays and losses. Clients still reach every node.';
   static override examples = [
     '<%= config.bin %> cut 1-3',
     "<%= config.bin %> cut '1>3' --for 30s",

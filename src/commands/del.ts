@@ -18,8 +18,8 @@ type DelFlags = InferredFlags<typeof Del.flags>;
 export default class Del extends VerbCommand {
   static override summary = 'Remove keys; print how many of them had a value.';
   static override description =
-    `Up to ${MAX_KEYS_PER_DELETE} keys are removed together or not at all; more of them go in ` +
-    'several requests, and an error says how far it came. With a condition, del takes one key, and ' +
+    `Up to ${MAX_KEYS_PER_DELETE} keys are removed together or not at all; more keys need ` +
+    'several requests, and an error says how many were removed. With a condition, del takes one key, and ' +
     'the exit status is 5 if the condition does not hold.';
   static override examples = [
     '<%= config.bin %> del key',
@@ -30,9 +30,12 @@ export default class Del extends VerbCommand {
   ];
   static override args = argsOf(DEL, 'keys');
   static override flags = flagsOf(DEL, {
-    prefix: string({ description: 'all keys that begin with it', helpValue: 'PREFIX' }),
-    stdin: boolean({ description: 'read the keys from standard input, one a line' }),
-    null: nullFlag({ description: 'a zero byte ends each key, and no line', needs: 'stdin' }),
+    prefix: string({ description: 'all keys with this prefix', helpValue: 'PREFIX' }),
+    stdin: boolean({ description: 'read the keys from standard input, one per line' }),
+    null: nullFlag({
+      description: 'keys end with a zero byte instead of a newline',
+      needs: 'stdin',
+    }),
   });
 
   override async run(): Promise<void> {
@@ -43,7 +46,7 @@ export default class Del extends VerbCommand {
       await this.runVerb(flags, typed);
       return;
     }
-    if (flags.stdin) this.askTerminalFor('the keys, one a line');
+    if (flags.stdin) this.askTerminalFor('the keys, one per line');
     const keys = typed.map((key) => argument(key).text);
     const count = await this.withClient(flags, async (client) => {
       return await deleteMany(client, keys, flags);
@@ -79,7 +82,7 @@ function checkSources(typed: readonly string[], flags: DelFlags): void {
   const sources = [typed.length > 0, flags.prefix !== undefined, flags.stdin];
   const count = sources.filter(Boolean).length;
   if (count === 0) throw usageError('del', 'del needs KEYS, --prefix or --stdin');
-  if (count > 1) throw usageError('del', 'del takes KEYS, --prefix or --stdin, and one of them');
+  if (count > 1) throw usageError('del', 'del takes only one of KEYS, --prefix and --stdin');
   // What a variable that is not set leaves must not empty the store.
   if (flags.prefix === '') throw usageError('del', '--prefix is empty: that would be every key');
   const isOneRequest = typed.length > 0 && typed.length <= MAX_KEYS_PER_DELETE;

@@ -45,7 +45,7 @@ export default class Destroy extends ClusterCommand {
   #render(directory: string, report: DestroyReport): void {
     for (const path of report.keptPaths) this.output.note(`kept, not made by omnikv: ${path}`);
     for (const path of report.setAsidePaths) {
-      this.output.note(`kept, moved aside earlier: ${path}; remove it if nobody needs it`);
+      this.output.note(`kept, moved aside earlier: ${path}; remove it if you do not need it`);
     }
     this.output.line(`removed the cluster in ${directory}`);
     this.output.success({ directory, ...report });

@@ -18,8 +18,8 @@ export default class Entries extends LogCommand {
   static override summary = "Show the entries in the nodes' log files; reads only.";
   static override description =
     'Reads the files without asking the node, and never repairs. "accepted" is what the files do not ' +
-    'yet know to be decided. A change that was refused, such as a cas that found another value, is an ' +
-    'entry as well: the nodes judge it after it is decided.';
+    'yet know to be decided. A write that was rejected, such as a cas that found another value, is an ' +
+    'entry as well: the nodes evaluate it after it is decided.';
   static override examples = [
     '<%= config.bin %> entries 1',
     '<%= config.bin %> entries 1 --from 2 --to 5 --json',
@@ -35,7 +35,7 @@ export default class Entries extends LogCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Entries);
     const range = { fromIdx: flags.from ?? 0, toIdx: flags.to ?? Number.MAX_SAFE_INTEGER };
-    if (range.fromIdx > range.toIdx) throw usageError('entries', '--from is behind --to');
+    if (range.fromIdx > range.toIdx) throw usageError('entries', '--from is greater than --to');
     const cluster = this.findCluster(flags);
     const [{ inspectLog }, { gatherLog }] = await Promise.all([
       import('../core/storage/index.js'),

@@ -24,7 +24,7 @@ export default class Explain extends BaseCommand {
   static override readonly effect = 'reads';
   static override summary = 'Say what a word or an error id means.';
   static override description =
-    'The words are those of status, top and why, and names that other systems have for the same. ' +
+    'The words are those of status, top and why, and their equivalents in other systems. ' +
     'Without WORD it lists them.';
   static override examples = [
     '<%= config.bin %> explain ballot',

@@ -80,7 +80,7 @@ export default class Import extends BatchCommand {
     );
     try {
       const isTyped = input.path === '-' && process.stdin.isTTY;
-      if (isTyped) this.askTerminalFor(flags.format ?? 'operations, one a line');
+      if (isTyped) this.askTerminalFor(flags.format ?? 'operations, one per line');
       await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
       const format =
         flags.format ??

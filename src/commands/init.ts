@@ -14,9 +14,9 @@ import { MAX_INIT_NODES } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Init extends ClusterCommand {
-  static override summary = 'Make a cluster in this directory, or in --dir.';
+  static override summary = 'Create a cluster in this directory, or in --dir.';
   static override description =
-    'Writes config/cluster.toml, config/node1.toml … and makes the data directories. The directory ' +
+    'Writes config/cluster.toml, config/node1.toml … and creates the data directories. The directory ' +
     'need not be empty.';
   static override examples = [
     '<%= config.bin %> init --nodes 3',
@@ -24,7 +24,7 @@ export default class Init extends ClusterCommand {
   ];
   static override flags = {
     nodes: indexFlag({ description: `how many nodes, 1 to ${MAX_INIT_NODES} (3)` }),
-    force: boolean({ description: 'move the data of a stopped cluster aside and start anew' }),
+    force: boolean({ description: 'move the data of a stopped cluster aside and start over' }),
   };
 
   async run(): Promise<void> {

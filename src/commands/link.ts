@@ -13,9 +13,9 @@ import { breakLinks, linkFaultsOf, resolveLinks } from '../core/admin/index.js';
 export default class Link extends ClusterCommand {
   static override summary = 'Make links slow and lossy; without links, list all faults.';
   static override description =
-    'Each direction has these faults by itself: --delay 50ms adds 100ms to a round trip. What is ' +
-    'not given is as on a whole link, whatever an earlier command said; a cut stays. heal makes ' +
-    'links whole.';
+    'The faults apply to each direction separately: --delay 50ms adds 100ms to a round trip. A setting that is ' +
+    'omitted is reset to that of a healthy link; a cut stays. heal removes ' +
+    'all faults.';
   static override examples = [
     '<%= config.bin %> link 1-3 --delay 50ms --jitter 10ms --drop 5% --for 30s',
     "<%= config.bin %> link '1>3' --duplicate 1% --reorder 2%",
@@ -25,11 +25,11 @@ export default class Link extends ClusterCommand {
   static override args = { links: linksArgument({ isRequired: false, meaning: 'which links' }) };
   static override flags = {
     delay: durationFlag({ description: 'how much later a frame arrives' }),
-    jitter: durationFlag({ description: 'up to this more or less delay' }),
+    jitter: durationFlag({ description: 'random variation of the delay' }),
     drop: percentFlag({ description: 'frames that are lost' }),
     duplicate: percentFlag({ description: 'frames that arrive twice' }),
     reorder: percentFlag({ description: 'frames that others overtake' }),
-    rate: byteRateFlag({ description: 'at most so many bytes a second' }),
+    rate: byteRateFlag({ description: 'the bandwidth limit, in bytes per second' }),
     for: faultDurationFlag(),
   };
 

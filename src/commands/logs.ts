@@ -34,7 +34,7 @@ export default class Logs extends ClusterCommand {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),
   };
   static override flags = {
-    follow: boolean({ char: 'f', description: 'show what comes, until Ctrl-C' }),
+    follow: boolean({ char: 'f', description: 'show new lines until Ctrl-C' }),
     lines: indexFlag({ char: 'n', description: 'how many lines of each node (50)' }),
   };
 

@@ -13,7 +13,7 @@ import { resolveSelectors } from '../core/admin/index.js';
 export default class Pause extends ClusterCommand {
   static override summary = 'Freeze nodes (SIGSTOP); resume lets them run again.';
   static override description =
-    'A paused node keeps its process, its data and its connections, and says nothing. With --for ' +
+    'A paused node keeps its process, its data and its connections, but does not respond. With --for ' +
     'the command stays until the time is over and resumes the nodes, also on Ctrl-C.';
   static override examples = [
     '<%= config.bin %> pause 2',
@@ -57,7 +57,7 @@ export default class Pause extends ClusterCommand {
       interruption.end();
     }
     renderResume(this.output, resumed);
-    const interrupted = interruption.error('pause was interrupted; the nodes run on');
+    const interrupted = interruption.error('pause was interrupted; the nodes are running again');
     this.conclude({ nodes: resumed.nodes }, interrupted);
   }
 }

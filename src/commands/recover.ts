@@ -9,9 +9,9 @@ import { recoverNodes } from '../core/cluster/index.js';
 import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Recover extends ClusterCommand {
-  static override summary = 'Bring nodes back on their data, and wait until they keep up.';
+  static override summary = 'Start nodes that are down, and wait until they catch up.';
   static override description =
-    'Says from where a node came back and how far it caught up. Without a quorum it ends once the ' +
+    'Reports how many entries a node read from its disk and from its peers. Without a quorum it exits once the ' +
     'node is up, and says what is missing.';
   static override examples = ['<%= config.bin %> recover 2', '<%= config.bin %> recover'];
   static override args = {

@@ -10,10 +10,10 @@ import { restartNodes } from '../core/cluster/index.js';
 import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Restart extends ClusterCommand {
-  static override summary = 'Stop nodes and run them again; they read their files anew.';
+  static override summary = 'Restart nodes, which reloads their configuration.';
   static override description =
-    'Without --rolling all stop, then all start. With it they go one after the other, and the ' +
-    'cluster serves on.';
+    'Without --rolling, all nodes stop and then all start. With it, they restart one at a time and the ' +
+    'cluster stays available.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),

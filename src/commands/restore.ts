@@ -17,12 +17,12 @@ import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Restore extends ClusterCommand {
-  static override summary = 'Make a new cluster with the data of a backup.';
+  static override summary = 'Create a new cluster from a backup.';
   static override description =
-    'The cluster is made in this directory, or in --dir, and has an id of its own: the old one can ' +
-    'go on beside it. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
-    'for when half of the nodes or more are lost for good. Of those that are left it takes the one ' +
-    'that knows the most; writes that only lost nodes had are lost with them. The quota is kept ' +
+    'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
+    'keep running. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
+    'for when half of the nodes or more are lost for good. Of the remaining nodes it uses the most ' +
+    'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
     'and all locks are free. TTLs are shortened by the age of the data, so keys that have expired ' +
     'since then do not come back.';
   static override examples = [

@@ -14,7 +14,7 @@ import { zeroTerminated } from '../cli/operations/line-reader.js';
 
 export default class Scan extends VerbCommand {
   static override readonly effect = 'reads';
-  static override summary = 'List keys and values, one a line, in the order of the keys.';
+  static override summary = 'List keys and values in key order, one per line.';
   static override description =
     'Key and value are separated by a tab; text is quoted as in JSON. A long scan is read page by ' +
     'page, and each page is one read. --null gives each key exactly, for del --stdin --null, xargs ' +
@@ -28,7 +28,12 @@ export default class Scan extends VerbCommand {
   static override args = argsOf(SCAN);
   static override flags = flagsOf(
     SCAN,
-    { null: nullFlag({ description: 'a zero byte behind each key, and no line', needs: 'keys' }) },
+    {
+      null: nullFlag({
+        description: 'end each key with a zero byte instead of a newline',
+        needs: 'keys',
+      }),
+    },
     'keys',
   );
 

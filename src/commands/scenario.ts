@@ -10,7 +10,7 @@ import { renderScenario } from '../cli/views/render-links.js';
 import { runScenario } from '../core/admin/index.js';
 
 export default class Scenario extends ClusterCommand {
-  static override summary = 'Bring the running cluster into a partial partition by name.';
+  static override summary = 'Apply a named partial partition to the running cluster.';
   static override description =
     'quorum-loss: one follower, the hub, keeps its links with all nodes, all other links are cut. ' +
     'constrained: the same, the leader is cut off from the hub as well, and the log of the hub is ' +

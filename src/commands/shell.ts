@@ -21,17 +21,17 @@ const PROMPT = 'omnikv> ';
 export default class Shell extends StoreCommand {
   static override summary = 'Type operations on keys one after the other, in one session.';
   static override description =
-    'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota as the commands have ' +
-    'them, quotes and # as in a POSIX shell, ' +
+    'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota work like the commands, ' +
+    'with quotes and # as in a POSIX shell, ' +
     '; between operations. help lists them; Ctrl-C abandons a line, Ctrl-D leaves. What is typed is ' +
-    'kept in $XDG_STATE_HOME/omnikv/history, but for lines that begin with a blank.';
+    'kept in $XDG_STATE_HOME/omnikv/history, except for lines that begin with a space.';
   static override examples = [
     "<%= config.bin %> shell -c 'put a 1; get a'",
     "printf 'incr visits\\nget visits\\n' | <%= config.bin %> shell",
   ];
   static override flags = {
     command: string({ char: 'c', description: 'run these operations', helpValue: 'LINE' }),
-    'no-history': boolean({ description: 'neither read nor keep what is typed' }),
+    'no-history': boolean({ description: 'do not read or save the history' }),
     timeout: timeoutFlag(),
   };
 
@@ -132,7 +132,7 @@ async function* inputLines(): AsyncGenerator<{ number: number; text: string }, v
   try {
     for await (const line of readLines(process.stdin)) {
       if (line.kind === 'text') yield line;
-      else throw usageError('shell', `line ${line.number} is too long or no UTF-8`);
+      else throw usageError('shell', `line ${line.number} is too long or not UTF-8`);
     }
   } catch (cause) {
     const isClosed = cause instanceof Error && 'code' in cause;

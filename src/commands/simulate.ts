@@ -42,13 +42,13 @@ export default class Simulate extends BaseCommand {
     '<%= config.bin %> simulate --seeds 4 --first 100 --json',
   ];
   static override flags = {
-    seed: seedFlag({ name: 'seed', description: 'one run: its seed (drawn where none is given)' }),
-    seeds: indexFlag({ description: 'as many runs, side by side, until one fails' }),
-    first: seedFlag({ name: 'first', description: 'the seed of the first of them (1)' }),
-    nodes: indexFlag({ description: `nodes of the cluster, 1 to ${MAX_NODES} (drawn)` }),
+    seed: seedFlag({ name: 'seed', description: 'the seed of a single run (default: random)' }),
+    seeds: indexFlag({ description: 'run this many seeds in parallel, until one fails' }),
+    first: seedFlag({ name: 'first', description: 'the first seed of --seeds (1)' }),
+    nodes: indexFlag({ description: `nodes of the cluster, 1 to ${MAX_NODES} (random)` }),
     for: durationFlag({ description: 'simulated time under faults (6s)' }),
     trace: boolean({ description: 'print what happens, with a legend' }),
-    workers: indexFlag({ description: 'threads (one a core)' }),
+    workers: indexFlag({ description: 'threads (one per core)' }),
   };
 
   async run(): Promise<void> {
@@ -158,5 +158,5 @@ function checkFlags(flags: SimulateFlags): void {
 
 function checkCount(name: string, value: number | undefined, max: number): void {
   if (value === undefined || (value >= 1 && value <= max)) return;
-  throw usageError('simulate', `--${name} ${value}: it is a number from 1 to ${max}`);
+  throw usageError('simulate', `--${name} ${value}: expected a number from 1 to ${max}`);
 }

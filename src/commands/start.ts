@@ -18,12 +18,12 @@ import { initIfEmpty, runInForeground, startNodes, type Cluster } from '../core/
 import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Start extends ClusterCommand {
-  static override summary = 'Run the nodes that are down; wait until a leader serves.';
+  static override summary = 'Start the nodes that are down; wait until a leader serves.';
   static override description =
-    'In an empty working directory it makes a cluster of three nodes first; never where --dir, ' +
-    'OMNIKV_DIR, --foreground or NODES name one that must be there. Names that begin with a dot do ' +
-    'not count. The nodes go on when the command ends and the terminal closes; with --foreground ' +
-    'they end with it.';
+    'In an empty working directory it first creates a cluster of three nodes, unless --dir, ' +
+    'OMNIKV_DIR, --foreground or NODES is given. Files whose names begin with a dot do ' +
+    'not count. The nodes keep running after the command exits and the terminal closes; with --foreground ' +
+    'they stop when the command does.';
   static override examples = [
     '<%= config.bin %> start',
     '<%= config.bin %> start 2 --no-wait',
@@ -60,7 +60,7 @@ export default class Start extends ClusterCommand {
     renderStart(this.output, report);
     if (this.output.isJson || report.nodes.every(({ outcome }) => outcome !== 'started')) return;
     this.output.note(`next: omnikv ${isNew ? 'put name alice' : 'status'}`);
-    this.output.note('the nodes keep running when this terminal closes; omnikv stop ends them');
+    this.output.note('the nodes keep running when this terminal closes; omnikv stop stops them');
   }
 
   /** An empty directory inside a cluster gets none of its own: it may be a disk not yet mounted. */

@@ -23,8 +23,8 @@ export default class Status extends ClusterCommand {
   static override summary = 'Show who leads, how far each node is, and what is wrong.';
   static override description =
     'Exit status: 0 healthy, 3 degraded (a leader, some nodes down, cut off or out of disk space), 69 no quorum, 1 states differ. ' +
-    'Where a link is not as it should be, the matrix of links follows: rows send, columns receive. ' +
-    '`omnikv explain LAG` explains a word of the table; `omnikv top` goes on looking.';
+    'If a link is faulty, the matrix of links follows: rows send, columns receive. ' +
+    '`omnikv explain LAG` explains a word of the table; `omnikv top` keeps the view updated.';
   static override examples = [
     '<%= config.bin %> status',
     '<%= config.bin %> status --json --timeout 1s',

@@ -18,14 +18,14 @@ export default class Top extends ClusterCommand {
   static override description =
     'Redraws on a terminal until Ctrl-C; elsewhere each event is a line. Events: leader changes ' +
     'with their reason, links cut and healed, nodes down, paused and back, relays; on a terminal also ' +
-    'the last ones before it began. Exit status 3 if full disks leave reads only in the end.';
+    'the last ones before it began. Exit status 3 if full disks block writes when it exits.';
   static override examples = [
     '<%= config.bin %> top --for 1s',
     '<%= config.bin %> top --interval 200ms --for 1s --json',
   ];
   static override flags = {
-    interval: durationFlag({ description: 'how often to look (500ms)' }),
-    for: durationFlag({ description: 'end after this time; else at Ctrl-C' }),
+    interval: durationFlag({ description: 'the refresh interval (500ms)' }),
+    for: durationFlag({ description: 'stop after this time, instead of at Ctrl-C' }),
     // `status --watch` passes its flags on. The last two never had an effect on watching.
     watch: boolean({ hidden: true }),
     detail: boolean({ hidden: true, dependsOn: ['watch'] }),

@@ -18,10 +18,10 @@ export default class Verify extends LogCommand {
   static override readonly effect = 'reads';
   static override summary = 'Compare the states of all nodes, or check their files.';
   static override description =
-    'Compares digests that all running nodes make at the same entry, of a store of any size, while writes go on. Exit ' +
+    'Compares digests that all running nodes compute at the same entry, of a store of any size, while writes continue. Exit ' +
     'status: 0 equal, 1 different, 2 cannot tell (a node is behind or does not answer, or the time was too short). ' +
     '--files reads logs and snapshots, also of nodes that are down, and changes nothing: 65 is damage. ' +
-    'A torn last write is none: a crash leaves it, and recovery cuts it.';
+    'A torn last write is not damage: a crash can leave one, and recovery truncates it.';
   static override examples = [
     '<%= config.bin %> verify --timeout 30s --json',
     '<%= config.bin %> verify --files',

@@ -15,7 +15,7 @@ import {
 
 export default class Wait extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Wait until the cluster is as it should be, or exit with 124.';
+  static override summary = 'Wait until the cluster meets a condition, or exit with 124.';
   static override examples = [
     '<%= config.bin %> wait --for leader',
     '<%= config.bin %> wait --for synced --timeout 30s',

@@ -9,7 +9,7 @@ import { EXIT } from '../core/errors.js';
 
 export default class Watch extends StoreCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Print changes of keys as they happen, one a line.';
+  static override summary = 'Print changes of keys as they happen, one per line.';
   static override description =
     'A line has the log index, then put, delete or expire, the key, and the value of a put. The ' +
     'watch has no gaps and no repeats, and continues through crashes and elections. With --json ' +

@@ -31,12 +31,12 @@ export default class Why extends ClusterCommand {
   static override description =
     'For a leader: who answers and follows it, and what keeps the others from taking over. For a ' +
     'cluster that is stuck: the missing nodes and links, and the smallest remedies, as commands. ' +
-    'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long nobody could ' +
+    'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long no client could ' +
     'write. ' +
-    'Exit status: 0 a leader serves, 3 full disks leave reads only, 69 no node leads with a quorum.';
+    'Exit status: 0 a leader serves, 3 full disks block writes, 69 no node leads with a quorum.';
   static override examples = ['<%= config.bin %> why', '<%= config.bin %> why --json'];
   static override flags = {
-    all: boolean({ description: 'tell of all that the logs of the nodes hold' }),
+    all: boolean({ description: 'show all events in the logs of the nodes' }),
     timeout: timeoutFlag(),
     // Set by the deprecated name `why leader`.
     'as-leader': boolean({ hidden: true }),

@@ -50,7 +50,7 @@ describe('why a leader leads', () => {
       '  node 3 does not answer: 2-3 is cut',
       '2 of 3 nodes follow it, itself included; to decide it needs 2',
       'node 1 hears it: no reason to take over',
-      'node 3 does not hear it, and does not take over: node 1 reports that the leader is well',
+      'node 3 has no contact with the leader, but does not take over: node 1 reports that the leader is healthy',
     ]);
   });
 
@@ -111,7 +111,7 @@ describe('why a cluster is stuck', () => {
     ]);
     expect(whyStuck({ nodes: 3, leader: 2, cut: ['1-3', '2-3'] })).toEqual([
       'not stuck: node 2 leads and reaches a quorum',
-      'clients of node 3 wait: no way to the leader; see omnikv status',
+      'clients of node 3 wait: no route to the leader; see omnikv status',
     ]);
     expect(whyStuck({ nodes: 3, leader: 2, full: [2] })).toContainEqual(
       expect.stringContaining('but writes are refused: the disk of node 2 is nearly full'),

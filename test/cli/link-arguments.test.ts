@@ -26,7 +26,7 @@ describe('a percentage', () => {
 
   it('over 100 is too much, and a bare number is no guess', () => {
     for (const text of ['101%', '100.001%', '999999999%']) {
-      expect(() => parsePercent(text)).toThrow(/is too much: 100% is all of them/);
+      expect(() => parsePercent(text)).toThrow(/is too much: the maximum is 100%/);
     }
     expect(() => parsePercent('5')).toThrow(
       expect.objectContaining({ code: 'OMNIKV_USAGE', suggestions: ['write 5%'] }),

@@ -45,7 +45,7 @@ it('wait leader is answered with the flag that it lacks', () => {
 it('what omnikv cannot do is said, with what comes near to it', () => {
   const error = describeUnknown(['login', 'me'], commands);
   expect(error.message).toBe(
-    'there is no command "login": omnikv has no users: the rights on its directory decide',
+    'there is no command "login": omnikv has no users: directory permissions control access',
   );
   expect(error.suggestions).toEqual(['omnikv help']);
 });

@@ -155,7 +155,8 @@ describe('reports', () => {
         'node 1 leads; 3 of 3 nodes running\n',
     );
     expect(memory.stderr()).toBe(
-      'node 2 cut a torn write of 96 bytes, kept beside it\n' + 'node 3 runs already (process 6)\n',
+      'node 2 cut a torn write of 96 bytes from its log and kept a copy\n' +
+        'node 3 is already running (process 6)\n',
     );
   });
 
@@ -165,7 +166,7 @@ describe('reports', () => {
     expect(JSON.parse(memory.stdout())).toEqual({
       ok: true,
       nodes: [{ pid: 2, outcome: 'alreadyDown' }],
-      notes: ['node 2 was down already'],
+      notes: ['node 2 was already down'],
     });
   });
 });

@@ -76,7 +76,7 @@ describe('omnikv backup', () => {
     writeFileSync(cluster.path('taken'), 'mine');
     mkdirSync(cluster.path('folder'));
     const cases = [
-      ['taken', 74, 'taken is there already'],
+      ['taken', 74, 'taken already exists'],
       ['folder', 74, 'folder is a directory'],
       ['nowhere/file', 74, 'one of its directories does not exist'],
       ['taken/file', 74, 'one of its parts is not a directory'],

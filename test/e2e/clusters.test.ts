@@ -41,7 +41,7 @@ it('names the processes of a cluster whose directory was moved away', async () =
     const { osPids } = (await listed(second)) as { readonly osPids: readonly number[] };
     expect(osPids).toEqual(second.livingProcesses());
     const { stderr } = await first.run(['clusters']);
-    expect(stderr).toContain(`its nodes go on: kill ${osPids.join(' ')} ends them`);
+    expect(stderr).toContain(`its nodes are still running: kill ${osPids.join(' ')} stops them`);
   } finally {
     renameSync(moved, second.directory);
   }

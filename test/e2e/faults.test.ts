@@ -70,7 +70,7 @@ function begin(...args: readonly string[]): Running {
 describe('pause and resume', () => {
   it('U7: show in status, as state and as links, and are undone by one command', async () => {
     expect(await cluster.ok('pause', '2')).toMatch(/^node 2 paused \(process \d+\)$/);
-    expect((await cluster.run(['pause', '2'])).stderr).toMatch(/paused already/);
+    expect((await cluster.run(['pause', '2'])).stderr).toMatch(/already paused/);
     // Node 2 may have been the leader: until there is another one, status says no quorum.
     const degraded = await vi.waitFor(async () => {
       const answer = await cluster.json('status');

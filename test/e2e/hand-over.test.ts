@@ -71,7 +71,7 @@ describe('leader move', () => {
         // A hand-over has a limit in real time, which a follower on a busy machine may miss.
         if (status !== 0) expect(stderr).toContain('OMNIKV_NOT_HANDED_OVER');
         // A hand-over that was reported as late may still have happened.
-        else if (stdout === '') expect(stderr).toContain('led already');
+        else if (stdout === '') expect(stderr).toContain('is already the leader');
         else {
           expect(stdout).toMatch(new RegExp(`^node ${next} leads, node \\d has handed over$`, 'm'));
           moves += 1;
@@ -89,7 +89,7 @@ describe('leader move', () => {
     expect(second).not.toBe(first);
     const again = await cluster.run(['leader', 'move', String(second)]);
     expect(again).toMatchObject({ status: 0, stdout: '' });
-    expect(again.stderr).toMatch(/led already/);
+    expect(again.stderr).toMatch(/is already the leader/);
     expect((await cluster.run(['leader', 'move', '9'])).status).toBe(64);
     expect((await cluster.run(['leader', 'move', 'all'])).status).toBe(64);
   });

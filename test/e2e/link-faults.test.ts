@@ -113,7 +113,7 @@ describe('cut and heal', () => {
       try {
         const { stderr, status } = await cluster.run([command, '1-2']);
         expect(status).toBe(0);
-        expect(stderr).toContain('node 2 has not taken it up: it is paused');
+        expect(stderr).toContain('node 2 has not applied the change: it is paused');
       } finally {
         await cluster.ok('resume', '2');
       }

@@ -43,7 +43,7 @@ it('a stopped cluster is called so, whatever is asked of it', async () => {
     const { stderr } = await cluster.run(args);
     // A slow machine also sees how far the command is.
     expect(stderr).toMatch(
-      /OMNIKV_UNREACHABLE the cluster is stopped: none of its nodes runs\n {2}try: omnikv start\n$/,
+      /OMNIKV_UNREACHABLE the cluster is stopped: none of its nodes is running\n {2}try: omnikv start\n$/,
     );
   }
 });

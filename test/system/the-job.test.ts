@@ -138,11 +138,11 @@ describe('the job', () => {
   it('treats what needs nothing as done, with a note (U7)', async () => {
     const recovered = await cluster.run(['recover', '2']);
     expect(recovered.status).toBe(0);
-    expect(recovered.stderr).toContain('node 2 runs already');
+    expect(recovered.stderr).toContain('node 2 is already running');
     await cluster.ok('crash', '3');
     const crashed = await cluster.run(['crash', '3']);
     expect(crashed.status).toBe(0);
-    expect(crashed.stderr).toContain('node 3 was down already');
+    expect(crashed.stderr).toContain('node 3 was already down');
     await cluster.ok('recover', '3');
   });
 });

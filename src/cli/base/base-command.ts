@@ -29,12 +29,12 @@ export abstract class BaseCommand extends Command {
 
   static override baseFlags = {
     dir: string({
-      description: 'the cluster directory; else the nearest one from here upwards',
+      description: 'the cluster directory (default: the nearest one upwards)',
       env: 'OMNIKV_DIR',
       helpValue: 'DIR',
       helpGroup: 'GLOBAL',
     }),
-    json: boolean({ description: 'answer with one JSON object', helpGroup: 'GLOBAL' }),
+    json: boolean({ description: 'print the result as one JSON object', helpGroup: 'GLOBAL' }),
   };
 
   protected readonly output = new Output({

@@ -14,7 +14,7 @@ export interface CommandGroup {
 export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'First steps',
-    about: 'Make a cluster, run it, and remove it.',
+    about: 'Create a cluster, run it, and remove it.',
     commands: ['demo', 'init', 'start', 'stop', 'destroy'],
   },
   {
@@ -44,12 +44,12 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Prove it',
-    about: 'Load the cluster, and check that it kept what it promised.',
+    about: 'Load the cluster, and check that its guarantees held.',
     commands: ['bench', 'check', 'verify', 'simulate'],
   },
   {
     title: 'Keep it running',
-    about: 'Restart nodes, move the lead and limit the data while clients work.',
+    about: 'Restart nodes, transfer leadership and limit the data while clients work.',
     commands: ['restart', 'leader move', 'wait', 'quota'],
   },
   {

@@ -43,7 +43,7 @@ export function parseCount({ command, name, max, typical }: CountLimits) {
   return async (text: string) => {
     const count = parseWholeNumber(text);
     if (count >= 1 && count <= max) return await Promise.resolve(count);
-    throw new OmnikvError('OMNIKV_USAGE', `--${name} ${text}: it is a number from 1 to ${max}`, {
+    throw new OmnikvError('OMNIKV_USAGE', `--${name} ${text}: expected a number from 1 to ${max}`, {
       suggestions: [`omnikv ${command} --${name} ${typical}`],
     });
   };
@@ -88,8 +88,8 @@ export const portFlag = custom<number>({
     const port = parseWholeNumber(text);
     if (port >= FIRST_FREE_PORT && port <= LAST_PORT) return await Promise.resolve(port);
     const range = `${FIRST_FREE_PORT} to ${LAST_PORT}`;
-    throw new OmnikvError('OMNIKV_USAGE', `--port ${text}: it is a number from ${range}`, {
-      suggestions: ['leave --port away, and a free one is taken'],
+    throw new OmnikvError('OMNIKV_USAGE', `--port ${text}: expected a number from ${range}`, {
+      suggestions: ['omit --port to use any free port'],
     });
   },
 });

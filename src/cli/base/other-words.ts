@@ -55,13 +55,13 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
 
 /** What is missing, what comes near to it, then the words that ask for it. */
 const MISSING: readonly (readonly [what: string, instead: string, words: string])[] = [
+  ['nodes are local processes, so there is nothing to log in to', 'omnikv logs', 'attach exec ssh'],
+  ['omnikv has no users: directory permissions control access', 'omnikv help', 'auth login user'],
   [
-    'a node is a process of this machine, and there is nothing to enter',
-    'omnikv logs',
-    'attach exec ssh',
+    'each command exits by itself, and the nodes keep running',
+    'omnikv stop stops them',
+    'exit quit logout',
   ],
-  ['omnikv has no users: the rights on its directory decide', 'omnikv help', 'auth login user'],
-  ['each command ends by itself; the nodes go on', 'omnikv stop ends them', 'exit quit logout'],
 ];
 
 /** Flags and words that people expect at a command, and what does it here. */

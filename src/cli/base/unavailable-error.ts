@@ -28,7 +28,10 @@ export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Err
   if (down.length + paused.length === 0) return thrown;
   if (down.length === nodes.of) {
     const dead = await findDeadNodes(managed);
-    const facts = ['the cluster is stopped: none of its nodes runs', ...describeFailures(dead)];
+    const facts = [
+      'the cluster is stopped: none of its nodes is running',
+      ...describeFailures(dead),
+    ];
     return new OmnikvError(thrown.code, facts.join('; '), {
       suggestions: withFailureRemedies(dead, ['omnikv start']),
       cause: thrown,

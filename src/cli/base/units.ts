@@ -68,7 +68,7 @@ export function parsePercent(text: string): number {
   const shown = quoteForMessage(text);
   const message =
     percent > 100
-      ? `${shown} is too much: 100% is all of them`
+      ? `${shown} is too much: the maximum is 100%`
       : `${shown} is not a percentage; write 5% or 0.5% (0% to 100%)`;
   const isBare = /^\d{1,9}(\.\d{1,9})?$/.test(text) && Number(text) <= 100;
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: isBare ? [`write ${text}%`] : [] });

@@ -87,7 +87,7 @@ export abstract class BatchCommand extends StoreCommand {
   #conclude(batch: BatchRun): void {
     const { tally, stopReason } = batch;
     const summary =
-      stopReason === undefined ? '' : `; ${stopReason}: the lines behind were not read`;
+      stopReason === undefined ? '' : `; ${stopReason}: the remaining lines were not read`;
     const interrupted = this.interruption.error(`${tally.describe()}${summary}`, [
       'the last line of the output is the last that was read',
     ]);

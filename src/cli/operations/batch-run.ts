@@ -214,7 +214,7 @@ export class BatchRun {
     } catch (error) {
       // A bug of ours: nothing more is sent, and the run throws it when it has ended.
       this.#thrown ??= error instanceof Error ? error : new Error(String(error));
-      this.stop('the run was broken off');
+      this.stop('the run was aborted');
     }
   }
 

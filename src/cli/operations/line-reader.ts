@@ -59,7 +59,7 @@ export async function* readLines(
   if (end === 'zero') {
     const message = `the input ends within entry ${number + 1}: no zero byte follows it`;
     throw new OmnikvError('OMNIKV_USAGE', message, {
-      suggestions: ['If the input is whole, end its last entry with a zero byte, too.'],
+      suggestions: ['If the input is complete, end its last entry with a zero byte, too.'],
     });
   }
   yield take();

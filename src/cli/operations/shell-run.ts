@@ -183,6 +183,6 @@ function helpOf(name: string): readonly string[] {
   if (verb !== undefined) return lines;
   return [
     ...lines,
-    'help [OPERATION], exit; ; between operations, # before a comment, quotes around blanks',
+    'help [OPERATION], exit; ; between operations, # before a comment, quotes around spaces',
   ];
 }

@@ -38,9 +38,13 @@ function fromUtf16(decoder: TextDecoder, bytes: Buffer, isStreaming: boolean): B
   try {
     return Buffer.from(decoder.decode(bytes, { stream: isStreaming }));
   } catch (cause) {
-    throw new OmnikvError('OMNIKV_USAGE', 'the input is marked as UTF-16, and is not', {
-      suggestions: ['save it as UTF-8, then try again'],
-      cause,
-    });
+    throw new OmnikvError(
+      'OMNIKV_USAGE',
+      'the input is marked as UTF-16, but is not valid UTF-16',
+      {
+        suggestions: ['save it as UTF-8, then try again'],
+        cause,
+      },
+    );
   }
 }

@@ -25,7 +25,7 @@ function summaryOf(done: {
   const { who, simulatedMs, faultCount, isPassed } = done;
   const kinds = faultCount === 1 ? '1 kind of fault' : `${faultCount} kinds of faults`;
   const what = faultCount === 0 ? 'no fault' : kinds;
-  const end = isPassed ? 'no acknowledged write was lost' : 'a promise was broken';
+  const end = isPassed ? 'no acknowledged write was lost' : 'a guarantee was violated';
   return `${what} hit ${who} in ${formatDuration(simulatedMs)} of simulated time: ${end}`;
 }
 

@@ -123,6 +123,6 @@ export function fromBase64(text: string): Value {
   const value = Buffer.from(text, 'base64');
   if (value.toString('base64') === text) return checked({ kind: 'bytes', value });
   throw new OmnikvError('OMNIKV_INVALID_VALUE', `${quoteForMessage(text)} is not base64`, {
-    suggestions: ['base64 with its padding, as RFC 4648 has it: aGVsbG8='],
+    suggestions: ['base64 with its padding, as in RFC 4648: aGVsbG8='],
   });
 }

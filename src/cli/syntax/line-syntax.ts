@@ -112,8 +112,8 @@ function readSingleQuoted(line: string, at: number): Piece {
 
 function readEscaped(line: string, at: number): Piece {
   if (at + 1 < line.length) return { text: line[at + 1] ?? '', end: at + 2 };
-  throw new LineError(at, 'the line ends behind a backslash', [
-    'an operation stands on one line; write \\\\ for a backslash',
+  throw new LineError(at, 'the line ends with a backslash', [
+    'an operation must fit on one line; write \\\\ for a backslash',
   ]);
 }
 

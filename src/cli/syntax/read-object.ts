@@ -161,7 +161,7 @@ function valueFromJson(json: unknown, context: JsonContext): Value {
   if (kind === 'u64') return { kind, value: numberArgument(value) };
   if (kind === 'text') return checked({ kind, value });
   if (kind === 'bytes') return fromBase64(value);
-  throw wrong(name, 'has no kind of ours', VALUE_FORMS);
+  throw wrong(name, 'has an unknown kind', VALUE_FORMS);
 }
 
 function countFromJson(json: unknown, { name, field: { min = 0 }, wrong }: JsonContext): number {

@@ -36,7 +36,7 @@ export function parseOperationLine(line: string): ParsedOperation | undefined {
   if (statement === undefined) return undefined;
   if (second === undefined) return parseOperation(line, statement);
   const at = line.lastIndexOf(';', second === 'object' ? 0 : second[0]!.at);
-  const next = 'a line of its own for each operation; quotes around a ; that is meant';
+  const next = 'put each operation on its own line, or quote a literal ;';
   return badLine(line, new LineError(at, 'a line has one operation, and ; ends it', [next]));
 }
 

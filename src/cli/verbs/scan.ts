@@ -9,12 +9,12 @@ const MAX_ITEMS_LENGTH = 8 * 1024 * 1024;
 export const SCAN = defineVerb({
   name: 'scan',
   summary: 'list keys and values in the order of the keys',
-  args: { prefix: { type: 'text', description: 'only keys that begin with it' } },
+  args: { prefix: { type: 'text', description: 'only keys with this prefix' } },
   flags: {
     from: { type: 'text', description: 'the first key, inclusive', placeholder: 'KEY' },
     to: { type: 'text', description: 'the last key, exclusive', placeholder: 'KEY' },
-    limit: { type: 'count', description: 'at most so many', placeholder: 'N', min: 1 },
-    reverse: { type: 'switch', description: 'from the last key down' },
+    limit: { type: 'count', description: 'the maximum number of keys', placeholder: 'N', min: 1 },
+    reverse: { type: 'switch', description: 'in descending key order' },
     keys: { type: 'switch', description: 'keys only' },
     ...READ_FLAGS,
   },
@@ -53,7 +53,7 @@ function itemsAnswer(items: readonly ScanItem[], isKeysOnly: boolean, hasMore: b
     },
     print: (output) => {
       for (const item of items) output.line(scanLine(item, isKeysOnly));
-      if (hasMore) output.note('there is more: --from KEY goes on from a key');
+      if (hasMore) output.note('there is more: --from KEY continues from a key');
     },
   };
 }

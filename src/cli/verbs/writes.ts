@@ -93,11 +93,11 @@ export const DECR = writeVerb({
 export const CAS = writeVerb({
   kind: 'compareAndSet',
   name: 'cas',
-  summary: 'replace a value that is the expected one',
+  summary: 'replace a value if it equals the expected one',
   args: {
     key: KEY,
-    old: { type: 'value', description: 'the value it must have', isRequired: true },
-    new: { type: 'value', description: 'the value it gets', isRequired: true },
+    old: { type: 'value', description: 'the expected value', isRequired: true },
+    new: { type: 'value', description: 'the new value', isRequired: true },
   },
   flags: KIND_FLAGS,
   build: ({ key, old: expected, new: replacement }) => ({

@@ -30,7 +30,7 @@ export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): s
     '',
     paint('All commands', 'bold'),
     ...indented(renderTable(groups)),
-    'omnikv help says what each does, omnikv COMMAND --help all about one.',
+    'omnikv help summarises each command; omnikv COMMAND --help has the details.',
   ];
 }
 
@@ -52,7 +52,7 @@ export function drawCommandList(
   const hasRoom = groups.flat().length + 1 < rows;
   return [
     ...(hasRoom ? groups : groups.reverse()).flat(),
-    'omnikv COMMAND --help says more, omnikv explain WORD what a word means.',
+    'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.',
   ];
 }
 

@@ -66,7 +66,7 @@ function noteNothingHealed(output: Output, { changed, faults }: LinksReport): vo
 function noteUnreached(output: Output, report: LinksReport): void {
   for (const { pid, problem } of report.unreached) {
     output.note(
-      `node ${pid} has not taken it up: ${problem}; it does when it starts or is resumed`,
+      `node ${pid} has not applied the change: ${problem}; it will when it starts or is resumed`,
     );
   }
 }

@@ -48,7 +48,7 @@ export function renderMembers(output: Output, report: MemberReport): void {
     output.note(`${needed} of ${members.length} must run: no node may fail`);
   } else if (members.length % 2 === 0) {
     output.note(
-      `${needed} of ${members.length} must run: no more may fail than of ${members.length - 1}`,
+      `${needed} of ${members.length} must run: this tolerates no more failures than ${members.length - 1} members`,
     );
   }
   output.success({ members, configurationId, sinceIdx, added, removed });

@@ -31,7 +31,9 @@ export function renderRecover(output: Output, report: RecoverReport): void {
       continue;
     }
     if (node.tornBytes > 0) {
-      output.note(`node ${node.pid} cut a torn write of ${node.tornBytes} bytes, kept beside it`);
+      output.note(
+        `node ${node.pid} cut a torn write of ${node.tornBytes} bytes from its log and kept a copy`,
+      );
     }
     if (report.note === undefined) {
       output.line(`node ${node.pid} recovered: ${describeCatchUp(node)}`);
@@ -67,7 +69,7 @@ interface UntouchedNode {
 function noteUntouched(output: Output, { pid, osPid, outcome }: UntouchedNode): void {
   if (outcome === 'paused') {
     output.note(`node ${pid} is paused (process ${osPid}); next: omnikv resume ${pid}`);
-  } else output.note(`node ${pid} runs already (process ${osPid})`);
+  } else output.note(`node ${pid} is already running (process ${osPid})`);
 }
 
 function renderCluster(output: Output, report: StartReport | RecoverReport): void {
@@ -84,7 +86,7 @@ function reportToJson(report: StartReport | RecoverReport): JsonObject {
 
 export function renderStop(output: Output, report: StopReport): void {
   for (const node of report.nodes) {
-    if (node.outcome === 'alreadyDown') output.note(`node ${node.pid} was down already`);
+    if (node.outcome === 'alreadyDown') output.note(`node ${node.pid} was already down`);
     else output.line(`node ${node.pid} ${node.outcome}`);
   }
   output.success({ nodes: report.nodes });
@@ -93,7 +95,7 @@ export function renderStop(output: Output, report: StopReport): void {
 export function renderPause(output: Output, report: PauseReport): void {
   for (const { pid, osPid, outcome } of report.nodes) {
     if (outcome === 'paused') output.line(`node ${pid} paused (process ${osPid})`);
-    else output.note(`node ${pid} was paused already (process ${osPid})`);
+    else output.note(`node ${pid} was already paused (process ${osPid})`);
   }
 }
 

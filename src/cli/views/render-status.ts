@@ -78,7 +78,7 @@ export function statusNotes(status: ClusterStatus): string[] {
     if (node.isConfigChanged && node.problem === undefined) {
       notes.push(
         `node ${node.pid}: config/node${node.pid}.toml has changed since the node started; ` +
-          `omnikv restart ${node.pid} takes it up`,
+          `omnikv restart ${node.pid} applies it`,
       );
     }
   }
@@ -147,7 +147,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
     ...(lost.length > 0 ? [`omnikv member replace ${lost.join(',')}`] : []),
     ...(cut.length > 0 ? ['omnikv heal'] : []),
     ...(full.length > 0
-      ? ['free space on that disk, or omnikv del large values: a little room is kept for that']
+      ? ['free space on that disk, or omnikv del large values: some space is reserved for deletes']
       : []),
     // Only the disk of the leader refuses writes, and another one has room.
     ...(full.some((pid) => pid === status.leader) && status.nodes.some(hasRoom)

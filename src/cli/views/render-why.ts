@@ -133,7 +133,7 @@ function describeRestraints(restraints: LeaderExplanation['restraints']): string
         const { through } = restraint;
         const report = through.length === 1 ? 'reports' : 'report';
         return [
-          `node ${pid} does not hear it, and does not take over: ${nodeList(through)} ${report} that the leader is well`,
+          `node ${pid} has no contact with the leader, but does not take over: ${nodeList(through)} ${report} that the leader is healthy`,
         ];
       }
       if (restraint.kind !== 'noQuorum') return [];
@@ -154,7 +154,9 @@ export function renderWhyStuck(why: StuckExplanation): string[] {
         ...describeJoining(why.joining),
         ...(why.stranded.length === 0
           ? []
-          : [`clients of ${nodeList(why.stranded)} wait: no way to the leader; see omnikv status`]),
+          : [
+              `clients of ${nodeList(why.stranded)} wait: no route to the leader; see omnikv status`,
+            ]),
       ];
     case 'willMove':
       return [
@@ -192,7 +194,7 @@ function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string
 function renderRemedies({ sets, isCut }: SmallestRemedies): string[] {
   if (sets.length === 0) {
     return [
-      'no command would help: the nodes have not answered one another yet; look again in a moment, then at omnikv logs',
+      'no command would help: the nodes have not answered one another yet; try again in a moment, then check omnikv logs',
     ];
   }
   const which =

@@ -10,7 +10,7 @@ import { OmnikvError } from '../../core/errors.js';
 export default class Leader extends ClusterCommand {
   static override readonly effect = 'reads';
   static override hidden = true;
-  static override summary = 'Show which node leads; leader move hands the lead over.';
+  static override summary = 'Show which node leads; leader move transfers leadership.';
   static override examples = ['<%= config.bin %> leader', '<%= config.bin %> leader --json'];
   static override flags = { timeout: timeoutFlag() };
 

@@ -9,16 +9,16 @@ import { moveLeader, resolveSelectors } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 
 export default class LeaderMove extends ClusterCommand {
-  static override summary = 'Hand the lead to another node, while the cluster works on.';
+  static override summary = 'Transfer leadership to another node without downtime.';
   static override description =
-    'Nothing is refused and nothing is lost: the leader leads until the other node has taken over. ' +
-    'Without NODE the one that has the longest log does.';
+    'No request is rejected or lost: the leader stays in charge until the other node has taken over. ' +
+    'Without NODE, the node with the longest log takes over.';
   static override examples = [
     '<%= config.bin %> leader move',
     '<%= config.bin %> leader move 2 --timeout 10s',
   ];
   static override args = {
-    node: string({ description: 'which node shall lead: 2 or random', ignoreStdin: true }),
+    node: string({ description: 'the new leader: 2 or random', ignoreStdin: true }),
   };
   static override flags = { timeout: timeoutFlag() };
 
@@ -38,11 +38,11 @@ export default class LeaderMove extends ClusterCommand {
       }
       to = pids[0];
     }
-    const report = await this.step('handing the lead over', async () => {
+    const report = await this.step('transferring leadership', async () => {
       return await moveLeader(cluster, { to, timeoutMs: flags.timeout });
     });
     const { outcome, from, leader } = report;
-    if (outcome === 'ledAlready') this.output.note(`node ${leader} led already`);
+    if (outcome === 'ledAlready') this.output.note(`node ${leader} is already the leader`);
     else this.output.line(`node ${leader} leads, node ${from} has handed over`);
     this.output.success({ outcome, from, leader });
   }

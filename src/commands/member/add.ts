@@ -7,10 +7,10 @@ import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { MAX_INIT_NODES } from '../../core/limits.js';
 
 export default class MemberAdd extends MemberCommand {
-  static override summary = 'Make new nodes that take part, while clients work.';
+  static override summary = 'Add new nodes to the cluster while clients work.';
   static override description =
-    'They learn all data first, and count only then. Odd numbers of members are best: from three, ' +
-    'add two. The same command goes on where an interrupted one ended.';
+    'New nodes copy all data before they count towards a quorum. Odd numbers of members are best: from three, ' +
+    'add two. If the command is interrupted, run it again to continue.';
   static override examples = [
     '<%= config.bin %> member add',
     '<%= config.bin %> member add --count 2',

@@ -10,7 +10,7 @@ import { OmnikvError } from '../../core/errors.js';
 
 export default class MemberList extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Show who takes part, who joins, and who was removed.';
+  static override summary = 'List the members, joining nodes and removed nodes.';
   static override examples = [
     '<%= config.bin %> member list',
     '<%= config.bin %> member list --json',
@@ -26,7 +26,7 @@ export default class MemberList extends ClusterCommand {
     const { configuration, nodes } = status;
     if (configuration === undefined) {
       const running = nodes.filter(({ state }) => state === 'running').length;
-      const message = `no node says who takes part: ${running} of ${nodes.length} nodes running`;
+      const message = `no node reports the members: ${running} of ${nodes.length} nodes running`;
       throw new OmnikvError('OMNIKV_UNREACHABLE', message, {
         suggestions: [running === 0 ? 'omnikv start' : 'omnikv status'],
       });

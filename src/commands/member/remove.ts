@@ -7,9 +7,9 @@ import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { resolveSelectors } from '../../core/admin/index.js';
 
 export default class MemberRemove extends MemberCommand {
-  static override summary = 'Take nodes out of the cluster for good, while clients work.';
+  static override summary = 'Remove nodes permanently while clients work.';
   static override description =
-    'The others decide it, then the nodes stop and their data is moved aside. The leader may go, too.';
+    'The cluster decides the change, then the nodes stop and their data is moved aside. The leader can be removed, too.';
   static override examples = [
     '<%= config.bin %> member remove 3',
     '<%= config.bin %> member remove leader',

@@ -7,12 +7,12 @@ import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { resolveSelectors } from '../../core/admin/index.js';
 
 export default class MemberReplace extends MemberCommand {
-  static override summary = 'Put new nodes in the place of others, as after a lost disk.';
+  static override summary = 'Replace nodes with new ones, for example after a lost disk.';
   static override description =
-    'The others may be down, or without data. New nodes get new ids: what a node has promised is ' +
+    'The old nodes may be down, or without data. New nodes get new ids: what a node has promised is ' +
     'lost with its disk, so it never comes back under the old one. Several are replaced one after the ' +
-    'other, those that are down first. The same command goes on where ' +
-    'an interrupted one ended; say the number then, as another node may lead.';
+    'other, those that are down first. If the command is interrupted, ' +
+    'run it again to continue; name the node by its id then, because the leader may have changed.';
   static override examples = [
     '<%= config.bin %> member replace 2',
     '<%= config.bin %> member replace down',

@@ -156,7 +156,7 @@ async function writeNewFile(path: string, chunks: Chunks, options: WriteOutputOp
 function rejectExisting(path: string): void {
   const found = fs.lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;
-  const what = found.isDirectory() ? 'is a directory' : 'is there already';
+  const what = found.isDirectory() ? 'is a directory' : 'already exists';
   throw new OmnikvError('OMNIKV_IO', `${path} ${what}`, {
     suggestions: ['Choose another name: a backup or an export never replaces anything.'],
   });

@@ -112,7 +112,7 @@ describe('a line of words', () => {
     ['put a 5 --if-absent --if-version 3', 34, /exclude/, /one of them/],
     ['put a é= --base64', 7, /is not base64/, /aGVsbG8=/],
     ['get 😀 x', 7, /one word too many/, /get KEY/],
-    ['get a; get b', 6, /one operation/, /line of its own/],
+    ['get a; get b', 6, /one operation/, /on its own line/],
     ['incr a b', 8, /not a whole number/, /digits/],
     ['scan --limit 0', 14, /at least 1/, /./],
     [`put 'a`, 5, /never closed/, /close it/],

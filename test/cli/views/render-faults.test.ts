@@ -75,7 +75,7 @@ describe('what the commands answer', () => {
     const { output, stdout, stderr } = memoryOutput();
     renderBrokenLinks(output, { changed: faults, faults, unreached }, undefined);
     expect(stdout()).toBe('node 1 > node 2: cut\n');
-    expect(stderr()).toContain('node 2 has not taken it up: it is paused');
+    expect(stderr()).toContain('node 2 has not applied the change: it is paused');
   });
 
   it('what was healed, or that nothing was to heal', () => {
