@@ -81,7 +81,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: DISPATCHER,
-        find: `      // The server does not know either. Asking again may settle it.
+        find: `      // The server does not know the outcome either. A retry may reveal it.
       call.exchange.attemptLost();`,
         replace: `      call.exchange.attemptRefused();`,
       },
