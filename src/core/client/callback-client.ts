@@ -78,7 +78,7 @@ export class CallbackClient implements Sender {
     const limits = this.#limitsOf(options);
     const isUrgent = operation.kind === 'renew' || operation.kind === 'release';
     const pool = isUrgent ? this.#urgentPool : this.#pool;
-    const error = refusalOf(operation) ?? this.#overload(pool) ?? this.#endedBefore(limits);
+    const error = validationErrorOf(operation) ?? this.#overload(pool) ?? this.#endedBefore(limits);
     if (error !== undefined) {
       settle.reject(error);
       return;
@@ -104,7 +104,7 @@ export class CallbackClient implements Sender {
     const repeated = requestId === undefined ? undefined : parseRequestId(requestId);
     const isReadable = requestId === undefined || repeated !== undefined;
     const error = isReadable
-      ? (refusalOf(operation) ?? this.#unknownNode(node))
+      ? (validationErrorOf(operation) ?? this.#unknownNode(node))
       : badRequestId(requestId);
     if (error !== undefined) settle.reject(error);
     else {
@@ -207,7 +207,7 @@ function checkPrefix(prefix: string): Violation | undefined {
   return prefix === '' ? undefined : checkKey(prefix);
 }
 
-function refusalOf(operation: Operation): OmnikvError | undefined {
+function validationErrorOf(operation: Operation): OmnikvError | undefined {
   const violation = checkOperation(operation);
   return violation === undefined ? undefined : errorOfViolation(violation);
 }

@@ -24,7 +24,7 @@ const ADVICE: Partial<Record<ErrorId, readonly string[]>> = {
 /**
  * Replaces the suggestions of an error with those for tests. Other values are returned unchanged.
  */
-export function inWordsOfTest(thrown: unknown): unknown {
+export function withTestSuggestions(thrown: unknown): unknown {
   if (!(thrown instanceof OmnikvError)) return thrown;
   const suggestions = ADVICE[thrown.code];
   if (suggestions === undefined) return thrown;

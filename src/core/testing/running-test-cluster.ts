@@ -41,7 +41,7 @@ import { OmnikvError } from '../errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
 import { nowMs, sleep } from '../platform/node/real-time.js';
 import { randomOf } from '../simulator/base/seed.js';
-import { inWordsOfTest, refuse } from './advice.js';
+import { withTestSuggestions, refuse } from './advice.js';
 import { judgeHistory, judgeStates } from './judge.js';
 import type { Reaper } from './spawn-reaper.js';
 import type { ChaosOptions, FaultOptions, TestCluster, WaitTarget } from './test-cluster.js';
@@ -61,11 +61,11 @@ export class RunningTestCluster implements TestCluster {
   readonly #lines: string[] = [];
   readonly #record: ((handle: Client) => Client) | undefined;
   readonly #handles = new Set<Kv>();
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #pendingCalls = new Set<Promise<void>>();
   readonly #closing = new AbortController();
   #closed: Promise<void> | undefined;
   /** Set when `verify` finds a violation, so that `close` keeps the directory as evidence. */
-  #isEvidence = false;
+  #keepsDirectory = false;
 
   constructor({ cluster, reaper, isRecorded }: TestClusterParts) {
     this.dir = cluster.layout.directory;
@@ -117,7 +117,7 @@ export class RunningTestCluster implements TestCluster {
       await sleep(forMs, this.#closing.signal);
       await resumeNodes(this.#cluster, { pids });
     };
-    await this.#track(() => (forMs === undefined ? pause() : this.#beside(pause)));
+    await this.#track(() => (forMs === undefined ? pause() : this.#inBackground(pause)));
   }
 
   async resume(nodes?: string): Promise<void> {
@@ -162,7 +162,7 @@ export class RunningTestCluster implements TestCluster {
       if (!Number.isSafeInteger(seed) || seed < 0) {
         refuse(`chaos: seed is ${seed}`, 'seed is a whole number from 0');
       }
-      await this.#beside(async () => {
+      await this.#inBackground(async () => {
         const { problem } = await runChaos(this.#cluster, {
           durationMs,
           mix: kinds,
@@ -211,13 +211,13 @@ export class RunningTestCluster implements TestCluster {
   async #end(): Promise<void> {
     this.#closing.abort();
     for (const handle of this.#handles) await handle.close();
-    if (this.#underWay.size > 0) {
+    if (this.#pendingCalls.size > 0) {
       // Killing the nodes makes pending calls end soon. Those calls may still write files or start
       // a node, so the cluster is discarded again afterwards.
       await discardCluster(this.dir, 'keep');
-      await Promise.all(this.#underWay);
+      await Promise.all(this.#pendingCalls);
     }
-    await discardCluster(this.dir, this.#isEvidence ? 'keep' : 'remove');
+    await discardCluster(this.dir, this.#keepsDirectory ? 'keep' : 'remove');
     await this.#reaper.dismiss();
   }
 
@@ -233,14 +233,14 @@ export class RunningTestCluster implements TestCluster {
       () => undefined,
       () => undefined,
     );
-    this.#underWay.add(end);
+    this.#pendingCalls.add(end);
     try {
       return await call;
     } catch (error) {
-      if (!this.#isClosed()) throw inWordsOfTest(error);
+      if (!this.#isClosed()) throw withTestSuggestions(error);
       return refuse('the cluster was closed before the call had ended', AWAIT_ALL, error);
     } finally {
-      this.#underWay.delete(end);
+      this.#pendingCalls.delete(end);
     }
   }
 
@@ -249,7 +249,7 @@ export class RunningTestCluster implements TestCluster {
   }
 
   /** Runs work that may continue alongside the test, and ignores its errors after `close`. */
-  async #beside(work: () => Promise<void>): Promise<void> {
+  async #inBackground(work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {
@@ -274,7 +274,7 @@ export class RunningTestCluster implements TestCluster {
   #withEvidence(error: OmnikvError, lines: readonly string[]): OmnikvError {
     const { code, message } = error;
     if (code !== 'OMNIKV_STATES_DIFFER' && code !== 'OMNIKV_NOT_LINEARIZABLE') return error;
-    this.#isEvidence = true;
+    this.#keepsDirectory = true;
     if (lines.length > 0) writeFileSync(join(this.dir, 'history.ndjson'), `${lines.join('\n')}\n`);
     const suggestions = [...error.suggestions, `${this.dir} is kept: report it with this message`];
     return new OmnikvError(code, message, { suggestions });

@@ -6,7 +6,7 @@
 
 import { discardCluster, findCluster, initCluster, startNodes } from '../cluster/index.js';
 import { MAX_INIT_NODES } from '../limits.js';
-import { inWordsOfTest, refuse } from './advice.js';
+import { withTestSuggestions, refuse } from './advice.js';
 import { RunningTestCluster } from './running-test-cluster.js';
 import { spawnReaper, type Reaper } from './spawn-reaper.js';
 import type { TestCluster } from './test-cluster.js';
@@ -59,6 +59,6 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
   } catch (error) {
     await discardCluster(directory);
     await reaper?.dismiss();
-    throw inWordsOfTest(error);
+    throw withTestSuggestions(error);
   }
 }

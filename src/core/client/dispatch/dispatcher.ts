@@ -18,7 +18,7 @@ import type { Exchange } from '../exchanges/exchange.js';
 import { NodeLink, type LinkEnd, type LinkOwner } from './node-link.js';
 import { NodeSearch } from './node-search.js';
 import { abortedError, actionAfter, errorOf, isQuorumMissing, type Refusal } from './outcome.js';
-import { NOBODY, Routing } from './routing.js';
+import { NO_NODE, Routing } from './routing.js';
 
 const TICK_MS = 10;
 /** A tick visits every call, and a handle may have tens of thousands of long polls. */
@@ -132,7 +132,7 @@ export class Dispatcher implements LinkOwner {
       pinned === undefined
         ? this.#routing.choose(nowMs, call.avoid)
         : this.#routing.chooseOnly(pinned, nowMs);
-    if (pid !== NOBODY) this.#links.get(pid)!.submit(call, nowMs);
+    if (pid !== NO_NODE) this.#links.get(pid)!.submit(call, nowMs);
     else if (this.#findNodes(nowMs)) this.send(call, nowMs);
     else if (this.#isHopeless(call)) this.#fail(call);
     else {

@@ -28,7 +28,7 @@ interface NodeHealth {
 }
 
 /** The result when no node is available. Node ids start at 1. */
-export const NOBODY = 0;
+export const NO_NODE = 0;
 
 export class Routing {
   #pids: readonly number[] = [];
@@ -85,12 +85,12 @@ export class Routing {
       this.#turn = this.pids.indexOf(next);
       return next;
     }
-    return avoid !== undefined && this.#isUsable(avoid, nowMs) ? avoid : NOBODY;
+    return avoid !== undefined && this.#isUsable(avoid, nowMs) ? avoid : NO_NODE;
   }
 
   /** Like `choose`, but for a call that only node `pid` can serve. */
   chooseOnly(pid: number, nowMs: number): number {
-    return this.#isUsable(pid, nowMs) ? pid : NOBODY;
+    return this.#isUsable(pid, nowMs) ? pid : NO_NODE;
   }
 
   /** Returns the earliest time at which the backoff of one of these nodes ends. */
