@@ -63,7 +63,7 @@ describe('against brute force', () => {
     for (const entries of histories.slice(0, 2_000)) {
       const verdict = checkHistory(entries);
       if (verdict.kind !== 'invalid') continue;
-      const { window } = verdict;
+      const window = verdict.window as readonly BasicEntry[];
       const context = JSON.stringify({ entries, window }, show);
       expect(canHappen(entries, window), context).toBe(false);
       for (const entry of window) {

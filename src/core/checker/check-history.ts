@@ -14,7 +14,7 @@ import { replayHistory } from './replay/replay-history.js';
 import { keyHistoryOf } from './key-history.js';
 import { searchOrder } from './order-search.js';
 import { smallestWindow } from './smallest-window.js';
-import { StepBudget } from './step-budget.js';
+import { StepBudget } from './data/step-budget.js';
 import { usefulOperations } from './useful-operations.js';
 import { ValueTable } from './data/value-table.js';
 

@@ -10,7 +10,7 @@
 
 import type { CertainOperation, KeyHistory, PossibleOperation } from './key-history.js';
 import { ILLEGAL } from './models/index.js';
-import type { StepBudget } from './step-budget.js';
+import type { StepBudget } from './data/step-budget.js';
 import { StateDemand, type StateKind } from './state-demand.js';
 import { ABSENT, type State, type ValueTable } from './data/value-table.js';
 import { PlacedSet, Visited } from './visited.js';

@@ -14,7 +14,7 @@ import {
   type PossibleOperation,
 } from './key-history.js';
 import { searchOrder } from './order-search.js';
-import type { StepBudget } from './step-budget.js';
+import type { StepBudget } from './data/step-budget.js';
 import { usefulOperations } from './useful-operations.js';
 import type { ValueTable } from './data/value-table.js';
 

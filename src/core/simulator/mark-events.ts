@@ -10,7 +10,7 @@ import type { SideMessage, ServerReplyBody } from '../wire/index.js';
 import type { NetworkEvent } from './network/frame-fate.js';
 import type { LinkWeather } from './network/path.js';
 import type { NamedSnapshot } from './invariants/observed-storage.js';
-import type { Mark, MarkCounter } from './marks.js';
+import type { Mark, MarkCounter } from './base/marks.js';
 
 export const OF_MESSAGES: Partial<Record<Message<unknown>['body']['kind'], Mark>> = {
   notAccepted: 'prepare refused',

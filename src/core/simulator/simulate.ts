@@ -19,7 +19,7 @@ import {
 import { Nemesis } from './nemesis.js';
 import { Prng } from './base/prng.js';
 import { formatSeed } from './base/seed.js';
-import type { Mark } from './marks.js';
+import type { Mark } from './base/marks.js';
 import { World } from './world.js';
 
 export interface SimulationOptions {

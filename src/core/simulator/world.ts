@@ -24,7 +24,7 @@ import { checksumOf, EventTrace } from './base/event-trace.js';
 import { violationIn, type Violation } from './invariants/invariant-violation.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
-import { MarkCounter } from './marks.js';
+import { MarkCounter } from './base/marks.js';
 import {
   markAnswer,
   markPowerCut,

@@ -11,7 +11,7 @@
 import type { HeldValue, HistoryEntry, Verdict } from '../data/history.js';
 import { addTo, statementsOf } from '../data/statements.js';
 import { nameOf } from '../data/value-table.js';
-import type { StepBudget } from '../step-budget.js';
+import type { StepBudget } from '../data/step-budget.js';
 import { mayChange, writtenBy, type Step } from './key-model.js';
 import { replayKey, type Access } from './replay-key.js';
 

@@ -12,8 +12,7 @@
 import type { HistoryEntry } from '../data/history.js';
 import type { Value } from '../../kv/model/value.js';
 import { nameOf, ValueTable } from '../data/value-table.js';
-import { operationToJson } from '../history-json.js';
-import type { StepBudget } from '../step-budget.js';
+import type { StepBudget } from '../data/step-budget.js';
 import {
   applyStep,
   earliestExpiry,
@@ -215,8 +214,7 @@ class KeyReplay {
 
 function effectOf({ entry, steps }: Access): string {
   const startsTtl = steps.some(({ statement }) => 'ttlMs' in statement);
-  const parts = steps.map(({ statement, result }) => [operationToJson(statement), result]);
-  return JSON.stringify([startsTtl && entry.call, parts], (_name, part: unknown) =>
+  return JSON.stringify([startsTtl && entry.call, steps], (_name, part: unknown) =>
     typeof part === 'bigint' ? String(part) : part,
   );
 }

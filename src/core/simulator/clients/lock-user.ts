@@ -6,7 +6,7 @@ import { OmnikvError, type ErrorId } from '../../errors.js';
 import type { CoordinationPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { MarkCounter } from '../marks.js';
+import type { MarkCounter } from '../base/marks.js';
 import type { Actor, ClientProcess } from './simulated-client.js';
 
 const LOCKS = [

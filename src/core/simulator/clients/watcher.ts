@@ -12,7 +12,7 @@ import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import type { Prng } from '../base/prng.js';
 import { isSelected, type CoordinationCheck } from '../invariants/coordination.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { MarkCounter } from '../marks.js';
+import type { MarkCounter } from '../base/marks.js';
 import type { Actor, ClientProcess } from './simulated-client.js';
 
 const SELECTORS: readonly KeySelector[] = [

@@ -13,7 +13,7 @@ import { levelOf, type Operation, type Statement } from '../../kv/operations/ind
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import type { AnswerTo, RequestOf } from '../../wire/requests.js';
 import { MAX_CLOCK_DRIFT } from '../base/plan.js';
-import type { Mark } from '../marks.js';
+import type { Mark } from '../base/marks.js';
 import { InvariantViolation } from './invariant-violation.js';
 
 /** The manual's figures for the quota. They are repeated here so that a change of them is noticed. */
