@@ -103,7 +103,7 @@ export class LockUser implements Actor {
       else claim?.release();
       this.#think();
     };
-    let hasEnded = false;
+    let hasEnded = false as boolean;
     const end = (): void => {
       hasEnded = true;
       this.#think();
