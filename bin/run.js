@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The command line. The plain forms of some verbs need no oclif; all else is in src/cli/main.ts.
+// The CLI launcher. The plain forms of some verbs skip oclif; src/cli/main.ts handles the rest.
 const SHORT_VERBS = ['get', 'put', 'del', 'incr', 'decr', 'cas'];
 
 let argv = process.argv.slice(2);

@@ -1,8 +1,8 @@
 /**
- * The hook that oclif calls for a command it does not know.
+ * The hook that oclif calls for an unknown command.
  *
- * It suggests what the word means elsewhere, else a command at an edit distance of at most two, and
- * never runs one.
+ * It suggests the equivalent of another tool's command, or else a command within an edit distance
+ * of two. It never runs the suggestion.
  */
 
 import { OmnikvError } from '../core/errors.js';
@@ -18,7 +18,7 @@ interface HookOptions {
 export default function commandNotFound(options: HookOptions): never {
   const words = (options.id ?? '').split(':').filter((word) => word !== '');
   const commands = options.config.commandIDs.map((id) => id.replaceAll(':', ' '));
-  // A hook's error leaves oclif at once only if it names an exit status.
+  // oclif propagates a hook's error immediately only if the error has an exit status.
   throw Object.assign(describe(words, commands), { oclif: { exit: 64 } });
 }
 

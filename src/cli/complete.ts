@@ -1,8 +1,8 @@
 /**
- * What the tab key offers in a shell: commands, their flags, and what is in the cluster around it.
+ * Shell tab completion for commands, flags, and the nodes, links and keys of the current cluster.
  *
- * The scripts of `omnikv completion` ask with the line as far as it is typed. A person waits for the
- * answer: no oclif, one short look at the cluster, and no word about what goes wrong.
+ * The scripts from `omnikv completion` call this with the line typed so far. A user is waiting, so
+ * it does not load oclif, makes at most one short query, and reports no errors.
  */
 
 import { readFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ interface Flag {
 interface Argument {
   readonly name: string;
   readonly multiple?: boolean;
-  /** Of nodes: they must run. */
+  /** For a node argument, this also means that the nodes must be running. */
   readonly required?: boolean;
   readonly options?: readonly string[];
 }
@@ -42,10 +42,10 @@ interface Command {
   readonly flags: Readonly<Record<string, Flag>>;
 }
 
-/** Whole words that begin with what is typed of the last one; none if something is wrong. */
+/** Returns the completions of the last word of `line`, or none if an error occurs. */
 export async function completeCommandLine(line: string): Promise<readonly string[]> {
   try {
-    // As the shell keeps it: a blank behind a backslash does not end the word.
+    // The word being typed. As in the shell, a space after a backslash does not end it.
     const typed = /(?:\\.|[^\s'"\\])*$/.exec(line)?.[0] ?? '';
     const before = splitLine(line.slice(0, line.length - typed.length));
     const words = (before.at(-1) ?? []).slice(1).map(({ text }) => text);
@@ -117,7 +117,7 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
   switch (argument.name) {
     case 'node':
     case 'nodes': {
-      // 1,2 goes on behind the comma.
+      // In a list such as `1,2`, complete the part after the last comma.
       const list = start.slice(0, start.lastIndexOf(',') + 1);
       const free = typedNames.nodeNames(clusterOf(words)).filter((word) => {
         const isDown = word === 'down' && argument.required === true;

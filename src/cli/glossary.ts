@@ -1,9 +1,9 @@
 /**
- * The words of docs/glossary.md, the one place that defines them, for `omnikv explain`.
+ * Parses docs/glossary.md, the only definition of the terms, for `omnikv explain`.
  *
- * An entry is a `## word`, a paragraph that begins with a short sentence, and a list: where one sees
- * the word, and what it is called elsewhere. What stands in backticks in that list leads to the
- * entry, too, unless it is a command.
+ * An entry is a `## word` heading, a paragraph that begins with a short sentence, and a list with
+ * the items "Seen in" and "Elsewhere". Text in backticks in that list is an alias of the entry,
+ * unless it is a command.
  */
 
 import { readFileSync } from 'node:fs';
@@ -11,16 +11,16 @@ import { packagePath } from '../core/package-path.js';
 
 const PAGE = packagePath('docs/glossary.md');
 
-/** As `top` shows one, and as logs do: 4@1, c1.n4.p0@1. */
+/** A ballot as `top` shows it (4@1) or as logs do (c1.n4.p0@1). */
 const BALLOT = /^(?:c\d+\.n)?\d+(?:\.p\d+)?@\d+$/;
 
 export interface GlossaryEntry {
   readonly word: string;
   readonly meaning: string;
   readonly seenIn: string;
-  /** What others call it, in a sentence of its own. */
+  /** A sentence that gives the names that other systems use. */
   readonly elsewhere: string | undefined;
-  /** The word and all other names that lead here. */
+  /** The word and all its aliases. */
   readonly names: readonly string[];
 }
 
@@ -45,20 +45,23 @@ function itemOf(list: string, label: string): string | undefined {
   return item === undefined ? undefined : plain(item.slice(label.length + 2));
 }
 
-/** As a terminal shows it: no marks, and lines are broken elsewhere. */
+/** Removes Markdown backticks and line breaks, for display in a terminal. */
 function plain(text: string): string {
   return text.replaceAll('`', '').replaceAll(/\s+/g, ' ').trim();
 }
 
-/** Case, blanks, - and _ do not matter, nor whether it is one or many. */
+/** Normalises a term so that case, spaces, `-`, `_` and a plural ending are ignored. */
 export function toLookupKey(text: string): string {
   const letters = text.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');
-  // A mark of `top`, such as ★.
+  // The text is a symbol from `top`, such as ★.
   if (letters === '') return text.trim();
   return letters.replace(/ies$/, 'y').replace(/s+$/, '');
 }
 
-/** A word comes before another entry's name for something else: "round" is ours, not the paper's. */
+/**
+ * Finds an entry by its word first, then by an alias. For example, "round" finds omnikv's own term,
+ * not the entry that the paper calls a round.
+ */
 export function findEntry(
   text: string,
   entries: readonly GlossaryEntry[],

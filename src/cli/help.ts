@@ -1,7 +1,6 @@
 /**
- * The help class, which oclif loads only if help is asked for.
- *
- * Ours is what stands before a command is chosen; of one command oclif tells.
+ * The help class, which oclif loads only when help is requested. omnikv draws the top-level help,
+ * and oclif draws the help of a single command.
  */
 
 import { CommandHelp as OclifCommandHelp, Help as OclifHelp } from '@oclif/core/help';
@@ -9,7 +8,7 @@ import { drawCommandList, drawFirstSteps } from './views/draw-help.js';
 import { Output } from './terminal/output.js';
 
 class CommandHelp extends OclifCommandHelp {
-  /** Without the summary, which stands on top already. */
+  /** Omits the summary, which is already printed at the top. */
   protected override description(): string | undefined {
     const { description } = this.command;
     return description === undefined ? undefined : this.wrap(description);
@@ -39,7 +38,7 @@ export default class Help extends OclifHelp {
     for (const line of lines) this.#output.line(line);
   }
 
-  /** Text, also if --json stands beside --help. */
+  /** Help is always text, even with --json. */
   get #output(): Output {
     return new Output({ isJson: false });
   }

@@ -7,7 +7,7 @@ import { boolean, custom } from '@oclif/core/flags';
 import { parseByteRate, parsePercent } from './base/units.js';
 import { durationFlag } from './base/flags.js';
 
-/** The argument LINK…, as many as are typed. */
+/** Defines the variadic argument LINKS. */
 export function linksArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {
   const form = "1-3, '1>3' for one direction, 2-others, leader-followers, all, or groups: 1,2/3";
   const description = `${options.meaning}: ${form}`;

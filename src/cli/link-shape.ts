@@ -1,6 +1,4 @@
-/**
- * The flags of `link` → what is wrong with the links.
- */
+/** Converts the flags of `link` into the faults to inject. */
 
 import type { LinkShape } from '../core/admin/index.js';
 import { usageError } from './base/to-omnikv-error.js';
@@ -8,14 +6,14 @@ import { usageError } from './base/to-omnikv-error.js';
 export interface LinkShapeFlags {
   readonly delay?: number | undefined;
   readonly jitter?: number | undefined;
-  /** 0 to 1, as are the next two. */
+  /** A probability from 0 to 1, like `duplicate` and `reorder`. */
   readonly drop?: number | undefined;
   readonly duplicate?: number | undefined;
   readonly reorder?: number | undefined;
   readonly rate?: number | undefined;
 }
 
-/** Throws `OMNIKV_USAGE`: nothing is asked for, or a frame would have to arrive before it left. */
+/** Throws `OMNIKV_USAGE` if no fault is given, or if the jitter exceeds the delay. */
 export function shapeOf(flags: LinkShapeFlags): LinkShape {
   const { delay = 0, jitter = 0, drop, duplicate, reorder, rate } = flags;
   const given = [flags.delay, flags.jitter, drop, duplicate, reorder, rate];

@@ -1,8 +1,8 @@
 /**
- * What the commands that read log files share: which nodes, and which of them run.
+ * The base class of the commands that read the nodes' replicated log files.
  *
- * They read without the guard and never repair (D31): while a node writes, the end of its log may
- * look torn, and the command says so.
+ * They read without locking the data directory, and never repair (D31). The end of a running node's
+ * log may therefore look torn, and the command prints a note about that.
  */
 
 import type { LocalCluster } from '../core/cluster/index.js';
@@ -13,7 +13,7 @@ import { ClusterCommand } from './base/cluster-command.js';
 export interface LogTarget {
   readonly pid: number;
   readonly isRunning: boolean;
-  /** What the storage's inspection asks for. */
+  /** The argument for the storage module's inspection functions. */
   readonly files: { readonly fileSystem: FileSystem; readonly path: string };
 }
 

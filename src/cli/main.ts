@@ -1,9 +1,9 @@
 /**
- * Where the command line begins and ends.
+ * The entry point of the CLI.
  *
- * It hands the arguments to oclif, and makes sure of what oclif does not promise: one envelope
- * also for errors outside a command, no stack trace, an exit status that is ours, and one that is
- * still true when the answer cannot be written (end-process.ts).
+ * It passes the arguments to oclif, and adds what oclif does not guarantee: one JSON envelope even
+ * for errors outside a command, no stack trace, and an omnikv exit status that stays correct if the
+ * output cannot be written (end-process.ts).
  */
 
 import { homedir } from 'node:os';
@@ -16,7 +16,7 @@ import { toOmnikvError } from './base/to-omnikv-error.js';
 export async function main(argv: readonly string[], binUrl: string): Promise<void> {
   watchStreams();
   endOnSignalsAsProcessOne();
-  // Without a listener it opens a debugger to every user of the machine.
+  // Without a listener, SIGUSR1 makes Node open a debugger to every user of the machine.
   process.on('SIGUSR1', () => undefined);
   completeEnvironment();
   if (argv[0] === 'complete') {
@@ -28,7 +28,7 @@ export async function main(argv: readonly string[], binUrl: string): Promise<voi
   try {
     // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or development.
     Object.assign(globalThis, { oclif: { enableAutoTranspile: false } });
-    // Not before: it asks for the home directory while it loads.
+    // oclif reads the home directory while it loads, so the import must follow completeEnvironment.
     const { run } = await import('@oclif/core/run');
     await run([...prepareArguments(argv)], binUrl);
   } catch (error) {
@@ -37,7 +37,10 @@ export async function main(argv: readonly string[], binUrl: string): Promise<voi
   await endProcess();
 }
 
-/** A container may run under a uid without a name, of which the system knows no home and no shell. */
+/**
+ * A container may run under a uid without a passwd entry, and so without a home directory or a
+ * shell.
+ */
 function completeEnvironment(): void {
   process.env.SHELL ??= '/bin/sh';
   try {
@@ -48,7 +51,7 @@ function completeEnvironment(): void {
 }
 
 function reportOutsideCommand(error: unknown, argv: readonly string[]): void {
-  // A command has reported its own error and left its status (base-command.ts).
+  // The command has already reported its error and set the exit status (base-command.ts).
   if (error instanceof Error && 'code' in error && error.code === 'EEXIT') return;
   const output = new Output({ isJson: wantsJson(argv) });
   const known = toOmnikvError(error);

@@ -1,6 +1,4 @@
-/**
- * What the commands share that change who takes part.
- */
+/** The base class of the commands that change the cluster's membership. */
 
 import { changeMembers } from '../core/admin/index.js';
 import { localProvisioner } from '../core/cluster/index.js';

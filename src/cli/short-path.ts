@@ -1,10 +1,12 @@
 /**
- * get, put, del, incr, decr and cas in their plain forms, without oclif: a tenth of a second less.
+ * A fast path for the plain forms of get, put, del, incr, decr and cas. Skipping oclif saves about
+ * 0.1 s.
  *
- * It takes what it understands wholly (keys, values, --dir, --json) and has a quarter of a second. All
- * else is the command's: any other flag, every error, an answer that is late. A change goes on there
- * under the same request id if its outcome is not known, so it takes effect at most once (C5).
- * The build makes one file of this and of what it imports; it must never load oclif, zod or TOML.
+ * It handles only keys, values, --dir and --json, with a timeout of 250 ms. Any other flag, a
+ * timeout, and most errors fall back to the full command. If a write's outcome is unknown, the full
+ * command retries it with the same request id, so it takes effect at most once (C5). The build
+ * bundles this module and its imports into one file, which must never load oclif, zod or the TOML
+ * parser.
  */
 
 import { openHandle } from '../core/client/index.js';
@@ -23,12 +25,12 @@ import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.js';
 /** The table in verbs/index.ts would bring every other verb into the bundle. */
 const SHORT_VERBS: readonly Verb[] = [GET, PUT, DEL, INCR, DECR, CAS];
 
-/** The answers that are errors of a command. */
+/** Exit statuses that report a definite response from the cluster, and need no fallback. */
 const ANSWERS: readonly number[] = [EXIT.notFound, EXIT.conditionFailed];
 
 const TIMEOUT_MS = 250;
 
-/** What was typed, if all of it is plain. */
+/** A command line that the fast path fully understands. */
 interface PlainCommand {
   readonly verb: Verb;
   readonly words: readonly string[];
@@ -36,7 +38,10 @@ interface PlainCommand {
   readonly isJson: boolean;
 }
 
-/** Ends the process if the command was done; else gives what is left to do to the caller. */
+/**
+ * Exits the process if the fast path handled the command. Otherwise returns the arguments for the
+ * full command.
+ */
 export async function runShortPath(argv: readonly string[]): Promise<readonly string[]> {
   const command = readPlain(argv);
   const operation = command && parsePlain(command);
@@ -49,7 +54,8 @@ export async function runShortPath(argv: readonly string[]): Promise<readonly st
   } catch (error) {
     const refusal = error instanceof AnsweredError ? error : undefined;
     const told = refusal?.error ?? error;
-    // The cluster has answered; asking again would put the same refusal into the log once more.
+    // A definite response is reported here, because a retry would append the same rejected write to
+    // the log again.
     if (!(told instanceof OmnikvError) || !ANSWERS.includes(told.exit))
       return continued(argv, error);
     begin(operation);
@@ -78,12 +84,12 @@ function readPlain([name, ...rest]: readonly string[]): PlainCommand | undefined
     else if (word.startsWith('-')) return undefined;
     else words.push(word);
   }
-  // An empty directory is an error, and one that looks like a flag is oclif's to judge.
+  // The full command handles an empty directory, which is an error, and one that looks like a flag.
   if (directory === '' || directory?.startsWith('-') === true) return undefined;
   return { verb, words, directory, isJson };
 }
 
-/** Undefined if a word is missing, too many or wrong: the command says so. */
+/** Returns undefined if the arguments are invalid, so that the full command reports the error. */
 function parsePlain({ verb, words }: PlainCommand): KeyOperation | undefined {
   const args = Object.values(verb.args);
   if (words.length < args.filter(({ isRequired }) => isRequired).length) return undefined;
@@ -107,7 +113,10 @@ async function ask({ verb, directory }: PlainCommand, operation: KeyOperation): 
   }
 }
 
-/** Where the outcome is unknown the command asks again for the same request. */
+/**
+ * Adds the request id of a write with an unknown outcome, so that the full command retries the same
+ * request.
+ */
 function continued(argv: readonly string[], error: unknown): readonly string[] {
   if (!(error instanceof UnknownOutcomeError) || error.requestId === undefined) return argv;
   return [...argv, '--request-id', error.requestId];

@@ -1,7 +1,3 @@
-/**
- * omnikv backup: one file with everything that was acknowledged, taken while the cluster works.
- */
-
 import { resolve } from 'node:path';
 
 import { string } from '@oclif/core/args';

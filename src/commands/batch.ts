@@ -1,7 +1,3 @@
-/**
- * omnikv batch: many operations from a file or standard input, one a line; answers as NDJSON.
- */
-
 import { string } from '@oclif/core/args';
 import { BatchCommand, batchFlags } from '../cli/operations/batch-command.js';
 import { Input } from '../core/files/index.js';

@@ -1,8 +1,7 @@
 /**
- * omnikv bench: a closed loop of puts, gets or incrs against the running cluster.
+ * omnikv bench: runs a closed loop of puts, gets or incrs against the running cluster.
  *
- * Each of the concurrent callers has a session of its own and waits for each answer. What is
- * printed is what this run gave, on this machine.
+ * Each concurrent caller has its own session, and waits for each response before its next call.
  */
 
 import { custom, option, string } from '@oclif/core/flags';
@@ -25,7 +24,9 @@ import { nodeScheduler } from '../core/platform/node/node-scheduler.js';
 const OPERATIONS = ['put', 'get', 'incr', 'mixed'] as const satisfies readonly LoadOperation[];
 const MAX_KEYS = 10_000_000;
 const TYPICAL_KEYS = 1_000;
-/** Few, so that callers meet: only then does a history say something. */
+/**
+ * A recorded run uses few keys, because a history is only informative if callers contend for them.
+ */
 const RECORDED_KEYS = 32;
 
 const PORTS = { clock: nodeClock, scheduler: nodeScheduler, random: nodeRandom };
@@ -110,7 +111,7 @@ export default class Bench extends ClusterCommand {
     if (flags.record === '-' && this.output.isJson) {
       throw usageError('bench', '--record - and --json both need standard output');
     }
-    // Opened before anything is called: a file that cannot be written costs no load.
+    // Open the file first, so that an unwritable path fails before any load is generated.
     const file = flags.record === undefined ? undefined : new LineFile(flags.record);
     const client = openHandle({
       clusterId: cluster.clusterId,

@@ -1,7 +1,3 @@
-/**
- * omnikv cas: replaces a value that is the expected one, and prints the new value.
- */
-
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
 import { CAS } from '../cli/verbs/writes.js';
 

@@ -1,7 +1,8 @@
 /**
- * omnikv chaos: kills and pauses nodes of the running cluster for a while, then puts all right.
+ * omnikv chaos: kills and pauses nodes for a while, then brings them all back.
  *
- * The seed decides kinds, times and draws; who leads at that moment is up to the cluster.
+ * The seed determines the kinds of faults, their times and the random choices, but not which node
+ * is the leader at that moment.
  */
 
 import { boolean, string } from '@oclif/core/flags';

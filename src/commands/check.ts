@@ -1,7 +1,3 @@
-/**
- * omnikv check: is a recorded history linearizable? 0 VALID, 1 INVALID, 2 UNDECIDED.
- */
-
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
@@ -31,7 +27,7 @@ export default class Check extends BaseCommand {
     const { checkHistory } = await import('../core/checker/index.js');
     const { entries, isLastLineCut } = await readHistory(args.file);
     if (isLastLineCut) this.output.note('the last line is cut off and left out');
-    // The search is one long call: Ctrl-C ends it as it ends any program.
+    // The search blocks the event loop, so Ctrl-C needs its default action to stop it.
     process.removeAllListeners('SIGINT');
     const deadlineMs = performance.now() + flags.timeout;
     const verdict = checkHistory(entries, {

@@ -1,7 +1,3 @@
-/**
- * omnikv clusters: which clusters run on this machine, and where. It needs no cluster around it.
- */
-
 import { BaseCommand } from '../cli/base/base-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { renderTable } from '../cli/terminal/output.js';

@@ -1,7 +1,7 @@
 /**
- * omnikv completion: the script by which a shell completes commands, flags, nodes, links and keys.
+ * omnikv completion: prints a shell's completion script.
  *
- * The scripts hold no list of anything: they ask `omnikv complete` (complete.ts).
+ * The scripts contain no word lists: they call `omnikv complete` (src/cli/complete.ts).
  */
 
 import { readFileSync } from 'node:fs';

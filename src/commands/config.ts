@@ -1,7 +1,3 @@
-/**
- * omnikv config: what the configuration files say, defaults filled in, and whether they are right.
- */
-
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
 import { readNodeConfig } from '../cli/base/node-config-file.js';
 import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
@@ -33,7 +29,7 @@ export default class Config extends ClusterCommand {
     this.conclude({ clusterId: cluster.clusterId, nodes, files }, errorOf(reports));
   }
 
-  /** A file that is not legal has nothing to show. */
+  /** Prints one node's configuration. For a file that cannot be parsed, prints only the error. */
   async #show(cluster: Cluster, { pid, path, error }: ConfigReport): Promise<JsonObject[]> {
     this.output.line(`# ${path}${error === undefined ? '' : ': not valid'}`);
     if (error !== undefined) this.output.prose(error.message);
@@ -60,7 +56,7 @@ function errorOf(reports: readonly ConfigReport[]): OmnikvError | undefined {
   return new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions });
 }
 
-/** As the files spell it. */
+/** Converts a name to the spelling of the TOML files. */
 function snakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

@@ -1,6 +1,4 @@
-/**
- * omnikv crash: kills nodes as a crash would (SIGKILL). Nothing acknowledged is lost (S2).
- */
+/** omnikv crash: kills nodes with SIGKILL. No acknowledged write is lost (S2). */
 
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv cut: what is sent over a link is swallowed, in one direction or both, until heal.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { faultDurationFlag, linksArgument, resetFlag } from '../cli/link-flags.js';
@@ -32,7 +28,7 @@ export default class Cut extends ClusterCommand {
     const { args, flags } = await this.parse(Cut);
     const cluster = this.findCluster(flags);
     const typed = args.links ?? [];
-    // `isolate 1 2` once named nodes.
+    // The deprecated `isolate 1 2` accepts nodes instead of links.
     const texts = flags.isolate ? [`${typed.join(',')}-others`] : typed;
     const links = await resolveLinks(cluster, texts);
     const report = await this.step('cutting links', async (onStep) => {

@@ -1,7 +1,3 @@
-/**
- * omnikv del: removes keys and prints how many of them had a value.
- */
-
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { nullFlag } from '../cli/base/flags.js';
@@ -55,7 +51,7 @@ export default class Del extends VerbCommand {
     this.output.success({ count });
   }
 
-  /** Ctrl-C while it waits for more keys: nothing else would end that. */
+  /** Also closes standard input, or Ctrl-C could not stop the wait for more keys. */
   protected override interrupt(): void {
     super.interrupt();
     process.stdin.destroy();
@@ -83,7 +79,7 @@ function checkSources(typed: readonly string[], flags: DelFlags): void {
   const count = sources.filter(Boolean).length;
   if (count === 0) throw usageError('del', 'del needs KEYS, --prefix or --stdin');
   if (count > 1) throw usageError('del', 'del takes only one of KEYS, --prefix and --stdin');
-  // What a variable that is not set leaves must not empty the store.
+  // An unset shell variable gives an empty prefix, which must not delete the whole store.
   if (flags.prefix === '') throw usageError('del', '--prefix is empty: that would be every key');
   const isOneRequest = typed.length > 0 && typed.length <= MAX_KEYS_PER_DELETE;
   if (isOneRequest) return;

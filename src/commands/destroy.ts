@@ -1,5 +1,6 @@
 /**
- * omnikv destroy: stops a cluster and removes what omnikv made. It never asks: --yes is the answer.
+ * omnikv destroy: stops a cluster and removes the files that omnikv created. It never prompts, and
+ * requires --yes instead.
  */
 
 import { resolve } from 'node:path';

@@ -1,7 +1,3 @@
-/**
- * omnikv entries: the entries in the log files of a node.
- */
-
 import { counted } from '../cli/terminal/counted.js';
 import { nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv explain: what a word of the glossary or an error id means. It needs no cluster.
- */
-
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { nearest } from '../core/text.js';
@@ -51,7 +47,8 @@ export default class Explain extends BaseCommand {
       this.#listAll(text);
       return;
     }
-    // An id without its prefix may be a word as well; with it, nothing else is meant.
+    // An error id without its prefix may also be a glossary word. With the prefix, it is always an
+    // id.
     const entries = hasPrefix(text) ? [] : readGlossary();
     const entry = findEntry(text, entries);
     if (entry !== undefined) {
@@ -84,7 +81,10 @@ export default class Explain extends BaseCommand {
     for (const line of lines) this.output.line(line);
   }
 
-  /** All of it at once would scroll away: the words alone, and how to see the rest. */
+  /**
+   * Lists only the words and how to see more, because the full definitions would not fit on the
+   * screen.
+   */
   #list(): void {
     const words = readGlossary().map(({ word, meaning }) => ({ word, meaning }));
     const errors = ERROR_IDS.map((id) => ({ id, ...describeError(id) }));
@@ -126,14 +126,16 @@ function hasPrefix(text: string): boolean {
   return text.trim().toUpperCase().startsWith(PREFIX);
 }
 
-/** Case, a missing prefix, and - or a blank for _ do not matter. */
+/** Finds an error id, ignoring case and a missing prefix, and accepting `-` or a space for `_`. */
 function findErrorId(text: string): ErrorId | undefined {
   const upper = text.trim().toUpperCase().replaceAll(/[-\s]/g, '_');
   const id = upper.startsWith(PREFIX) ? upper : `${PREFIX}${upper}`;
   return isErrorId(id) ? id : undefined;
 }
 
-/** The prefix that all ids share must not make everything look near. */
+/**
+ * Suggests a similar word or id. The common prefix is removed first, or all ids would look similar.
+ */
 function guessFor(text: string, entries: readonly GlossaryEntry[]): string | undefined {
   const ids = new Map(ERROR_IDS.map((id) => [toLookupKey(id.slice(PREFIX.length)), id]));
   const words = new Map(
@@ -145,7 +147,7 @@ function guessFor(text: string, entries: readonly GlossaryEntry[]): string | und
   return key === undefined ? undefined : targets.get(key);
 }
 
-/** In the order of the alphabet from top to bottom. */
+/** Arranges words in columns that are read from top to bottom. */
 function inColumns(words: readonly string[]): string[] {
   const width = Math.max(...words.map((word) => word.length)) + 2;
   const rowCount = Math.ceil(words.length / Math.floor(SCREEN_WIDTH / width));
@@ -155,7 +157,7 @@ function inColumns(words: readonly string[]): string[] {
   return renderTable(rows);
 }
 
-/** A line each: the first sentence, as far as a screen has room for it. */
+/** Lists each item with the first sentence of its meaning, truncated to the screen width. */
 function listOf(items: readonly (readonly [name: string, meaning: string])[]): string[] {
   const room = SCREEN_WIDTH - Math.max(...items.map(([name]) => name.length)) - 2;
   return renderTable(

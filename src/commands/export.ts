@@ -1,7 +1,3 @@
-/**
- * omnikv export: all keys and values as JSON Lines or CSV, which omnikv import stores again.
- */
-
 import { setImmediate } from 'node:timers/promises';
 
 import { string as stringArgument } from '@oclif/core/args';
@@ -105,7 +101,8 @@ export default class Export extends ClusterCommand {
   async *#texts(backup: string | undefined, flags: ExportFlags, format: ExportFormat) {
     const { signal } = this.interruption;
     const { file, name } = await this.#open(backup, flags);
-    // A running cluster keeps its own time, which stands still while it has no leader.
+    // Only a backup is aged. A running cluster has its own clock, which stops while it has no
+    // leader.
     const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : Date.now();
     const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
     const { sorter } = sorted;

@@ -1,7 +1,3 @@
-/**
- * omnikv get: prints a value and nothing else.
- */
-
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import type { VersionedValue } from '../core/client/index.js';
 import { collectStatus } from '../core/admin/index.js';
@@ -38,7 +34,7 @@ export default class Get extends VerbCommand {
     writeAnswer(this.output, operation, answer);
   }
 
-  /** A version is the place of its change in the log. */
+  /** Returns the nodes that have decided this value. A version is the log index of the write. */
   async #nodesWith(
     { version }: VersionedValue,
     flags: { readonly dir: string | undefined; readonly timeout: number },

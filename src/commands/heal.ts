@@ -1,6 +1,4 @@
-/**
- * omnikv heal: takes the faults of links away, all of them unless links are named. Idempotent (U7).
- */
+/** omnikv heal: removes the faults of the named links, or of all links. It is idempotent (U7). */
 
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { linksArgument } from '../cli/link-flags.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv incr: adds to a number and prints the sum. A missing key counts from 0.
- */
-
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
 import { INCR } from '../cli/verbs/writes.js';
 

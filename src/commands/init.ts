@@ -1,7 +1,3 @@
-/**
- * omnikv init: makes a cluster directory. It starts nothing.
- */
-
 import { resolve } from 'node:path';
 
 import { boolean } from '@oclif/core/flags';

@@ -1,7 +1,3 @@
-/**
- * omnikv link: makes links slow and lossy; alone it lists what is wrong with links.
- */
-
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { durationFlag } from '../cli/base/flags.js';
 import { byteRateFlag, faultDurationFlag, linksArgument, percentFlag } from '../cli/link-flags.js';

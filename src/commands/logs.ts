@@ -1,7 +1,3 @@
-/**
- * omnikv logs: the last lines of the nodes' logs, and with -f what comes.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
@@ -19,7 +15,7 @@ import { EXIT } from '../core/errors.js';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;
-/** Behind the time. */
+/** Indents a continuation line past the timestamp. */
 const CONTINUED = ' '.repeat(13);
 
 export default class Logs extends ClusterCommand {
@@ -38,7 +34,7 @@ export default class Logs extends ClusterCommand {
     lines: indexFlag({ char: 'n', description: 'how many lines of each node (50)' }),
   };
 
-  /** Ctrl-C is how one ends -f. */
+  /** Ctrl-C is the normal way to stop -f, so the exit status is 0. */
   protected override interrupt(): void {
     this.output.endLine();
     process.exit(EXIT.done);

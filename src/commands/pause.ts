@@ -1,7 +1,8 @@
 /**
- * omnikv pause: stops nodes where they stand (SIGSTOP), until resume, or for a while.
+ * omnikv pause: suspends nodes with SIGSTOP, until `resume` or for a given time.
  *
- * With --for it stays, and whatever ends it lets the nodes go on first.
+ * With --for the command keeps running, and resumes the nodes before it exits, even if it is
+ * interrupted.
  */
 
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv put: stores one value. It prints nothing.
- */
-
 import { string } from '@oclif/core/flags';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { checked, decodeText } from '../cli/base/value-argument.js';

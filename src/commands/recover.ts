@@ -1,7 +1,3 @@
-/**
- * omnikv recover: runs nodes again on their own data and waits until they have caught up.
- */
-
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { notePaused, renderRecover } from '../cli/views/render-report.js';

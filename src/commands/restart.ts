@@ -1,7 +1,3 @@
-/**
- * omnikv restart: stops nodes and runs them again on their data; they read their files anew.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv restore: a new cluster with the data of a backup, or of one node that is left of another.
- */
-
 import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';

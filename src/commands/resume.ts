@@ -1,5 +1,5 @@
 /**
- * omnikv resume: lets paused nodes go on (SIGCONT). Resuming what runs is no error (U7).
+ * omnikv resume: continues paused nodes with SIGCONT. Resuming a running node is not an error (U7).
  */
 
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';

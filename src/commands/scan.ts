@@ -1,7 +1,3 @@
-/**
- * omnikv scan: lists keys and values in the order of the keys.
- */
-
 import { nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';

@@ -1,6 +1,6 @@
 /**
- * omnikv scenario: the partial partitions that stop other systems, around the nodes that have the
- * roles at this moment.
+ * omnikv scenario: creates one of the partial partitions that stall other consensus protocols,
+ * based on the nodes' current roles.
  */
 
 import { string } from '@oclif/core/args';

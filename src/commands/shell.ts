@@ -1,8 +1,9 @@
 /**
- * omnikv shell: the operations on keys, typed one after the other, from a pipe, or with -c.
+ * omnikv shell: runs operations on keys one at a time, from a terminal, a pipe or -c.
  *
- * Prompts go to a terminal only, and to standard error: standard output carries answers. What is
- * not typed by a person ends at the first unknown outcome, for what follows might overtake it.
+ * Prompts appear only on a terminal, and go to standard error; standard output carries the results.
+ * Non-interactive input stops at the first unknown outcome, because later operations might overtake
+ * it.
  */
 
 import { createInterface } from 'node:readline';
@@ -83,7 +84,8 @@ export default class Shell extends StoreCommand {
     const answer = shell.tally.toJson();
     const interrupted = this.interruption.error(shell.tally.describe());
     const error = shell.tally.error();
-    // Each error was told when it came; under --json the stream ends with the envelope.
+    // In text mode each error has already been printed. Under --json the stream ends with the
+    // envelope.
     const isTold = interrupted === undefined && !this.output.isJson;
     if (isTold && error !== undefined) process.exitCode = error.exit;
     else this.conclude(answer, interrupted ?? error);
@@ -102,7 +104,7 @@ export default class Shell extends StoreCommand {
       completer: (line: string, done: (error: null, result: [string[], string]) => void) => {
         completeLine(line, async (prefix) => await shell.keys(prefix)).then(
           ([hits, typed]) => done(null, [[...hits], typed]),
-          // Completion is a help, never an error.
+          // A failed completion offers nothing instead of reporting an error.
           () => done(null, [[], line]),
         );
       },

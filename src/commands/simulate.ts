@@ -1,7 +1,7 @@
 /**
- * omnikv simulate: whole clusters in one thread, under faults that a seed draws; one run, or many.
+ * omnikv simulate: runs whole clusters in one thread, under faults that are derived from a seed.
  *
- * A run is replayed bit for bit by its seed and the same flags.
+ * The same seed and flags replay a run bit for bit.
  */
 
 import { availableParallelism } from 'node:os';
@@ -23,7 +23,7 @@ import { OmnikvError } from '../core/errors.js';
 const MAX_NODES = 7;
 const MAX_SEEDS = 100_000_000;
 const MAX_WORKERS = 64;
-/** Between two lines of progress. */
+/** The intervals between progress updates, with and without a terminal. */
 const TERMINAL_MS = 100;
 const PLAIN_MS = 10_000;
 
@@ -61,7 +61,7 @@ export default class Simulate extends BaseCommand {
   async #runOne(flags: SimulateFlags): Promise<void> {
     const { LEGEND, simulate } = await import('../core/simulator/index.js');
     const seed = flags.seed ?? drawSeed();
-    // Nothing else is handled before the run is over: Ctrl-C ends it as it ends any program.
+    // The run blocks the event loop, so Ctrl-C needs its default action to stop it.
     process.removeAllListeners('SIGINT');
     const onTrace = (line: string): void => {
       this.output.line(line);
@@ -121,7 +121,7 @@ export default class Simulate extends BaseCommand {
 
   #show([summary = '', ...figures]: readonly string[]): void {
     this.output.prose(summary);
-    // A long list goes on below itself.
+    // Indent the continuation of a long list to its own column.
     for (const line of figures) this.output.prose(line, ' '.repeat(12));
   }
 }

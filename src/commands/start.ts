@@ -1,7 +1,3 @@
-/**
- * omnikv start: runs the nodes and waits until a leader serves.
- */
-
 import { boolean } from '@oclif/core/flags';
 import {
   ClusterCommand,
@@ -63,7 +59,11 @@ export default class Start extends ClusterCommand {
     this.output.note('the nodes keep running when this terminal closes; omnikv stop stops them');
   }
 
-  /** An empty directory inside a cluster gets none of its own: it may be a disk not yet mounted. */
+  /**
+   * Names the enclosing cluster if it was found above the working directory. An empty directory
+   * inside a cluster gets no cluster of its own, because it may be the mount point of a disk that
+   * is not mounted yet.
+   */
   #nameOuterCluster(cluster: Cluster, flags: DirectoryFlags): void {
     const isNamed = flags.dir !== undefined || process.env.OMNIKV_DIR !== undefined;
     if (isNamed || cluster.layout.directory === workingDirectory()) return;
@@ -72,7 +72,11 @@ export default class Start extends ClusterCommand {
     );
   }
 
-  /** Whoever names a directory means a cluster that is there: its disk may not be mounted. */
+  /**
+   * Creates a cluster in an empty working directory, and returns whether it did. A directory that
+   * the user names must already hold a cluster, because it may be empty only while its disk is not
+   * mounted.
+   */
   async #makeFirst(flags: DirectoryFlags): Promise<boolean> {
     if (flags.dir !== undefined || process.env.OMNIKV_DIR !== undefined) return false;
     try {
@@ -96,7 +100,7 @@ export default class Start extends ClusterCommand {
   }
 
   async #foreground(cluster: Cluster, pids: readonly number[], timeoutMs: number): Promise<void> {
-    // A signal ends the nodes that run in the foreground; that is how the command ends well.
+    // A signal stops the foreground nodes, which is the normal way for this command to exit.
     this.interruption.begin();
     await runInForeground(cluster, {
       pids,

@@ -1,6 +1,8 @@
 /**
- * omnikv status: who runs, who leads, how far each node is, which links work. Exit 0 healthy, 3
- * degraded, 69 no quorum; the answer is printed in every case.
+ * omnikv status: shows the state of the nodes, the leader and the links.
+ *
+ * It exits with 0 if healthy, 3 if degraded, 69 without a quorum and 1 if states differ, and prints
+ * the result in every case.
  */
 
 import { boolean } from '@oclif/core/flags';

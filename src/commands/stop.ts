@@ -1,6 +1,4 @@
-/**
- * omnikv stop: ends nodes politely. Stopping what is down is no error.
- */
+/** omnikv stop: shuts nodes down gracefully. Stopping a node that is down is not an error. */
 
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv top: the cluster as it changes, with throughput and a log of events.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { durationFlag } from '../cli/base/flags.js';
@@ -34,7 +30,10 @@ export default class Top extends ClusterCommand {
 
   readonly #end = new AbortController();
 
-  /** Ctrl-C is how one ends it; a second one does not wait for a node that hangs. */
+  /**
+   * The first Ctrl-C stops the command normally. A second one exits without waiting for a hung
+   * node.
+   */
   protected override interrupt(): void {
     if (this.#end.signal.aborted) super.interrupt();
     this.output.endLine();

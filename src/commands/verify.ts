@@ -1,6 +1,8 @@
 /**
- * omnikv verify: do all running nodes hold the same state? 0 yes, 1 no, 2 cannot tell. With --files:
- * are log and snapshot whole? It checks them as recovery would, and changes nothing.
+ * omnikv verify: checks that all running nodes have the same state (exit 0 equal, 1 different, 2
+ * undecided).
+ *
+ * With --files, it checks logs and snapshots as recovery would, without changing them.
  */
 
 import { boolean } from '@oclif/core/flags';

@@ -1,7 +1,3 @@
-/**
- * omnikv wait: waits until the cluster is as it should be, for scripts.
- */
-
 import { string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';

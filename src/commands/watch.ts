@@ -1,5 +1,3 @@
-/** omnikv watch: prints changes of keys as they happen. */
-
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv why: why the leader leads, or why nothing is decided, and what to type.
- */
-
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';

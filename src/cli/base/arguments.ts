@@ -1,13 +1,16 @@
 /**
- * What is done with the raw arguments before oclif reads them.
+ * Preprocesses the raw arguments before oclif parses them.
  *
- * Nothing behind `--` is ever touched: there a key or a value may look like anything.
+ * Arguments after `--` are never changed, because a key or a value there may look like a flag.
  */
 
 import { withCurrentName } from './old-names.js';
 import { OmnikvError } from '../../core/errors.js';
 
-/** `omnikv help put` is `omnikv put --help`; --dir and --json may stand before the command. */
+/**
+ * Rewrites `omnikv help put` as `omnikv put --help`, replaces deprecated command names, and moves a
+ * leading --dir or --json after the command.
+ */
 export function prepareArguments(argv: readonly string[]): readonly string[] {
   let rest = [...argv];
   const leading: string[] = [];
@@ -36,7 +39,10 @@ export function wantsJson(argv: readonly string[]): boolean {
   return beforeDashes(argv).includes('--json');
 }
 
-/** What --dir names; not OMNIKV_DIR, which is there for the next command, too. */
+/**
+ * Returns the value of --dir. OMNIKV_DIR is ignored: it also applies to the user's next command, so
+ * suggested commands need not repeat it.
+ */
 export function givenDirectory(argv: readonly string[]): string | undefined {
   const words = beforeDashes(argv);
   const at = words.findLastIndex((word) => word === '--dir' || word.startsWith('--dir='));

@@ -1,9 +1,11 @@
 /**
- * What every command shares: --dir and --json, one envelope, our errors and exit statuses.
+ * The base class of all commands: --dir and --json, one JSON envelope, and omnikv's errors and exit
+ * statuses.
  *
- * oclif alone exits 1 for every error under --json, prints its internals for a wrong argument and
- * prints nothing for a falsy result; here all of that goes through Output. A command parses,
- * calls, and renders; it never writes to a stream itself and never calls process.exit.
+ * By default oclif exits with 1 for every error under --json, prints its internals for a bad
+ * argument, and prints nothing for a falsy result. Here all of that goes through Output. A command
+ * parses its arguments, calls the core and renders the result. It should not write to a stream or
+ * call process.exit itself.
  */
 
 import { Command } from '@oclif/core/command';
@@ -20,10 +22,13 @@ import { toOmnikvError } from './to-omnikv-error.js';
 import { checkFlags } from './check-flags.js';
 
 export abstract class BaseCommand extends Command {
-  /** What a lost answer means (end-process.ts). A command that changes nothing says `reads`. */
+  /**
+   * Decides the exit status if the output cannot be written (see end-process.ts). Read-only
+   * commands set it to `reads`.
+   */
   static readonly effect: Effect = 'changes';
 
-  /** oclif leaves both undefined, against its own types. */
+  /** oclif leaves `flags` and `examples` undefined, contrary to its own types. */
   static override flags = {};
   static override examples: string[] = [];
 
@@ -42,10 +47,12 @@ export abstract class BaseCommand extends Command {
     directory: givenDirectory(this.argv),
   });
 
-  /** Between its `begin` and `end`, Ctrl-C lets the command put something right first. */
+  /**
+   * Between `interruption.begin()` and `end()`, Ctrl-C lets the command clean up before it exits.
+   */
   protected readonly interruption = new Interruption();
 
-  /** As it is typed: `leader move`. */
+  /** The name as the user types it, such as `leader move`. */
   protected get commandName(): string {
     return (this.id ?? '').replaceAll(':', ' ');
   }
@@ -60,7 +67,7 @@ export abstract class BaseCommand extends Command {
     });
   }
 
-  /** Ctrl-C. A command that ends otherwise than by an error does it here. */
+  /** Handles Ctrl-C by exiting with an error. Commands override this to exit differently. */
   protected interrupt(): void {
     this.output.endLine();
     const message = `${this.commandName} was interrupted`;
@@ -68,18 +75,23 @@ export abstract class BaseCommand extends Command {
     process.exit(EXIT.interrupted);
   }
 
-  /** The answer under --json, beside the error if there is one. */
+  /**
+   * Ends the command with its --json result, which is printed together with `error` if there is
+   * one.
+   */
   protected conclude(answer: JsonObject, error?: OmnikvError): void {
     if (error !== undefined) throw new AnsweredError(error, answer);
     this.output.success(answer);
   }
 
-  /** Whoever reads from a terminal without a word seems to hang. */
+  /**
+   * Prompts for input if standard input is a terminal; otherwise the command would seem to hang.
+   */
   protected askTerminalFor(what: string): void {
     if (process.stdin.isTTY) this.output.note(`type ${what}; Ctrl-D ends`);
   }
 
-  /** Shows `label` on standard error while `work` takes longer than half a second. */
+  /** Shows `label` on standard error if `work` takes longer than half a second. */
   protected async step<Result>(
     label: string,
     work: (tell: (detail: string) => void) => Promise<Result>,
@@ -91,9 +103,9 @@ export abstract class BaseCommand extends Command {
     return this.output.isJson;
   }
 
-  /** Every error of every command ends here, once. */
+  /** Reports any error that a command throws, exactly once. */
   override async catch(thrown: Error): Promise<void> {
-    // oclif warns about a command that never parsed, also when parsing is what failed.
+    // oclif warns about a command that did not parse its arguments, even if parsing failed.
     this.parsed = true;
     const isAnswered = thrown instanceof AnsweredError;
     const facts = {

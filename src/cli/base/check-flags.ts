@@ -49,7 +49,10 @@ export function checkFlags(argv: readonly string[], { flags, args }: Syntax): vo
   }
 }
 
-/** Of grouped short flags, as in `-fn5`, returns the last one. */
+/**
+ * Splits a word into a flag and its value. For grouped short flags, as in `-fn5`, returns the last
+ * flag.
+ */
 function splitFlag(
   word: string,
   types: ReadonlyMap<string, string>,

@@ -1,7 +1,7 @@
 /**
- * What the commands on a cluster directory share: finding it, and showing steps.
+ * The base class and helpers of the commands that act on a cluster directory.
  *
- * The cluster room is loaded here and nowhere earlier, so that help and usage errors stay quick.
+ * The cluster module is loaded here and no earlier, so that help and usage errors stay fast.
  */
 
 import { string } from '@oclif/core/args';
@@ -11,14 +11,14 @@ import { OmnikvError } from '../../core/errors.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
-/** What oclif's parser leaves of `--dir`. */
+/** The `--dir` flag as oclif parses it. */
 export interface DirectoryFlags {
   readonly dir?: string | undefined;
 }
 
-/** The argument NODE…, as many as are typed. */
+/** Defines the variadic argument NODES. */
 export function nodesArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {
-  // Whatever must be named is done to nodes that run.
+  // Commands that require this argument act on running nodes, so they do not offer `down`.
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
   const form = `2 or 1,3 or ${[...words, ...(options.isRequired ? [] : ['down'])].join(', ')}`;
   const description = `${options.meaning}: ${form}`;
@@ -37,7 +37,10 @@ export abstract class ClusterCommand extends BaseCommand {
     for (const line of describeFailures(dead)) this.output.note(`earlier, ${line}`);
   }
 
-  /** Whoever has just taken a node away should not find out by a put that hangs. */
+  /**
+   * Warns if too few nodes are left for a quorum, so that the user does not find out from a put
+   * that hangs.
+   */
   protected async noteLostQuorum(cluster: LocalCluster): Promise<void> {
     const nodes = await whoRuns(cluster);
     if (nodes.running >= nodes.needed) return;
@@ -53,12 +56,15 @@ export function checkDirectoryFlag(flags: DirectoryFlags): void {
   });
 }
 
-/** "starting node 2", or that the nodes are only asked because there is nothing to do. */
+/**
+ * Returns a progress label such as "starting node 2", or "asking the nodes" if there are no nodes
+ * to act on.
+ */
 export function describeWork(verb: string, pids: readonly number[]): string {
   return pids.length === 0 ? 'asking the nodes' : `${verb} ${nameNodes(pids)}`;
 }
 
-/** "node 2", "nodes 1 and 3", "3 nodes". */
+/** Formats ids as "node 2", "nodes 1 and 3" or "3 nodes". */
 export function nameNodes(pids: readonly number[]): string {
   if (pids.length === 1) return `node ${pids[0]}`;
   if (pids.length === 2) return `nodes ${pids[0]} and ${pids[1]}`;

@@ -1,8 +1,8 @@
 /**
- * Which commands belong together, and in what order a newcomer meets them.
+ * The groups of commands, in the order in which a new user needs them.
  *
- * `omnikv help` and docs/commands.md (scripts/command-guide.js) are made from it. Every command that
- * is not hidden is in one group, and each name is as it is typed.
+ * `omnikv help` and docs/commands.md (scripts/command-guide.js) are generated from this table.
+ * Every visible command is in exactly one group, under the name that the user types.
  */
 
 export interface CommandGroup {

@@ -1,6 +1,4 @@
-/**
- * Flags that several commands share, each parsed in one way.
- */
+/** Flags that several commands share. */
 
 import { boolean, custom } from '@oclif/core/flags';
 import { OmnikvError } from '../../core/errors.js';
@@ -17,7 +15,7 @@ export const durationFlag = custom<number>({
   parse: async (text) => await Promise.resolve(parseDuration(text)),
 });
 
-/** What a duration is if nothing is typed, and how help writes that. */
+/** Returns the oclif options for a duration flag's default value and its help text. */
 export function byDefault(durationMs: number) {
   const text = durationMs % 60_000 === 0 ? `${durationMs / 60_000}m` : `${durationMs / 1_000}s`;
   return { default: durationMs, defaultHelp: async () => await Promise.resolve(text) };
@@ -38,7 +36,7 @@ export interface CountLimits {
   readonly typical: number;
 }
 
-/** A whole number of the flag `name`, from 1 to `max`. */
+/** Returns a parser for the flag `name`, which accepts a whole number from 1 to `max`. */
 export function parseCount({ command, name, max, typical }: CountLimits) {
   return async (text: string) => {
     const count = parseWholeNumber(text);
@@ -67,13 +65,18 @@ export function startTimeoutFlag() {
   return durationFlag({ description, ...byDefault(DEFAULT_START_TIMEOUT_MS) });
 }
 
-/** For commands that need a snapshot of all data: it takes the longer, the more there is. */
+/**
+ * The timeout of commands that need a snapshot of all data, which takes longer for a larger store.
+ */
 export function snapshotTimeoutFlag() {
   const description = 'how long the leader may take to gather the data';
   return durationFlag({ description, ...byDefault(DEFAULT_SNAPSHOT_TIMEOUT_MS) });
 }
 
-/** As xargs, grep and tar call it; -z is git's and sort's letter. `needs`: the flag it belongs to. */
+/**
+ * Defines --null (named as in xargs, grep and tar) and -z (as in git and sort). `needs` is the flag
+ * that it depends on.
+ */
 export function nullFlag(options: { readonly description: string; readonly needs: string }) {
   return boolean({ char: 'z', description: options.description, dependsOn: [options.needs] });
 }
@@ -81,7 +84,9 @@ export function nullFlag(options: { readonly description: string; readonly needs
 const FIRST_FREE_PORT = 1_024;
 const LAST_PORT = 65_535;
 
-/** Below 1024 only root may listen, and browsers leave a port of 80 away. */
+/**
+ * Ports below 1024 are rejected: only root may listen on them, and browsers omit port 80 from URLs.
+ */
 export const portFlag = custom<number>({
   helpValue: 'N',
   parse: async (text) => {

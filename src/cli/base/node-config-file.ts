@@ -1,6 +1,4 @@
-/**
- * The configuration of a node as the commands need it. Loads the TOML parser and zod.
- */
+/** Reads a node's configuration. The import is lazy because it loads the TOML parser and zod. */
 
 import type { Cluster } from '../../core/cluster/index.js';
 import type { NodeConfig } from '../../core/config/node-config.js';
@@ -11,7 +9,7 @@ export async function readNodeConfig(cluster: Cluster, pid: number): Promise<Nod
   return loadNodeConfig({ fileSystem: cluster.fileSystem, layout: cluster.layout, pid });
 }
 
-/** Where a node logs to; the usual place while its file is not legal. */
+/** Returns the path of a node's log file, or the default path if its configuration is invalid. */
 export async function loggerFileOf(cluster: Cluster, pid: number): Promise<string> {
   try {
     const config = await readNodeConfig(cluster, pid);

@@ -1,7 +1,7 @@
 /**
- * Names that commands had once, and what is run for them now: scripts that use them go on working.
+ * Deprecated command names and their replacements, which keep existing scripts working.
  *
- * No list shows an old name. Its arguments and flags are those of the new command.
+ * Help does not list the old names. They accept the arguments and flags of the new command.
  */
 
 const OLD_NAMES: readonly (readonly [old: string, now: string])[] = [

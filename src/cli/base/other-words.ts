@@ -1,10 +1,10 @@
 /**
- * What other tools call a thing, and how one does it here; or that omnikv cannot do it yet.
+ * Command names from other tools, with the omnikv equivalent or the reason why there is none.
  *
- * For whoever types such a word as a command. Only what no command of omnikv is called stands here.
+ * They provide suggestions when a user types an unknown command. No word here is an omnikv command.
  */
 
-/** What to type, then the words that lead there. */
+/** Each row has the command to suggest, and the words that trigger the suggestion. */
 const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv put KEY VALUE', 'add insert save set store update upsert write'],
   ['omnikv get KEY', 'cat contains exists fetch has lookup read'],
@@ -27,7 +27,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv init', 'bootstrap create new setup'],
   ['omnikv start', 'boot begin launch run serve up'],
   ['omnikv stop', 'down halt shutdown'],
-  // Not --yes: who pastes it may have meant a key.
+  // The suggestion omits --yes, because a user who pastes it may have meant to delete one key.
   ['omnikv destroy --help', 'clean drop flushall nuke purge reset uninstall wipe'],
   ['omnikv status', 'describe endpoint health info inspect nodes ping ps stat state stats'],
   ['omnikv top', 'monitor'],
@@ -53,7 +53,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv logs', 'journal log tail'],
 ];
 
-/** What is missing, what comes near to it, then the words that ask for it. */
+/** Each row has the reason why a feature is missing, the closest command, and the trigger words. */
 const MISSING: readonly (readonly [what: string, instead: string, words: string])[] = [
   ['nodes are local processes, so there is nothing to log in to', 'omnikv logs', 'attach exec ssh'],
   ['omnikv has no users: directory permissions control access', 'omnikv help', 'auth login user'],
@@ -64,7 +64,7 @@ const MISSING: readonly (readonly [what: string, instead: string, words: string]
   ],
 ];
 
-/** Flags and words that people expect at a command, and what does it here. */
+/** Flags and arguments that users expect a command to have, and the command to suggest instead. */
 export const OTHER_FLAGS: ReadonlyMap<string, string> = new Map([
   ['start --nodes', 'omnikv init --nodes 5, then omnikv start'],
   ['get --prefix', 'omnikv scan PREFIX'],
@@ -76,7 +76,7 @@ export const OTHER_FLAGS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export interface OtherWord {
-  /** Undefined if omnikv can do it. */
+  /** The reason why omnikv has no such command, or undefined if it has an equivalent. */
   readonly missing: string | undefined;
   readonly next: string;
 }

@@ -1,9 +1,9 @@
 /**
- * Makes one OmnikvError of whatever a command threw.
+ * Converts anything that a command throws into an OmnikvError.
  *
- * oclif's parse errors become OMNIKV_USAGE in one short line: as they come they carry eleven
- * kilobytes of internals, the home directory among them. System errors become OMNIKV_IO, with
- * advice that fits the errno. What is left is a bug of ours and says so, without a stack trace.
+ * oclif's parse errors become a one-line OMNIKV_USAGE; unconverted, they carry 11 kB of internals,
+ * including the home directory. System errors become OMNIKV_IO, with advice for the errno. Anything
+ * else is a bug and is reported as OMNIKV_INTERNAL, without a stack trace.
  */
 
 import { OmnikvError } from '../../core/errors.js';
@@ -14,12 +14,12 @@ import { printable } from '../../core/text.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { withOwnerAdvice } from '../../core/platform/node/ownership.js';
 
-/** What is known of the command whose arguments were wrong. */
+/** Describes the command whose arguments were invalid. */
 export interface CommandFacts {
-  /** As typed: `leader move`. Empty if no command is known. */
+  /** The name as typed, such as `leader move`. Empty if the command is unknown. */
   readonly command: string;
   readonly flags: readonly string[];
-  /** The first example of its help: `omnikv crash 2`. */
+  /** The first example in the command's help, such as `omnikv crash 2`. */
   readonly example?: string | undefined;
 }
 
@@ -48,7 +48,10 @@ export function toOmnikvError(thrown: unknown, facts: CommandFacts = NO_COMMAND)
   return new OmnikvError('OMNIKV_INTERNAL', `${thrown.name}: ${thrown.message}`, { cause: thrown });
 }
 
-/** The registry's advice says NODE; if the message names the node, a person can paste it. */
+/**
+ * Replaces NODE in the suggestions with the node that the message names, so that they can be
+ * pasted.
+ */
 function withNode(error: OmnikvError): OmnikvError {
   const pid = /^node (\d+)\b/.exec(error.message)?.[1];
   if (pid === undefined || !error.suggestions.some((text) => /\bNODE\b/.test(text))) return error;
@@ -56,7 +59,10 @@ function withNode(error: OmnikvError): OmnikvError {
   return new OmnikvError(error.code, error.message, { suggestions, cause: error });
 }
 
-/** oclif writes "Parsing --timeout \n\t…\nSee more help with --help" around a message of ours. */
+/**
+ * Removes the "Parsing --timeout \n\t…\nSee more help with --help" that oclif wraps around our
+ * messages.
+ */
 function withoutParserNoise(error: OmnikvError, facts: CommandFacts): OmnikvError {
   const match = /^Parsing (--\S+) \n\t([^]*)\nSee more help with --help$/.exec(error.message);
   const isUsage = error.code === 'OMNIKV_USAGE';
@@ -131,7 +137,7 @@ function helpSuggestions(facts: CommandFacts): readonly string[] {
   return [facts.command === '' ? 'omnikv --help' : `omnikv ${facts.command} --help`];
 }
 
-/** Arguments that are well formed each, and make no sense together. */
+/** Creates the error for arguments that are valid individually but not in combination. */
 export function usageError(command: string, message: string): OmnikvError {
   return new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv ${command} --help`] });
 }

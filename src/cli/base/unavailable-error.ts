@@ -1,5 +1,6 @@
 /**
- * Why nobody answers or leads: the client knows sockets, and here processes are known, too.
+ * Explains why a cluster is unavailable. The client sees only sockets, whereas the CLI can also
+ * inspect the nodes' processes.
  */
 
 import { manage, type Cluster } from '../../core/cluster/index.js';
@@ -19,7 +20,10 @@ const UNAVAILABLE: readonly ErrorId[] = [
   'OMNIKV_UNREACHABLE',
 ];
 
-/** Names the nodes that are down or paused, and what brings them back; any other error as it is. */
+/**
+ * Adds the commands that bring back nodes that are down or paused to an availability error. Returns
+ * any other error unchanged.
+ */
 export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
   const managed = manage(cluster);

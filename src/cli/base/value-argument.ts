@@ -1,8 +1,9 @@
 /**
- * Values and keys as people type them.
+ * Parses values and numbers from the command line.
  *
- * What is typed comes back exactly: digits that are a number as they stand are one, and everything else is
- * text, `007` and `3.14` too. What a node would refuse is refused here, before anything is sent (R5).
+ * A value reads back exactly as it was typed: a canonical decimal integer is a number, and
+ * everything else is text, including `007` and `3.14`. A value that a node would reject is rejected
+ * here, before anything is sent (R5).
  */
 
 import { MAX_U64, checkValue, parseU64 } from '../../core/client/index.js';
@@ -11,10 +12,10 @@ import { OmnikvError } from '../../core/errors.js';
 import { MAX_PID } from '../../core/limits.js';
 import { quoteForMessage } from '../terminal/output.js';
 
-/** As a number is printed: what begins with a zero would not come back. */
+/** A canonical decimal integer. Leading zeros are excluded because they would not read back. */
 const DIGITS = /^(?:0|[1-9]\d*)$/;
 
-/** `isText`: digits are text as well. */
+/** Parses a value. If `isText` is set, digits are text as well. */
 export function typedValue(text: string, isText = false): Value {
   if (isText || !DIGITS.test(text)) return checked({ kind: 'text', value: text });
   const value = parseU64(text);
@@ -25,7 +26,7 @@ export function typedValue(text: string, isText = false): Value {
   });
 }
 
-/** Where only a number will do. */
+/** Parses an argument that must be a u64. */
 export function numberArgument(text: string): bigint {
   const value = parseU64(text);
   if (value !== undefined) return value;
@@ -36,7 +37,7 @@ export function numberArgument(text: string): bigint {
   throw new OmnikvError('OMNIKV_INVALID_VALUE', message, { suggestions });
 }
 
-/** Text that came as bytes, from a file or standard input. */
+/** Decodes the bytes of a file or of standard input as a UTF-8 text value. */
 export function decodeText(bytes: Uint8Array): Value {
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -56,7 +57,7 @@ export function checked(value: Value): Value {
   return value;
 }
 
-/** 0, 1, 2 …: no sign, no fraction, no leading zero. */
+/** Parses a non-negative safe integer without a sign, a fraction or a leading zero. */
 export function parseWholeNumber(text: string): number {
   const value = /^(0|[1-9]\d{0,15})$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(value)) {

@@ -1,9 +1,10 @@
 /**
- * What `batch` and `import` share: running a list of operations, with one answer for each line.
+ * The base class of `batch` and `import`, which run a list of operations and print one result per
+ * line.
  *
- * The input is read no faster than the cluster answers and the reader reads. Ctrl-C, or a reader
- * that goes away, ends the run between operations: sent operations are awaited, and the others are
- * reported as not sent.
+ * The input is read no faster than the cluster responds and the output is consumed. Ctrl-C or a
+ * closed output pipe stops the run between operations: operations that were sent are awaited, and
+ * the others are reported as not sent.
  */
 
 import { OmnikvError } from '../../core/errors.js';
@@ -78,7 +79,7 @@ export abstract class BatchCommand extends StoreCommand {
         if (parsed !== undefined) yield { line: line.number, parsed };
       }
     } catch (cause) {
-      // Where the run was stopped, the input was closed on purpose.
+      // Stopping the run closes the input on purpose.
       if (isClosed(cause)) return;
       throw cause;
     }

@@ -1,11 +1,11 @@
 /**
- * Runs the operations of a batch: many in flight, answers in the order of the lines.
+ * Runs the operations of a batch concurrently, and writes their results in line order.
  *
- * Operations on one key are sent one after the other, in the order of their lines; once one of them
- * ended unknown, those behind it are not sent, for they might overtake it. A transaction is ordered
- * on each of its keys. An operation that names no key (scan, quota) waits for all before it, and all
- * later ones wait for it. What is in flight, what waits and what was
- * answered and not yet written are bounded (R1): the input is read no faster than that.
+ * Operations on the same key are sent one at a time, in line order. If one has an unknown outcome,
+ * the later ones are not sent, because they might overtake it. A transaction is ordered on each of
+ * its keys. An operation without a key (scan, quota) waits for all earlier operations, and all
+ * later ones wait for it. Operations in flight, waiting operations and unwritten results are all
+ * bounded (R1), which applies backpressure to the input.
  */
 
 import { EXIT, OmnikvError } from '../../core/errors.js';
@@ -28,23 +28,31 @@ export interface BatchLine {
 export interface BatchRunOptions {
   readonly concurrency: number;
   readonly run: (operation: KeyOperation) => Promise<Outcome>;
-  /** A promise if the reader is behind. */
+  /**
+   * Writes results. Returns a promise if the output is full, which resolves when it has drained.
+   */
   readonly write: (lines: string) => Promise<void> | undefined;
-  /** Nothing more is read. */
+  /** Called when the run stops reading its input. */
   readonly onStop: () => void;
 }
 
-/** Requests in flight: a connection and a node hold no more than a few MiB of them. */
+/** Limits the requests in flight, because a connection and a node buffer only a few MiB. */
 const MAX_IN_FLIGHT_BYTES = 2 * 1024 * 1024;
 const MIN_READ_BYTES = 256;
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
 const MIN_WINDOW = 1_024;
-/** So many operations in a row that the cluster did not answer end a run: all in flight, at least. */
+/**
+ * The run stops after this many consecutive operations without a response, or after as many as were
+ * in flight if that is more.
+ */
 const MIN_UNANSWERED = 16;
-/** Stands for the quota among the keys whose last write has an unknown outcome. No key is empty. */
+/**
+ * Represents the quota in the set of keys whose last write has an unknown outcome. No real key is
+ * empty.
+ */
 const NO_KEY = '';
 
-/** The place of a line in the output. */
+/** A line's position in the output, and its result once that is known. */
 interface Slot {
   readonly line: number;
   sizeBytes: number;
@@ -76,13 +84,16 @@ export class BatchRun {
   #unfinished = 0;
   #inFlight = 0;
   #inFlightBytes = 0;
-  /** Begins with the largest, and follows what is read. */
+  /**
+   * The estimated size of a value that is read. It starts at the maximum and adapts to the values
+   * seen.
+   */
   #expectedReadBytes = MAX_VALUE_BYTES;
   #unanswered = 0;
-  /** The most that were in flight at once since the last answer. */
+  /** The peak number of operations in flight since the last response. */
   #peakInFlight = 0;
   #isFlushing = false;
-  /** The reader of the output is behind. */
+  /** Set while a write to the output is pending. No operation starts meanwhile. */
   #isClogged = false;
   #stopReason: string | undefined;
   #thrown: Error | undefined;
@@ -96,7 +107,7 @@ export class BatchRun {
     return this.#stopReason;
   }
 
-  /** What was sent is waited for; nothing else is sent. */
+  /** Stops sending operations. Operations that were already sent are still awaited. */
   stop(reason: string): void {
     if (this.#stopReason === undefined) {
       this.#stopReason = reason;
@@ -164,7 +175,10 @@ export class BatchRun {
     this.#startReady();
   }
 
-  /** As many as there is room for. One alone may be larger than the room. */
+  /**
+   * Starts as many ready tasks as the limits allow. A task that runs alone may exceed the byte
+   * limit.
+   */
   #startReady(): void {
     let count = 0;
     while (count < this.#ready.length) {
@@ -212,13 +226,17 @@ export class BatchRun {
       }
       this.#startReady();
     } catch (error) {
-      // A bug of ours: nothing more is sent, and the run throws it when it has ended.
+      // This is a bug. Stop sending, and let `run` throw the error.
       this.#thrown ??= error instanceof Error ? error : new Error(String(error));
       this.stop('the run was aborted');
     }
   }
 
-  /** A node gives up a client whose answers of one moment are many MiB: so many were not expected. */
+  /**
+   * Updates the read size estimate, and returns whether to retry a failed read once. A node
+   * disconnects a client with many MiB of pending responses, which happens if the estimate was too
+   * low.
+   */
   #isWorthRepeating(task: Task, outcome: Outcome): boolean {
     if (task.readCount === 0 || this.#stopReason !== undefined) return false;
     if (outcome.kind === 'ok') {
@@ -268,7 +286,7 @@ export class BatchRun {
     if (this.#slots[0] === slot) this.#flushSoon();
   }
 
-  /** Answers of one turn of the event loop leave as one write. */
+  /** Combines the results of one event loop turn into one write. */
   #flushSoon(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
@@ -310,7 +328,7 @@ export class BatchRun {
   }
 }
 
-/** Roughly what it weighs in a frame. */
+/** Estimates the encoded size of an operation. */
 function sizeOf(operation: KeyOperation): number {
   let sizeBytes = 64;
   for (const field of Object.values(verbOf(operation).valuesOf(operation))) {

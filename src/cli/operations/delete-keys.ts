@@ -1,8 +1,8 @@
 /**
- * Deletes any number of keys, in as many requests as that takes.
+ * Deletes any number of keys, using as many requests as needed.
  *
- * The keys of one request go together or not at all. Where a later one fails, the error says what the
- * earlier ones have done: a key that is deleted again does no harm.
+ * Each request is atomic. If a later request fails, the error reports what the earlier ones
+ * deleted. Deleting a key again is harmless.
  */
 
 import { checkKey, expectReply, scanPages, type Client } from '../../core/client/index.js';
@@ -15,11 +15,14 @@ import { scanKey, scanLine } from '../terminal/render-value.js';
 export type Keys = Iterable<string> | AsyncIterable<string>;
 
 export interface DeleteOptions {
-  /** Of each request. */
+  /** The deadline of each request. */
   readonly deadlineMs: number;
 }
 
-/** How many of the keys had a value. Throws `OMNIKV_PARTLY_DONE` once a request was done. */
+/**
+ * Returns how many of the keys had a value. A failure after the first successful request throws
+ * `OMNIKV_PARTLY_DONE`.
+ */
 export async function deleteKeys(
   client: Pick<Client, 'send'>,
   keys: Keys,
@@ -43,7 +46,10 @@ export async function deleteKeys(
   return foundCount;
 }
 
-/** The advice of an unknown outcome is a request id, and here there is none; nor is one needed. */
+/**
+ * Replaces the usual advice to retry with a request id. These deletes have none, and can simply be
+ * repeated.
+ */
 function withoutRequestId(error: unknown): unknown {
   if (!(error instanceof UnknownOutcomeError)) return error;
   return new UnknownOutcomeError(error.message, {
@@ -63,7 +69,7 @@ async function* groupsOf(keys: Keys): AsyncGenerator<readonly string[], void> {
   if (group.length > 0) yield group;
 }
 
-/** All keys that begin so, page by page. */
+/** Yields all keys with the prefix, reading them page by page. */
 export async function* keysWithPrefix(
   client: Pick<Client, 'send'>,
   prefix: string,
@@ -74,12 +80,12 @@ export async function* keysWithPrefix(
   }
 }
 
-/** The keys of an input; empty lines are skipped. */
+/** Yields the keys in a stream, skipping empty lines. */
 export async function* readKeys(
   stream: AsyncIterable<Uint8Array>,
   end: ReadLinesOptions['end'],
 ): AsyncGenerator<string, void> {
-  // A zero byte within a key takes two bytes.
+  // A zero byte within a key is encoded as two bytes.
   for await (const line of readLines(stream, { end, limitBytes: 2 * MAX_KEY_BYTES })) {
     if (line.kind !== 'text') throw wrongKey(line.number, REASONS[line.kind]);
     if (line.text === '') continue;
@@ -92,7 +98,7 @@ export async function* readKeys(
 }
 
 /**
- * Lines are keys as they stand, but scan escapes control characters. This rejects a line that scan
+ * Input lines are literal keys, but scan escapes control characters. This rejects a line that scan
  * prints for another stored key, because the line could mean either key.
  */
 export async function* unambiguous(

@@ -1,8 +1,8 @@
 /**
- * A file of lines that are written as they come, many at a time.
+ * A buffered writer for a file of lines.
  *
- * Only whole lines reach the file, and what waits is written when the process ends: whoever reads
- * it finds a beginning of what was said, and nothing torn.
+ * Only whole lines are written, and the buffer is flushed when the process exits. A reader
+ * therefore finds a prefix of the lines, without a torn line.
  */
 
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -20,7 +20,7 @@ export class LineFile {
     try {
       this.#flush();
     } catch {
-      // The process ends for a reason of its own, and must not end in a stack.
+      // The process is already exiting for another reason, and must not print a stack trace.
     }
   };
   #waiting = '';
@@ -38,7 +38,7 @@ export class LineFile {
     if (this.#waiting.length >= BUFFER_LENGTH) this.#flush();
   }
 
-  /** Throws if any line is missing in the file. */
+  /** Throws if any line could not be written. */
   close(): void {
     process.removeListener('exit', this.#onExit);
     try {
@@ -49,7 +49,7 @@ export class LineFile {
   }
 
   #flush(): void {
-    // Nothing is written after a failure: a file with a gap would be no history.
+    // Nothing is written after a failure, because a history with a gap would be invalid.
     if (this.#failure !== undefined) throw this.#failure.cause;
     const lines = this.#waiting;
     this.#waiting = '';

@@ -1,8 +1,8 @@
 /**
- * The lines of a stream of bytes, numbered from 1, read no faster than they are taken.
+ * Splits a byte stream into lines, numbered from 1, and reads only as fast as they are consumed.
  *
- * Bytes that are no UTF-8 are never replaced: such a line is told apart, and so is one that is too
- * long, of which no more than the limit is ever held.
+ * Invalid UTF-8 is never replaced: such a line is reported as `notUtf8`. A line over the limit is
+ * reported as `tooLong`, and is never buffered beyond the limit.
  */
 
 import type { Readable } from 'node:stream';
@@ -13,7 +13,7 @@ export type NumberedLine =
   | { readonly kind: 'text'; readonly number: number; readonly text: string }
   | { readonly kind: 'notUtf8' | 'tooLong'; readonly number: number };
 
-/** Two values of 1 MiB, every character of them as an escape, and what stands around them. */
+/** Enough for two values of 1 MiB with every character escaped, plus the surrounding syntax. */
 export const MAX_LINE_BYTES = 16 * 1024 * 1024;
 const ENDS = { newline: 10, zero: 0 } as const;
 
@@ -55,7 +55,7 @@ export async function* readLines(
     }
   }
   if (waitingBytes === 0) return;
-  // Of a key that was cut off, the beginning may be another key.
+  // A truncated key may be the name of another key, so an unterminated entry is an error.
   if (end === 'zero') {
     const message = `the input ends within entry ${number + 1}: no zero byte follows it`;
     throw new OmnikvError('OMNIKV_USAGE', message, {
@@ -68,7 +68,7 @@ export async function* readLines(
 function toLine(number: number, bytes: Buffer | undefined, end: keyof typeof ENDS): NumberedLine {
   if (bytes === undefined) return { kind: 'tooLong', number };
   try {
-    // A byte-order mark before the first line is gone; elsewhere U+FEFF is a character.
+    // A leading byte-order mark has already been removed. Anywhere else, U+FEFF is data.
     const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
     const text = decoder.decode(end === 'zero' ? withZeros(bytes) : bytes);
     const isCrLf = end === 'newline' && text.endsWith('\r');

@@ -1,9 +1,10 @@
 /**
- * Runs one operation of a batch or a shell, and says how it ended: ok, failed or unknown (C4).
+ * Runs one operation of a batch or a shell, and returns its outcome: ok, failed or unknown (C4).
  *
- * A change is a one-shot if a person waits for it: what ended unknown carries a request id, and
- * a line that repeats it at most once (C5). Many changes go under sessions, so that they do not
- * push the one-shots of others out of memory (K6). Only what no operation is to blame for is thrown.
+ * An interactive write is sent with a request id (a one-shot), so that an unknown outcome comes
+ * with a line that retries it at most once (C5). Bulk writes use sessions instead, so that they do
+ * not evict the stored replies of other clients' request ids (K6). Only errors that are not an
+ * operation's outcome are thrown.
  */
 
 import type { Client } from '../../core/client/index.js';
@@ -21,7 +22,7 @@ import {
 
 export type Outcome =
   | { readonly kind: 'ok'; readonly answer: Answer }
-  /** `facts`: what the answer has beside the error. */
+  /** `facts` are additional JSON fields to print with the error. */
   | {
       readonly kind: 'failed' | 'unknown';
       readonly error: OmnikvError;
@@ -64,7 +65,7 @@ function unknown(operation: KeyOperation, error: UnknownOutcomeError): Outcome {
   };
 }
 
-/** Without a request id, only reading tells. */
+/** Suggests reading the keys, which is the only way to learn the outcome without a request id. */
 function withReads(error: UnknownOutcomeError, operation: KeyOperation): OmnikvError {
   const suggestions = keysOf(operation).map((key) => keyCommand('get', [key]));
   return new OmnikvError(error.code, error.message, {
@@ -73,13 +74,13 @@ function withReads(error: UnknownOutcomeError, operation: KeyOperation): OmnikvE
   });
 }
 
-/** What a command prints when its operation was done. */
+/** Prints the result of a successful operation. */
 export function writeAnswer(output: Output, operation: KeyOperation, answer: Answer): void {
   output.success({ ...named(operation), ...answer.json });
   answer.print?.(output);
 }
 
-/** The object of one operation in a stream of answers. */
+/** Returns the JSON object for one operation in a stream of results. */
 export function outcomeToJson(operation: KeyOperation | undefined, outcome: Outcome): JsonObject {
   const head = {
     ok: outcome.kind === 'ok',

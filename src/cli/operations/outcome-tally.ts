@@ -1,8 +1,9 @@
 /**
- * How many operations of a run ended in which way, and the exit status that says so.
+ * Counts the outcomes of a run, and derives its exit status.
  *
- * 0 if all are done; 75 if the outcome of one is unknown; the status of those that failed if it is
- * the same for all of them, else 1. What was not sent has another's failure as cause.
+ * The status is 0 if all operations succeeded, and 75 if any outcome is unknown. Otherwise it is
+ * the status that all failed operations share, or 1 if they differ. Operations that were not sent
+ * do not affect it, because another failure caused them.
  */
 
 import { OmnikvError } from '../../core/errors.js';
@@ -61,7 +62,7 @@ export class OutcomeTally {
     return parts.join(', ');
   }
 
-  /** Undefined if all are done. */
+  /** Returns the error for the run, or undefined if all operations succeeded. */
   error(): OmnikvError | undefined {
     const place = this.#firstUnknown ?? this.#firstFailed;
     if (place === undefined) {

@@ -1,6 +1,4 @@
-/**
- * Reads a value from a file or from standard input, and no more than a value may have.
- */
+/** Reads a value from a file or from standard input, up to the maximum value size. */
 
 import { OmnikvError } from '../../core/errors.js';
 import { openRawInput, readError } from '../../core/files/index.js';

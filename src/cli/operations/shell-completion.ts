@@ -1,6 +1,4 @@
-/**
- * What the tab key offers: verbs, the flags of a verb, and keys of the cluster.
- */
+/** Tab completion in `omnikv shell`: verbs, their flags, and keys. */
 
 import { looksLikeTtl } from '../base/units.js';
 import { splitLine } from '../syntax/line-syntax.js';
@@ -12,12 +10,15 @@ export const SHELL_WORDS = ['help', 'exit', 'quit'] as const;
 
 export type Completion = [readonly string[], string];
 
-/** `findKeys`: some keys that begin so; few, and quickly. Throws if what is typed is no line. */
+/**
+ * Completes the last word of `line`. `findKeys` should quickly return a few keys with the prefix.
+ * Throws if the line has a syntax error.
+ */
 export async function completeLine(
   line: string,
   findKeys: (prefix: string) => Promise<readonly string[]>,
 ): Promise<Completion> {
-  // What is typed of the word, as it stands there; in quotes nothing is offered.
+  // The word being typed, with its escapes. Nothing is completed inside quotes.
   const typed = /(?:\\.|[^\s;'"\\])*$/.exec(line)?.[0] ?? '';
   const before = splitLine(line.slice(0, line.length - typed.length));
   const isStart = /(?:^|;)[ \t]*$/.test(line.slice(0, line.length - typed.length));
@@ -47,7 +48,9 @@ function offer(candidates: readonly string[], typed: string): Completion {
   return [hits.map((word) => `${word} `), typed];
 }
 
-/** Backslashes, so that it still begins with what was typed. */
+/**
+ * Escapes with backslashes rather than quotes, so that the result still begins with the typed text.
+ */
 export function escapeWord(word: string): string {
   return word.replaceAll(/[\s;'"\\]/g, '\\$&').replace(/^[#{-]/, '\\$&');
 }

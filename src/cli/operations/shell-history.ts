@@ -1,8 +1,8 @@
 /**
- * The lines that were typed into the shell, in a file that only its owner reads (mode 600).
+ * The history of `omnikv shell`, stored in a file that only its owner can read (mode 600).
  *
- * A line that begins with a blank is not kept. A file that cannot be read or written costs the
- * history, never the shell.
+ * A line that begins with a space is not stored. If the file cannot be read or written, the shell
+ * continues without a history.
  */
 
 import { appendFileSync, chmodSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { reasonOf } from '../../core/errors.js';
 export const MAX_HISTORY_LINES = 1_000;
 const PRIVATE = 0o600;
 
-/** XDG: a relative directory counts as none. */
+/** Returns the path of the history file. As XDG specifies, a relative XDG_STATE_HOME is ignored. */
 export function historyPath(environment: Readonly<Record<string, string | undefined>>): string {
   const state = environment.XDG_STATE_HOME ?? '';
   const base = isAbsolute(state) ? state : join(homedir(), '.local', 'state');
@@ -23,7 +23,7 @@ export function historyPath(environment: Readonly<Record<string, string | undefi
 
 export class ShellHistory {
   readonly #path: string;
-  /** The newest first, as readline wants it. */
+  /** Newest first, as readline expects. */
   readonly lines: readonly string[];
   problem: string | undefined;
 

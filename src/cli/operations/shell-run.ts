@@ -1,8 +1,9 @@
 /**
- * Runs the lines of a shell, one operation after the other, and prints what the commands print.
+ * Runs the lines of a shell one operation at a time, and prints what the equivalent commands print.
  *
- * The handle on the cluster is made anew when it is old or its cluster did not answer, so that a
- * shell outlives restarts. A one-shot of an old handle could be taken for one long forgotten (K7).
+ * The client is reopened when it is old or the cluster did not respond, so that a shell survives
+ * restarts. Otherwise the cluster could mistake a new request id from an old client for an expired
+ * one (K7).
  */
 
 import { scanAll, type Client } from '../../core/client/index.js';
@@ -23,10 +24,10 @@ const COMPLETION_MS = 200;
 export interface ShellRunOptions {
   readonly output: Output;
   readonly deadlineMs: number;
-  /** Each line is answered below itself: no message needs to say where it stands. */
+  /** True in an interactive shell, where an error follows its line and needs no line number. */
   readonly isTyped: boolean;
   readonly open: () => Promise<Client>;
-  /** Adds what is known of the nodes. */
+  /** Adds the state of the nodes to an error. */
   readonly explain: (error: OmnikvError) => Promise<OmnikvError>;
 }
 
@@ -37,14 +38,17 @@ export class ShellRun {
   #openedAtMs = 0;
   isBusy = false;
   hasUnknown = false;
-  /** Over: what stands behind is not run. It could overtake an unknown change, or was given up, too. */
+  /**
+   * If `isOver` is set, the rest of the current line is skipped, because it could overtake a write
+   * with an unknown outcome or because the user interrupted it.
+   */
   #line = { isOver: false };
 
   constructor(options: ShellRunOptions) {
     this.#options = options;
   }
 
-  /** False if the line says to leave. */
+  /** Runs one line. Returns false if the shell should exit. */
   async line(text: string, number: number): Promise<boolean> {
     const split = splitOperations(text);
     if (split.kind === 'bad') {
@@ -63,7 +67,10 @@ export class ShellRun {
     return true;
   }
 
-  /** The operation under way ends as failed or as unknown, and says which; nothing of its line follows. */
+  /**
+   * Aborts the current operation, which is reported as failed or unknown, and skips the rest of its
+   * line.
+   */
   giveUp(): void {
     this.#line.isOver = true;
     this.close();
@@ -126,7 +133,8 @@ export class ShellRun {
       const client = await this.#handle();
       return await runOperation(client, operation, { deadlineMs, changesAs: 'oneShots' });
     } catch (error) {
-      // No handle: the cluster is gone, or its files cannot be read. The shell outlives it.
+      // The client could not be opened: the cluster is gone or its files are unreadable. The shell
+      // continues.
       if (error instanceof OmnikvError) return failed(error);
       throw error;
     }
@@ -164,7 +172,7 @@ export class ShellRun {
 
 const OPERATION = new RegExp(`^omnikv (?=(?:${VERB_NAMES.join('|')}) )`);
 
-/** What a person types next. Inside the shell, the name of the program is left out. */
+/** Adapts an error's suggestions to the shell, where operations have no `omnikv` prefix. */
 function asTypedHere(error: OmnikvError): OmnikvError {
   // The line syntax has no $'…', and would read such a word as another key.
   const usable = error.suggestions.filter((next) => !/^omnikv .* \$'/.test(next));

@@ -1,8 +1,8 @@
 /**
- * What the commands on keys share: a client for one call, and the three outcomes (C4).
+ * The base class of the commands on keys: it opens a client, and reports the three outcomes (C4).
  *
- * A change whose outcome is unknown, also after Ctrl-C, ends with its request id and the exact
- * command that repeats it at most once (C5).
+ * If a write's outcome is unknown, including after Ctrl-C, the error has its request id and the
+ * exact command that retries it at most once (C5).
  */
 
 import type { Client } from '../../core/client/index.js';
@@ -27,7 +27,7 @@ export abstract class StoreCommand extends ClusterCommand {
   #client: Client | undefined;
   #isInterrupted = false;
 
-  /** Runs `work` with a client and closes it, whatever comes. */
+  /** Runs `work` with a client, and always closes the client afterwards. */
   protected async withClient<Result>(
     flags: StoreFlags,
     work: (client: Client) => Promise<Result>,
@@ -40,7 +40,7 @@ export abstract class StoreCommand extends ClusterCommand {
     }
   }
 
-  /** A client of the cluster as it is now. The caller closes it. */
+  /** Opens a client for the cluster's current nodes. The caller closes it. */
   protected async openClient(flags: StoreFlags): Promise<Client> {
     const cluster = this.findCluster(flags);
     this.#cluster = cluster;
@@ -48,7 +48,10 @@ export abstract class StoreCommand extends ClusterCommand {
     return this.#client;
   }
 
-  /** A change is one log entry; a repetition of it has no second effect (C5). */
+  /**
+   * Runs an operation. A write is one log entry with a request id, so a retry has no second effect
+   * (C5).
+   */
   protected async answerTo(operation: KeyOperation, flags: StoreFlags): Promise<Answer> {
     const options = { deadlineMs: flags.timeout, changesAs: 'oneShots' } as const;
     try {
@@ -61,7 +64,7 @@ export abstract class StoreCommand extends ClusterCommand {
     }
   }
 
-  /** Ctrl-C: a change under way ends as unknown or as failed, and says which. */
+  /** On Ctrl-C, closes the client so that a pending write is reported as failed or unknown. */
   protected override interrupt(): void {
     if (this.#client === undefined || this.#isInterrupted) {
       super.interrupt();
@@ -89,7 +92,7 @@ export abstract class StoreCommand extends ClusterCommand {
     return new AnsweredError(retry, { requestId });
   }
 
-  /** The command as it was typed, with the request id. */
+  /** Returns the command as it was typed, with --request-id added. */
   #retryCommand(requestId: string): string {
     const words: string[] = [];
     const dashes = this.argv.indexOf('--');

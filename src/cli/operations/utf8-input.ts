@@ -1,7 +1,7 @@
 /**
- * Input that people saved or piped, as UTF-8 without its byte-order mark.
+ * Converts text input to UTF-8 without a byte-order mark.
  *
- * Only bytes that may belong to a mark are held back, so a line that is typed is handed on at once.
+ * Only bytes that may be part of a mark are buffered, so a typed line is passed on immediately.
  */
 
 import { TextDecoder } from 'node:util';

@@ -1,8 +1,8 @@
 /**
  * Reads a history of any size, line by line, from a file or from standard input (`-`).
  *
- * A recorder that was killed may leave half a line at the end: it is left out, and that is told.
- * What it began stays open then, which is what is known of it.
+ * A recorder that was killed may leave a partial last line, which is skipped and reported. An
+ * operation whose result was in that line then has an unknown outcome.
  */
 
 import { HistoryParser, type HistoryEntry } from '../../core/checker/index.js';
@@ -15,7 +15,7 @@ export interface ReadHistory {
   readonly isLastLineCut: boolean;
 }
 
-/** Beyond it the file is something else than lines. */
+/** A longer line means that the file is not line-oriented. */
 const MAX_LINE_CHARACTERS = 16 * 1024 * 1024;
 
 /** Throws `OMNIKV_INVALID_HISTORY`, naming the line. */
@@ -41,7 +41,7 @@ export async function readHistory(path: string): Promise<ReadHistory> {
 
 async function* textOf(path: string): AsyncGenerator<string> {
   const input = new Input(path, 'omnikv bench --record FILE writes a history');
-  // No flush at the end: what a killed recorder left of a character belongs to a line that is cut.
+  // The decoder is never flushed: an incomplete last character belongs to a truncated line.
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   try {
     await rejectOtherKind(input, 'history', 'OMNIKV_INVALID_HISTORY');

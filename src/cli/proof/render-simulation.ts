@@ -1,6 +1,4 @@
-/**
- * What simulate says of one run and of many, in words and as JSON.
- */
+/** Renders the results of `simulate`, for one run or many, as text and as JSON. */
 
 import type { SimulationReport } from '../../core/simulator/index.js';
 import { counted } from '../terminal/counted.js';
@@ -15,7 +13,7 @@ function count(value: number): string {
   return number.format(Math.round(value));
 }
 
-/** What was done, and how it ended: the figures below are for whoever wants to know more. */
+/** Returns the one-line summary that is printed above the detailed figures. */
 function summaryOf(done: {
   readonly who: string;
   readonly simulatedMs: number;

@@ -1,5 +1,6 @@
 /**
- * The verdict of check: VALID, INVALID with the window that has no order, or UNDECIDED.
+ * Renders the verdict of `check`: VALID, UNDECIDED, or INVALID with the operations that cannot be
+ * linearized.
  */
 
 import {
@@ -70,7 +71,7 @@ function countsOf(entries: readonly HistoryEntry[]) {
   };
 }
 
-/** In the order of the calls; times count from the first. */
+/** Lists the operations in call order, with times relative to the first call. */
 function windowTable(window: readonly HistoryEntry[]): string[] {
   const sorted = [...window].sort((a, b) => a.call - b.call);
   const start = sorted[0]?.call ?? 0;
@@ -86,7 +87,10 @@ function windowTable(window: readonly HistoryEntry[]): string[] {
   ]);
 }
 
-/** `put 5 ifAbsent`: the key stands above the table. */
+/**
+ * Formats an operation, such as `put 5 ifAbsent`. A single key is omitted because it is printed
+ * above the table.
+ */
 function operationText(operation: HistoryOperation): string {
   if ('key' in operation) return statementText(operation);
   const parts = statementsOf(operation).map(

@@ -1,5 +1,6 @@
 /**
- * Seeds as flags: 64 bits, decimal or 0x…, always printed as 0x and 16 digits.
+ * Seed flags. A seed has 64 bits, is given in decimal or as 0x…, and is printed as 0x and 16
+ * digits.
  */
 
 import { custom } from '@oclif/core/flags';

@@ -1,8 +1,8 @@
 /**
- * Runs seeds side by side, one worker thread a core.
+ * Runs simulation seeds in parallel on worker threads.
  *
- * Seeds are handed out in order. Once one has failed no other is begun; those under way end, so that
- * their answers are not lost. A run that does not end is ended.
+ * Seeds are handed out in order. After a failure no new seed starts, but running seeds finish so
+ * that their results are not lost. A run that exceeds the time limit is terminated.
  */
 
 import { Worker } from 'node:worker_threads';
@@ -12,12 +12,12 @@ import type { SeedJob, SeedResult } from './simulation-worker.js';
 export interface PoolOptions {
   readonly jobs: Iterator<SeedJob, void>;
   readonly workerCount: number;
-  /** False: no further seed is begun. */
+  /** Returns false to stop starting new seeds. */
   readonly onResult: (seed: bigint, result: SeedResult) => boolean;
   readonly signal: AbortSignal;
 }
 
-/** A run takes well under a second; what takes this long goes round in circles. */
+/** A run normally takes well under a second, so one that takes this long is stuck in a loop. */
 const MAX_RUN_MS = 180_000;
 
 export async function runSeeds(options: PoolOptions): Promise<void> {
@@ -46,7 +46,10 @@ class SimulationPool {
     return next.done === true ? undefined : next.value;
   }
 
-  /** One thread, until there is no job or the thread is lost; gives the job to go on with. */
+  /**
+   * Runs jobs on one thread until none are left or the thread fails. Returns the job for a new
+   * thread, if any.
+   */
   async #runUntilItEnds(first: SeedJob): Promise<SeedJob | undefined> {
     const worker = new Worker(packagePath('dist/esm/simulation-worker.js'));
     const abort = () => void worker.terminate();
@@ -71,7 +74,7 @@ class SimulationPool {
     return await new Promise((resolve) => {
       const settle = (result: SeedResult | 'aborted'): void => {
         clearTimeout(timer);
-        // Each by itself: the thread has listeners of its own.
+        // Remove only these listeners, because the Worker has internal listeners too.
         worker.off('message', settle).off('error', onError).off('exit', onExit);
         resolve(result);
       };

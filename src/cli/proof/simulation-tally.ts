@@ -1,7 +1,7 @@
 /**
- * What a set of simulated runs covered: seeds, time, events, operations, marks, and what failed.
+ * Accumulates the coverage and the failures of a set of simulation runs.
  *
- * Pure. Sums do not depend on the order in which the runs end; failures are told by their seeds.
+ * The totals do not depend on the order in which runs finish, and failures are sorted by seed.
  */
 
 import type { SimulationReport } from '../../core/simulator/index.js';
@@ -23,7 +23,7 @@ export class SimulationTally {
   simulatedMs = 0;
   readonly operations = { ok: 0, failed: 0, unknown: 0 };
 
-  /** `names`: every mark there is. */
+  /** `names` lists all of the simulator's coverage marks. */
   constructor(names: readonly string[]) {
     this.#names = names;
   }
@@ -47,7 +47,7 @@ export class SimulationTally {
     for (const [name, count] of Object.entries(report.marks)) increase(this.#marks, name, count);
   }
 
-  /** Of all runs: equal if every run of the same seeds was. 16 hex digits. */
+  /** The combined hash of all runs, as 16 hex digits. It is reproducible if every run is. */
   get hash(): string {
     return this.#hash.toString(16).padStart(16, '0');
   }
@@ -57,12 +57,15 @@ export class SimulationTally {
     return [...this.#failures].sort((a, b) => (a.seed < b.seed ? -1 : 1));
   }
 
-  /** In how many runs each class of faults existed. */
+  /** The number of runs that had each class of faults. */
   get faults(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#faults].sort(([a], [b]) => a.localeCompare(b)));
   }
 
-  /** In the order of the list; those that were never hit are 0. */
+  /**
+   * The hit count of every coverage mark, in the order of `names`, including those with a count of
+   * 0.
+   */
   get marks(): Readonly<Record<string, number>> {
     return Object.fromEntries(this.#names.map((name) => [name, this.#marks.get(name) ?? 0]));
   }

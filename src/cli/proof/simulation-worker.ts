@@ -1,7 +1,7 @@
 /**
- * A worker thread that runs one seed after another; its own entry, loaded by simulation-pool.ts.
+ * The entry point of the worker threads of simulation-pool.ts, which run one seed at a time.
  *
- * Each seed is a run from nothing: no state is kept between two.
+ * No state is kept between seeds.
  */
 
 import { parentPort } from 'node:worker_threads';

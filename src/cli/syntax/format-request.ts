@@ -1,6 +1,4 @@
-/**
- * An operation as a line that `batch` and `shell` read back, and that people read in a log.
- */
+/** Formats an operation as a line that `batch` and `shell` can parse, and that `entries` shows. */
 
 import type { Value } from '../../core/client/index.js';
 import { formatSize, formatTtl } from '../base/units.js';

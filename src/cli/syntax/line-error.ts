@@ -1,13 +1,11 @@
-/**
- * What is wrong with a line of operations, and where in it.
- */
+/** A syntax or validation error in a line of operations, with its position. */
 
 import { OmnikvError } from '../../core/errors.js';
 import type { ErrorId } from '../../core/errors.js';
 
 export class LineError extends OmnikvError {
   override readonly name = 'LineError';
-  /** In UTF-16 units, from 0. */
+  /** The offset in the line, in UTF-16 code units from 0. */
   readonly at: number;
 
   constructor(at: number, message: string, next: readonly string[], code?: ErrorId) {
@@ -15,7 +13,7 @@ export class LineError extends OmnikvError {
     this.at = at;
   }
 
-  /** Gives an error that `work` throws its place. */
+  /** Runs `work`, and converts an OmnikvError that it throws into a LineError at `at`. */
   static within<Result>(at: number, work: () => Result): Result {
     try {
       return work();

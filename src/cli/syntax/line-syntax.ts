@@ -1,10 +1,10 @@
 /**
- * The syntax of a line of operations, as `batch` and `shell` read it: words, quotes, comments.
+ * Tokenises a line of operations for `batch` and `shell`: words, quotes and comments.
  *
- * Words are separated by blanks, statements by `;`, and `#` at the beginning of a word starts a
- * comment. Single quotes take everything as it is; double quotes know the escapes of JSON; a
- * backslash outside quotes takes the next character as it is. Nothing is ever expanded. What
- * `quoteWord` writes is read back as the same word.
+ * Words are separated by spaces or tabs, and statements by `;`. A `#` at the start of a word begins
+ * a comment. Text in single quotes is literal, double quotes support JSON's escapes, and a
+ * backslash outside quotes makes the next character literal. Nothing is ever expanded. The output
+ * of `quoteWord` parses back to the same word.
  */
 
 import { LineError } from './line-error.js';
@@ -12,20 +12,22 @@ import { escapeControls } from '../../core/text.js';
 
 export interface Word {
   readonly text: string;
-  /** Where it begins in the line, in UTF-16 units. */
+  /** The offset of the word in the line, in UTF-16 code units. */
   readonly at: number;
-  /** It has a quote or a backslash: such a word is never a flag. */
+  /** True if the word contains a quote or a backslash, which keeps it from being read as a flag. */
   readonly isQuoted: boolean;
-  /** The text before its first quote or backslash. */
+  /** The text before the word's first quote or backslash. */
   readonly plain?: string;
-  /** The position of its first backslash that was probably meant literally, but was dropped. */
+  /**
+   * The position of the word's first backslash that was probably meant literally, but was dropped.
+   */
   readonly lostBackslashAt?: number | undefined;
   readonly isBeforeComment?: boolean;
 }
 
 export type Statement = readonly Word[];
 
-/** A piece of a word, and where the line goes on behind it. */
+/** A part of a word, and the offset in the line just after it. */
 interface Piece {
   readonly text: string;
   readonly end: number;
@@ -90,7 +92,7 @@ function endOfPlain(line: string, start: number): number {
   return at;
 }
 
-/** Undefined if the word ends. */
+/** Reads a quoted or escaped part of a word. Returns undefined at the end of the word. */
 function readSpecial(line: string, at: number): Piece | undefined {
   switch (line[at]) {
     case "'":
@@ -148,12 +150,12 @@ function unclosed(at: number, quote: string): LineError {
   ]);
 }
 
-/** The place in a line as people count it: characters, from 1. */
+/** Converts a UTF-16 offset into a column number, counted in characters from 1. */
 export function columnOf(line: string, at: number): number {
   return Array.from(line.slice(0, at)).length + 1;
 }
 
-/** A word as it is written in a line. */
+/** Quotes a word, if necessary, so that `splitLine` reads it back unchanged. */
 export function quoteWord(word: string): string {
   if (word !== 'omnikv' && /^[\w@%+=:,./][\w@%+=:,./-]*$/.test(word)) return word;
   const isPlain = escapeControls(word) === word && !/[\t\n\p{Surrogate}]/u.test(word);

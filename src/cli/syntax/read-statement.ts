@@ -17,7 +17,7 @@ export function readStatement<R>(verb: Syntax<R>, verbWord: Word, typed: Stateme
     const isFlag = !areFlagsOver && word.text.startsWith('-') && word.text !== '-';
     const [, flag = '', value] = /^([^=]*)(?:=([^]*))?$/.exec(word.text) ?? [];
     const name = isFlag ? flagName(verb, flag) : undefined;
-    // `--name='two words'` is one word, and a flag: what is quoted is its value.
+    // `--name='two words'` is still a flag, because only its value is quoted.
     const isAssignment =
       /^--[a-z-]+=/.test(word.text) || (name !== undefined && word.plain?.includes('=') === true);
     const isQuoted = word.isQuoted && !isAssignment;

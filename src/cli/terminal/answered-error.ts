@@ -1,7 +1,8 @@
 /**
- * An error that comes with an answer: `status` of a degraded cluster still shows the nodes.
+ * An error that comes with a result. For example, `status` of a degraded cluster still shows the
+ * nodes.
  *
- * Under --json the answer's fields stand beside `error` in the one envelope.
+ * Under --json, the result's fields appear next to `error` in the envelope.
  */
 
 import type { OmnikvError } from '../../core/errors.js';

@@ -1,13 +1,13 @@
 /**
- * How the process ends: everything written first, and with a status that stays true if the answer
- * could not be written (U10). A command decides its status before its answer is on its way, so:
+ * Exits the process after flushing its output, with a status that stays correct if the output could
+ * not be written (U10). A command decides its status before its output is delivered, so:
  *
- * | the answer …                  | a command that only reads | one that changes something            |
- * |-------------------------------|---------------------------|---------------------------------------|
- * | has no reader (`\| head -1`)  | ends at once, status 0    | goes on to its end, with its status   |
- * | cannot be written (disk full) | ends at once, status 74   | goes on to its end; 0 becomes 75      |
+ * | the output                    | a read-only command      | a command that changes something |
+ * |-------------------------------|--------------------------|----------------------------------|
+ * | has no reader (`\| head -1`)  | exits at once, status 0  | finishes, with its own status    |
+ * | cannot be written (disk full) | exits at once, status 74 | finishes; status 0 becomes 75    |
  *
- * A failure to write to standard error changes no status.
+ * A failure to write to standard error does not change the status.
  */
 
 import { writeSync } from 'node:fs';
@@ -23,7 +23,10 @@ export type Effect = 'reads' | 'changes';
 let effect: Effect = 'reads';
 let loss: Error | undefined;
 
-/** To be called before anything is written. Help and version only read. */
+/**
+ * Installs the error handlers of the output streams. Call it before anything is written. Until a
+ * command begins, the process counts as read-only, as help and --version are.
+ */
 export function watchStreams(): void {
   effect = 'reads';
   loss = undefined;
@@ -37,21 +40,21 @@ export function commandBegins(itsEffect: Effect): void {
   listenAlone();
 }
 
-/** A command of oclif comes with a listener that throws all but EPIPE. */
+/** Replaces oclif's error listener, which throws every error except EPIPE. */
 function listenAlone(): void {
   process.stdout.removeAllListeners('error');
   process.stdout.on('error', answerFailed);
 }
 
-/** Why the answer could not be written; undefined if its reader went away. */
+/** Returns the error that kept the output from being written. A closed pipe does not count. */
 export function answerLoss(): Error | undefined {
   return loss;
 }
 
 /**
- * The kernel keeps a signal that nobody listens to from process 1, which a command in a container
- * mostly is: `docker stop` would wait in vain, and kill it. So it does by hand what the signal does
- * elsewhere.
+ * The kernel ignores signals without a handler for process 1, which a command in a container
+ * usually is. `docker stop` would then time out and kill the command, so this emulates the signals'
+ * default action.
  */
 export function endOnSignalsAsProcessOne(): void {
   if (process.pid !== 1) return;
@@ -62,7 +65,10 @@ export function endOnSignalsAsProcessOne(): void {
   }
 }
 
-/** Node writes to pipes without waiting: exit alone would cut a large answer. */
+/**
+ * Flushes the output, then exits. Node writes to pipes asynchronously, so exiting at once would
+ * truncate large output.
+ */
 export async function endProcess(): Promise<never> {
   await Promise.all([process.stdout, process.stderr].map(flushed));
   return exit();
@@ -74,7 +80,10 @@ async function flushed(stream: NodeJS.WriteStream): Promise<void> {
   });
 }
 
-/** Node takes a file for written when the disk took only a part: the end would be missing. */
+/**
+ * Retries short writes. Node treats a partial write to a file as complete, which would silently
+ * truncate the output.
+ */
 function writeWholeChunks(stream: Writable & { readonly fd: number }): void {
   stream._write = (chunk: Buffer, _encoding, done) => {
     try {
@@ -88,10 +97,10 @@ function writeWholeChunks(stream: Writable & { readonly fd: number }): void {
 }
 
 function answerFailed(error: NodeJS.ErrnoException): void {
-  // What is written to a terminal that was closed ends in EIO.
+  // Writing to a closed terminal fails with EIO.
   const isReaderGone = error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY);
   if (!isReaderGone) loss ??= error;
-  // A command that has something to put right hears of it as of a signal.
+  // A command that must clean up listens for SIGPIPE (see interruption.ts).
   if (process.emit('SIGPIPE', 'SIGPIPE')) return;
   if (effect === 'reads') exit();
 }
@@ -99,7 +108,7 @@ function answerFailed(error: NodeJS.ErrnoException): void {
 function exit(): never {
   const status = process.exitCode ?? EXIT.done;
   if (loss === undefined) process.exit(status);
-  // Also under --json: standard output takes nothing.
+  // Report on standard error even under --json, because standard output has failed.
   const output = new Output({ isJson: false });
   const why = `standard output cannot be written: ${loss.message}`;
   if (status !== EXIT.done) {

@@ -1,8 +1,8 @@
 /**
- * For commands that must put something right before they end, whatever ends them.
+ * Lets a command clean up before it exits, whatever interrupts it.
  *
- * Between `begin` and `end`, Ctrl-C, SIGTERM, a closed terminal and an answer that nobody reads or
- * that cannot be written all become one abort. A second Ctrl-C ends the command at once.
+ * Between `begin` and `end`, Ctrl-C, SIGTERM, a closed terminal, a closed output pipe and a failed
+ * write to the output all abort `signal`. A second Ctrl-C exits immediately.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,8 @@ const SIGNALS = ['SIGTERM', 'SIGHUP', 'SIGPIPE'] as const;
 export class Interruption {
   readonly #abort = new AbortController();
   readonly #onSignal = (name: NodeJS.Signals, signalNumber?: number): void => {
-    // The kernel's own SIGPIPE is of any socket: a node that closed one is no reader that went.
+    // Ignore a real SIGPIPE, which may come from a socket that a node closed. Only the one that
+    // end-process.ts emits, without a signal number, means that the output is closed.
     if (name !== 'SIGPIPE' || signalNumber === undefined) this.#abortBy(name);
   };
   #by = '';
@@ -35,13 +36,13 @@ export class Interruption {
     for (const name of SIGNALS) process.on(name, this.#onSignal);
   }
 
-  /** All is put right: from now on signals do what they always do. */
+  /** Restores the default handling of signals once the cleanup is complete. */
   end(): void {
     this.#isActive = false;
     for (const name of SIGNALS) process.removeListener(name, this.#onSignal);
   }
 
-  /** Ctrl-C. False if it ends the command at once. */
+  /** Handles Ctrl-C. Returns false if the command should exit immediately. */
   interrupt(): boolean {
     if (!this.#isActive || this.isInterrupted) return false;
     this.#abortBy('SIGINT');
@@ -53,7 +54,7 @@ export class Interruption {
     this.#abort.abort();
   }
 
-  /** Ends early if it is interrupted. */
+  /** Sleeps, and returns early if the command is interrupted. */
   async sleep(durationMs: number): Promise<void> {
     await sleep(durationMs, undefined, { signal: this.signal }).catch(() => undefined);
   }

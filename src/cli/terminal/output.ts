@@ -1,10 +1,10 @@
 /**
- * The one place where commands write.
+ * All output of commands goes through this module.
  *
- * Standard output carries the answer and nothing else; notes, progress and errors go to standard
- * error. Under --json there is exactly one envelope on standard output: {"ok":true,…} or
- * {"ok":false,"error":{code,message,exit,suggestions},…}, and notes are part of it. u64 values are
- * strings in JSON. Colour is an addition, never the only sign, and is off unless a terminal reads.
+ * Standard output carries only the result; notes, progress and errors go to standard error. Under
+ * --json, standard output has exactly one envelope, which includes the notes: {"ok":true,…} or
+ * {"ok":false,"error":{code,message,exit,suggestions},…}. u64 values are strings in JSON. Colour
+ * never carries information on its own, and is used only on a terminal.
  */
 
 import type { OmnikvError } from '../../core/errors.js';
@@ -24,9 +24,11 @@ export interface OutputStream {
 
 export interface OutputOptions {
   readonly isJson: boolean;
-  /** What --dir names: the commands that are advised must be about the same cluster. */
+  /**
+   * The value of --dir. It is added to suggested commands, so that they act on the same cluster.
+   */
   readonly directory?: string | undefined;
-  /** Default: that of the process, as is all below. */
+  /** This option and the following ones default to those of the process. */
   readonly stdout?: OutputStream;
   readonly stderr?: OutputStream;
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -70,12 +72,12 @@ export class Output {
     return this.#options.stdout.isTTY === true;
   }
 
-  /** True if a picture may be drawn over the last one. */
+  /** True if the screen can be redrawn in place. */
   get canRedraw(): boolean {
     return this.isTerminal && !this.isJson && this.#options.environment.TERM !== 'dumb';
   }
 
-  /** How pictures are drawn here; elsewhere than on a terminal as for one of 80 columns. */
+  /** The colours and dimensions for drawing. Without a terminal, the size is 80 × 24. */
   get drawing(): Drawing {
     const { columns = 0, rows = 0 } = this.#options.stdout;
     return {
@@ -94,34 +96,37 @@ export class Output {
     return this.#options.stderr.isTTY === true && this.#options.environment.TERM !== 'dumb';
   }
 
-  /** A sentence: a terminal would break it within words. */
+  /** Prints a sentence, wrapped between words on a terminal. */
   prose(text: string, indent = ''): void {
     for (const line of this.#wrapped(text, this.#options.stdout, indent)) this.line(line);
   }
 
-  /** One line of the answer in its text form; nothing under --json. */
+  /** Prints one line of the text result. Does nothing under --json. */
   line(text: string): void {
     if (!this.isJson) this.#options.stdout.write(`${text}\n`);
   }
 
-  /** Bytes of the answer, exactly. */
+  /** Writes raw bytes. Does nothing under --json. */
   bytes(bytes: Uint8Array): void {
     if (!this.isJson) this.#options.stdout.write(bytes);
   }
 
-  /** The answer under --json. */
+  /** Prints the success envelope under --json. */
   success(answer: JsonObject): void {
     if (this.isJson) this.#json({ ok: true, ...answer, ...this.#notesField() });
   }
 
-  /** One object of a stream: only streams (logs) write more than one line of JSON. */
+  /**
+   * Prints one object of a stream under --json. Only streaming commands, such as `logs`, print more
+   * than one line of JSON.
+   */
   streamItem(item: JsonObject): void {
     if (this.isJson) this.#json(item);
   }
 
   /**
-   * Whole lines of a stream that is NDJSON with and without --json. A promise if the reader is
-   * behind: it ends when there is room again, or when nobody reads any more.
+   * Writes whole lines of a stream, with or without --json. If the output is full, returns a
+   * promise that resolves when it drains or closes.
    */
   lines(text: string): Promise<void> | undefined {
     const { stdout } = this.#options;
@@ -133,7 +138,10 @@ export class Output {
     });
   }
 
-  /** `isCommand`: is never broken, so that it can be pasted. */
+  /**
+   * Prints a note on standard error, or adds it to the JSON envelope. With `isCommand`, the note is
+   * not wrapped, so that it can be pasted.
+   */
   note(note: string, options: { readonly isCommand?: boolean } = {}): void {
     const text = this.#advise(note);
     if (this.isJson) this.#notes.push(text);
@@ -145,7 +153,7 @@ export class Output {
     }
   }
 
-  /** Goes to standard error even under --json, so that the results stay the same. */
+  /** Prints a warning on standard error even under --json, so that the results stay the same. */
   warn(text: string): void {
     this.#warningCount += 1;
     if (this.#warningCount > MAX_WARNINGS + 1) return;
@@ -164,19 +172,20 @@ export class Output {
     const stderr = this.#options.stderr;
     const text = this.#wrapped(`${error.code} ${printable(error.message)}`, stderr).join('\n');
     const lines = [text.replace(error.code, this.paint(error.code, 'red', stderr))];
-    // Never broken: pasted, the first half of a command may be another one.
+    // Suggestions are never wrapped: if pasted, the first half of a command may be a different
+    // command.
     for (const suggestion of error.suggestions) {
       lines.push(`  try: ${printable(this.#advise(suggestion))}`);
     }
     stderr.write(`${lines.join('\n')}\n`);
   }
 
-  /** A spinner's line must not run into what follows. */
+  /** Clears a spinner's line, so that it does not run into the next output. */
   endLine(): void {
     if (this.isStderrTerminal && !this.isJson) this.#options.stderr.write('\r\u001b[K');
   }
 
-  /** The stack, for those who ask for it. */
+  /** Prints the stack trace if OMNIKV_DEBUG is set. */
   debug(thrown: Error): void {
     if (!this.#options.environment.OMNIKV_DEBUG) return;
     this.#options.stderr.write(`${thrown.stack ?? ''}\n`);
@@ -184,13 +193,16 @@ export class Output {
 
   paint(text: string, colour: Colour, stream: OutputStream = this.#options.stdout): string {
     const environment = this.#options.environment;
-    // NO_COLOR: any value but the empty one (no-color.org).
+    // Any non-empty value of NO_COLOR disables colour (no-color.org).
     const isPlain = Boolean(environment.NO_COLOR) || environment.TERM === 'dumb';
     if (stream.isTTY !== true || isPlain) return text;
     return `\u001b[${COLOURS[colour]}m${text}\u001b[0m`;
   }
 
-  /** A command that was copied without --dir could do its work to another cluster. */
+  /**
+   * Adds --dir to the commands in `text`. Without it, a copied command could act on another
+   * cluster.
+   */
   #advise(text: string): string {
     const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);
     if (this.#directory === undefined || /(?<!\S)--dir(?![\w-])/.test(flags)) return text;
@@ -198,7 +210,10 @@ export class Output {
     return text.replaceAll(QUOTED_OR_COMMAND, (_, quoted: string | undefined) => quoted ?? command);
   }
 
-  /** Elsewhere a line stays one, for whoever searches for it. */
+  /**
+   * Wraps text on a terminal only. In a pipe or a file each line stays whole, so that it can be
+   * searched.
+   */
   #wrapped(text: string, { isTTY, columns = 0 }: OutputStream, indent = ''): readonly string[] {
     if (isTTY !== true || columns === 0) return [text];
     return text.split('\n').flatMap((line) => wrapText(line, columns, indent));
@@ -229,7 +244,7 @@ export function quoteForMessage(text: string, limit = 60): string {
   return JSON.stringify(shown);
 }
 
-/** Columns aligned by two spaces; the last column may be as long as it likes. */
+/** Aligns cells in columns separated by two spaces, without trailing spaces. */
 export function renderTable(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];
   for (const row of rows) {

@@ -1,8 +1,8 @@
 /**
- * Shows that long work goes on: nothing for half a second, then a step line.
+ * Shows the progress of a step once it has taken half a second.
  *
- * On a terminal the line has a spinner and ends as ✓ or ✗; elsewhere it is a plain line at the
- * start and one at the end. It writes to standard error only, and nothing under --json.
+ * On a terminal, the line has a spinner and ends with ✓ or ✗. Otherwise one plain line is printed
+ * at the start and one at the end. Progress goes to standard error only, and is off under --json.
  */
 
 import { formatDuration } from '../../core/text.js';
@@ -13,7 +13,10 @@ const FRAME_MS = 80;
 const FRAMES = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'] as const;
 const CLEAR_LINE = '\r\u001b[K';
 
-/** Shows `label` while `work` takes longer than half a second, and behind it what `work` tells. */
+/**
+ * Shows `label` if `work` takes longer than half a second, followed by the details that `work`
+ * reports.
+ */
 export async function runStep<Result>(
   output: Output,
   label: string,
@@ -80,7 +83,7 @@ class StepLine {
     const frame = FRAMES[this.#frame % FRAMES.length] ?? '';
     this.#frame += 1;
     const text = this.#detail === '' ? this.#label : `${this.#label}: ${this.#detail}`;
-    // A terminal may say that it has 0 columns.
+    // A terminal may report 0 columns.
     const { columns = 0 } = this.#output.stderr;
     const width = (columns === 0 ? 80 : columns) - 3;
     this.#output.stderr.write(`${CLEAR_LINE}${frame} ${text.slice(0, Math.max(width, 10))}`);

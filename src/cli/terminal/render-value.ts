@@ -1,8 +1,8 @@
 /**
- * Values in answers, as text and as JSON.
+ * Renders values as text and as JSON.
  *
- * Bytes go to a pipe or a file exactly as they are. A terminal gets neither raw bytes nor control
- * characters, which could rewrite what it shows. u64 is a string in JSON, bytes are base64.
+ * A pipe or a file receives bytes unchanged. A terminal receives neither raw bytes nor control
+ * characters, which could rewrite the screen. In JSON, a u64 is a string and bytes are base64.
  */
 
 import type { VersionedValue, Value } from '../../core/kv/model/value.js';
@@ -30,7 +30,7 @@ export function versionedToJson(found: VersionedValue): JsonObject {
   return { ...valueToJson(found.value), version: found.version };
 }
 
-/** One line for people: a list, a message. */
+/** Formats a value on one line, for a list or a message. */
 export function valueToLine(value: Value): string {
   switch (value.kind) {
     case 'u64':
@@ -42,7 +42,7 @@ export function valueToLine(value: Value): string {
   }
 }
 
-/** The answer of `get`: the value and nothing else. */
+/** Prints only the value, as `get` does. */
 export function writeValue(output: Output, value: Value): void {
   if (value.kind === 'u64') output.line(value.value.toString());
   else if (value.kind === 'text') {

@@ -1,11 +1,9 @@
-/**
- * A picture that is drawn over and over in its place, on a terminal that can.
- */
+/** Redraws a view in place on a terminal. */
 
 import type { Output } from './output.js';
 
 const HOME = '\u001b[H';
-/** A line that is too long must not push the first one off the screen. */
+/** Turns off line wrapping, so that a long line cannot push the first line off the screen. */
 const NO_WRAP = '\u001b[?7l';
 const WRAP = '\u001b[?7h';
 const CLEAR_TO_END_OF_LINE = '\u001b[K';
@@ -20,7 +18,7 @@ export class Screen {
   }
 
   show(lines: readonly string[]): void {
-    // Line by line over the old picture: a cleared screen would flicker.
+    // Overwrite the old frame line by line, because clearing the screen would flicker.
     const text = lines.map((line) => `${line}${CLEAR_TO_END_OF_LINE}\n`).join('');
     const first = this.#isDrawn ? '' : '\u001b[2J';
     this.#isDrawn = true;

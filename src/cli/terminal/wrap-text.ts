@@ -1,11 +1,10 @@
-/**
- * Breaks long lines between words, as a terminal does not.
- */
-
-/** Columns that every terminal has: what people read is made for them. */
+/** The terminal width that all human-readable output is designed for. */
 export const SCREEN_WIDTH = 80;
 
-/** Words that are longer than the width stay whole. Lines after the first begin with `indent`. */
+/**
+ * Wraps text between words. A word longer than the width stays whole. Lines after the first begin
+ * with `indent`.
+ */
 export function wrapText(text: string, width = SCREEN_WIDTH, indent = ''): string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {

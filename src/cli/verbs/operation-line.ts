@@ -1,5 +1,6 @@
 /**
- * A line in, operations out: words (`put a 5`) or one JSON object. `batch` and `shell` share it.
+ * Parses a line of `batch` or `shell` into operations. A line is words (`put a 5`) or one JSON
+ * object.
  */
 
 import type { OmnikvError } from '../../core/errors.js';
@@ -28,7 +29,7 @@ export type ParsedOperation =
 type SplitOperations =
   { readonly kind: 'statements'; readonly statements: readonly (Statement | 'object')[] } | BadLine;
 
-/** One operation; undefined if the line is blank or a comment. */
+/** Parses a line with one operation. Returns undefined if the line is blank or a comment. */
 export function parseOperationLine(line: string): ParsedOperation | undefined {
   const split = splitOperations(line);
   if (split.kind === 'bad') return split;
@@ -40,7 +41,10 @@ export function parseOperationLine(line: string): ParsedOperation | undefined {
   return badLine(line, new LineError(at, 'a line has one operation, and ; ends it', [next]));
 }
 
-/** The statements of a line of the shell, which may have words of their own there. */
+/**
+ * Splits a line into statements without parsing them, because the shell also has words of its own,
+ * such as `help`.
+ */
 export function splitOperations(line: string): SplitOperations {
   return attempt(line, (): SplitOperations => {
     return { kind: 'statements', statements: isObjectLine(line) ? ['object'] : splitLine(line) };
@@ -57,7 +61,10 @@ export function parseOperation(line: string, statement: Statement | 'object'): P
   });
 }
 
-/** `omnikv put …` is `put …`: what a message tells people to type can be pasted. LineError. */
+/**
+ * Parses one statement, or throws LineError. A leading `omnikv` is ignored, so that suggested
+ * commands can be pasted.
+ */
 function parseStatement(statement: Statement): KeyOperation {
   const words = statement[0]?.text === 'omnikv' ? statement.slice(1) : statement;
   const [first] = words;

@@ -1,9 +1,8 @@
 /**
- * Draws a cluster for a terminal: the nodes with marks, the matrix of links, and one sentence.
+ * Draws a cluster for a terminal: the table of nodes, the matrix of links, and a summary sentence.
  *
- * A pure function of the overview, tested as text. Every mark has its word beside it and every cell
- * is a word, so that nothing is said by colour alone; seven nodes fit 80 columns. `status` and `top`
- * both show it: what one learns to read there, one reads here.
+ * The drawing is a pure function of the overview, and `status` and `top` share it. Every symbol and
+ * cell has a text label, so no information depends on colour. Seven nodes fit in 80 columns.
  */
 
 import type {
@@ -19,12 +18,14 @@ import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/
 import { wrapText } from '../terminal/wrap-text.js';
 
 const CELL_WIDTH = 8;
-/** Beyond it a sentence is hard to read. */
+/** Longer lines of text are hard to read. */
 const MAX_TEXT_WIDTH = 100;
 const plain: Paint = (text) => text;
 
 export interface DrawOptions extends Partial<Drawing> {
-  /** Default: shown if it says something that the list of nodes does not. */
+  /**
+   * Whether to draw the link matrix. By default it is drawn only if it adds to the table of nodes.
+   */
   readonly hasLinks?: boolean;
 }
 
@@ -75,7 +76,7 @@ function outsiderCells(node: NonMemberOverview): readonly string[] {
   return [String(pid), describeOutsider(node), '-', '-', ...numbers];
 }
 
-/** `joining 43%`, `removed`, `joining, down`. */
+/** Describes a node that is not a member: `joining 43%`, `removed` or `joining, down`. */
 export function describeOutsider({ state, standing, learned }: NonMemberOverview): string {
   if (state !== 'running') return `${standing}, ${state}`;
   const isLearning = standing === 'joining' && learned !== undefined;
@@ -116,7 +117,10 @@ function lookOf(node: NodeOverview): Look {
   return node.isQuorumConnected ? LOOKS.connected : LOOKS.minority;
 }
 
-/** Rows send, columns receive. Nothing for a cluster of one. */
+/**
+ * Draws the link matrix, with senders as rows and receivers as columns. A single node has no
+ * matrix.
+ */
 export function drawLinks(overview: ClusterOverview, paint: Paint = plain): string[] {
   const pids = overview.nodes.map(({ pid }) => pid);
   if (pids.length < 2) return ['no links: it is the only node'];
@@ -143,7 +147,7 @@ const CELL_COLOURS: Readonly<Record<LinkOverview['state'], Colour | undefined>> 
 };
 
 function cellOf({ state, fault, areEndsUp }: LinkOverview): string {
-  // Also if an end is down: the cut is there when it comes back.
+  // Show a cut even if one of the nodes is down, because the cut persists when it restarts.
   if (fault?.isCut === true) return 'cut';
   switch (state) {
     case 'works':
@@ -153,14 +157,14 @@ function cellOf({ state, fault, areEndsUp }: LinkOverview): string {
     case 'faulty':
       return fault === undefined ? 'faulty' : shortFault(fault);
     case 'down':
-      // Where an end is down, the list of nodes says so already.
+      // If one of the nodes is down, the table of nodes already shows that.
       return areEndsUp ? 'down' : '-';
     case 'unknown':
       return '?';
   }
 }
 
-/** As much as fits a cell: `50ms 5%`, `50±10ms`, `300ms+` if there is more. */
+/** Abbreviates a fault to fit a cell: `50ms 5%`, `50±10ms`, or `300ms+` if parts are omitted. */
 export function shortFault(fault: LinkFault): string {
   const { delayMs, jitterMs, dropProbability, duplicateProbability, reorderProbability } = fault;
   const delay = jitterMs > 0 ? `${delayMs}±${jitterMs}ms` : `${delayMs}ms`;
@@ -181,7 +185,7 @@ function percent(probability: number): string {
   return `${Number((probability * 100).toPrecision(2))}%`;
 }
 
-/** True if the matrix says something that the table of nodes does not. */
+/** True if the link matrix shows a problem that the table of nodes does not. */
 export function hasOddLink(overview: ClusterOverview): boolean {
   return overview.links.some(
     ({ state, areEndsUp, fault }) => (areEndsUp && state !== 'works') || fault !== undefined,

@@ -1,5 +1,6 @@
 /**
- * What `omnikv` alone and `omnikv help` show: where to begin, and every command in its group.
+ * Draws the output of `omnikv` without arguments and of `omnikv help`: the first steps, and all
+ * commands by group.
  */
 
 import { COMMAND_GROUPS } from '../base/command-groups.js';
@@ -8,7 +9,7 @@ import { wrapText } from '../terminal/wrap-text.js';
 
 const ABOUT = 'omnikv keeps keys and values on several nodes: break one, and nothing is lost.';
 
-/** In the order in which one would type them. */
+/** Listed in the order in which a new user would type them. */
 const FIRST_COMMANDS: readonly (readonly [line: string, meaning: string])[] = [
   ['omnikv start', 'in an empty directory: a cluster of three nodes'],
   ['omnikv put name alice', 'store a value'],
@@ -35,8 +36,9 @@ export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): s
 }
 
 /**
- * `summaries`: of each command, by its name as it is typed. Where the list is longer than the screen, its
- * end is what one sees: there the first steps come last.
+ * Lists the commands by group. `summaries` maps each command's typed name to its summary. If the
+ * list is longer than the screen, only its end stays visible, so the groups are reversed to put the
+ * first steps last.
  */
 export function drawCommandList(
   summaries: ReadonlyMap<string, string>,

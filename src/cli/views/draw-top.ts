@@ -1,8 +1,8 @@
 /**
- * What `omnikv top` shows: throughput, the drawing of the cluster, the latest events. Pure.
+ * Draws the screen of `omnikv top`: throughput, the cluster, and the latest events.
  *
- * The list of nodes and the sentence are always there. What is left of the screen goes to the links if one
- * is not as it should be, then to events, then to the links all the same.
+ * The table of nodes and the summary are always shown. The remaining rows go first to the link
+ * matrix if a link is faulty, then to events, and then to the matrix even if all links work.
  */
 
 import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
@@ -25,7 +25,7 @@ const BARS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'] as const;
 
 export interface TopView {
   readonly elapsedMs: number;
-  /** One a look, oldest first. */
+  /** One sample per poll, oldest first. */
   readonly samples: readonly Sample[];
   readonly writesPerSecond: number;
   readonly picture: ClusterOverview;
@@ -39,7 +39,7 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
   const head = [headLine(view, columns), ''];
   const bare = drawCluster(picture, { ...drawing, hasLinks: false });
   const whole = drawCluster(picture, { ...drawing, hasLinks: true });
-  // The last row is the cursor's.
+  // The last row is reserved for the cursor.
   const roomBeside = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
   const hasLinks = roomBeside(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS);
   const cluster = hasLinks ? whole : bare;
@@ -47,7 +47,7 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
   return [...head, ...cluster, ...lastEvents(view, { columns, rows: room })];
 }
 
-/** Whole events only, below a line that is empty. */
+/** Returns a blank line, followed by as many of the latest events as fit completely. */
 function lastEvents(
   { events, elapsedMs }: TopView,
   { columns, rows }: { readonly columns: number; readonly rows: number },
@@ -73,7 +73,7 @@ function headLine(view: TopView, columns: number): string {
   return `${text}${sparkline(samples, room)}`.slice(0, columns).trimEnd();
 }
 
-/** One bar between two looks, the highest being the fastest. */
+/** Draws one bar for the throughput between each pair of samples, scaled to the highest rate. */
 export function sparkline(samples: readonly Sample[], maxBars = SHOWN_BARS): string {
   const rates = samples.slice(1).map((sample, index) => {
     return decidedPerSecond([samples[index] ?? sample, sample]) ?? 0;

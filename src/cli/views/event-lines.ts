@@ -1,4 +1,4 @@
-/** Events of a cluster as lines of `top` and `why`, with their times. */
+/** Formats cluster events with their times, for `top` and `why`. */
 
 import { describePastEvent } from '../../core/admin/events/describe-events.js';
 import type { Past } from '../../core/admin/events/past-events.js';
@@ -6,25 +6,25 @@ import { formatDuration } from '../../core/text.js';
 
 /** An event in words, as `top` shows it. */
 export interface TimedLine {
-  /** From the start of the command; negative for what happened before. */
+  /** The time since the command started; negative for earlier events. */
   readonly atMs: number;
   readonly text: string;
 }
 
-/** `   2.5 s ago  node 1 is down`. */
+/** Formats an event as `2.5 s ago  node 1 is down`. */
 export function agoLine(agoMs: number, text: string): string {
   return `${formatDuration(Math.max(agoMs, 0)).padStart(8)} ago  ${text}`;
 }
 
-/** Behind the time of `agoLine`. */
+/** Indents a continuation line to the text column of `agoLine`. */
 export const AGO_INDENT = ' '.repeat(14);
 
-/** `+  2.5 s  node 1 is down`, for what is never drawn anew. */
+/** Formats an event as `+  2.5 s  node 1 is down`, for output that is never redrawn. */
 export function timedLine({ atMs, text }: TimedLine): string {
   return `+${formatDuration(atMs).padStart(7)}  ${text}`;
 }
 
-/** What `why` says below its answer; nothing of a cluster that has logged nothing. */
+/** Renders the recent events that `why` prints below its explanation, if there are any. */
 export function renderPast({ nowEpochMs, events }: Past, maxCount: number): string[] {
   if (events.length === 0) return [];
   const lines = events.slice(-maxCount).map((event) => {

@@ -1,7 +1,7 @@
 /**
- * The entries that a log holds in the end, gathered from its records.
+ * Reconstructs the final entries of a log from its records.
  *
- * A later append on a prefix replaces what was behind it, exactly as recovery replays it (D23).
+ * An append on a prefix replaces the entries after that prefix, exactly as in recovery (D23).
  */
 
 import type { InspectedItem, LogProblem } from '../../core/storage/index.js';
@@ -65,7 +65,7 @@ function applyRecord(
     operation.entries.forEach((bytes, at) => {
       const index = operation.fromIdx + at;
       if (index < range.fromIdx || index >= range.toIdx) return;
-      // A copy: the bytes are a view of the whole segment.
+      // Copy the bytes, which are a view that would keep the whole segment in memory.
       entries.push({ index, bytes: Uint8Array.from(bytes) });
     });
   }

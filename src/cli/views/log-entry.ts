@@ -1,8 +1,8 @@
 /**
- * An entry of a node's log as people read it, and as JSON.
+ * Renders an entry of a node's replicated log as text and as JSON.
  *
- * The only place of the face that decodes: the log holds encoded commands. An entry that does not
- * decode is shown as bytes; judging the log is the work of the storage's inspection.
+ * This is the only place where the CLI decodes commands. An entry that cannot be decoded is shown
+ * as bytes; validating the log is left to the storage module.
  */
 
 import type { Command } from '../../core/kv/operations/command.js';
@@ -52,7 +52,7 @@ function describeCommand(command: Command): string {
   }
 }
 
-/** As it can be typed. */
+/** Formats an operation as the user would type it. */
 function describeOperation(operation: Operation): string {
   return formatOperation({ kind: 'change', operation, requestId: undefined, node: undefined });
 }

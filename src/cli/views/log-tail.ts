@@ -1,9 +1,8 @@
 /**
- * The end of a log file, and what is appended to it.
+ * Reads the last lines of a log file, and follows what is appended.
  *
- * A node's log is rotated by renaming (a full file becomes `<path>.1`), so that a follower looks
- * at the inode, not only at the size, and first reads on in the full one. Reading never creates or
- * locks anything.
+ * A node rotates its log by renaming the full file to `<path>.1`. The reader therefore checks the
+ * inode as well as the size, and finishes the renamed file first. It never creates or locks a file.
  */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
@@ -21,7 +20,7 @@ export class LogTail {
     this.#path = path;
   }
 
-  /** The last lines; none if there is no file. Later calls go on from there. */
+  /** Returns the last lines, or none if there is no file. `readNew` continues from there. */
   readLast(lineCount: number): string[] {
     const lines = this.#readEnd(lineCount);
     if (lines.length >= lineCount) return lines;
@@ -64,7 +63,7 @@ export class LogTail {
     });
   }
 
-  /** What was written to the file before it was renamed. */
+  /** Returns the unread lines of the file that was rotated away. */
   #readRest(): string[] {
     return this.#withFile(this.#fullPath, (file, sizeBytes, inode) =>
       inode === this.#inode ? this.#readOn(file, sizeBytes) : [],

@@ -1,6 +1,4 @@
-/**
- * The events of a cluster so far, from the ends of its nodes' logs.
- */
+/** Reads a cluster's past events from the ends of its nodes' logs. */
 
 import type { Cluster } from '../../core/cluster/index.js';
 import { LogTail } from './log-tail.js';
@@ -8,10 +6,10 @@ import { loggerFileOf } from '../base/node-config-file.js';
 import { pastEventsOf, type Past } from '../../core/admin/events/past-events.js';
 import { parseLogLine } from './render-log-line.js';
 
-/** Of each node: enough for the latest events. */
+/** The number of lines to read per node, which is enough for the latest events. */
 const LAST_LINES = 400;
 
-/** Each call of what it gives reads the logs anew. */
+/** Returns a function that rereads the logs on each call. */
 export async function openPastEvents(
   cluster: Cluster,
   lineCount = LAST_LINES,

@@ -1,6 +1,4 @@
-/**
- * What chaos does, line by line, and what came of it.
- */
+/** Renders the actions and the final report of `chaos`. */
 
 import type { ChaosAction, ChaosReport } from '../../core/cluster/index.js';
 import { formatDuration } from '../../core/text.js';

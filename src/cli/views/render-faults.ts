@@ -1,15 +1,15 @@
 /**
- * Faults of links as text and as JSON: for the commands that set them, and for status.
+ * Renders link faults for `status` and for the commands that inject them.
  *
- * Pure: the time of the day comes in. Both directions with the same fault are one text, written as
- * the commands take it: `1-3` for both, `1>3` for one.
+ * The current time is a parameter, so the functions are pure. Two directions with the same fault
+ * are merged, in the syntax that commands accept: `1-3` for both directions, `1>3` for one.
  */
 
 import { faultWords } from '../../core/admin/events/describe-fault.js';
 import { formatDuration } from '../../core/text.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
 
-/** `1-3 cut`, `1>3 delay 50 ms ± 10 ms, drop 5 %, heals in 12 s`. */
+/** Formats faults as `1-3 cut` or `1>3 delay 50 ms ± 10 ms, drop 5 %, heals in 12 s`. */
 export function renderFaults(faults: readonly DirectedFault[], nowEpochMs: number): string[] {
   return mergeDirections(faults).map(
     ({ fault, isBothWays }) =>
@@ -17,12 +17,12 @@ export function renderFaults(faults: readonly DirectedFault[], nowEpochMs: numbe
   );
 }
 
-/** The same for whole lines: `node 1 - node 3: cut`. */
+/** Formats faults as whole lines, such as `node 1 - node 3: cut`. */
 export function faultLines(faults: readonly DirectedFault[], nowEpochMs: number): string[] {
   return lines(faults, (fault) => describeFault(fault, nowEpochMs));
 }
 
-/** `node 1 > node 3: healed`. */
+/** Formats healed links, such as `node 1 > node 3: healed`. */
 export function healedLines(faults: readonly DirectedFault[]): string[] {
   return lines(faults, () => 'healed');
 }
@@ -48,7 +48,7 @@ interface MergedFault {
   readonly isBothWays: boolean;
 }
 
-/** By the lower number first; of two directions that read the same, one remains. */
+/** Sorts faults by the lower node id, and merges two directions that have the same description. */
 function mergeDirections(
   faults: readonly DirectedFault[],
   describe = (fault: DirectedFault) => JSON.stringify([fault.fault, fault.expiresAtEpochMs]),

@@ -1,14 +1,17 @@
 /**
- * What cut, link, scenario and heal answer, in words and as JSON.
+ * Renders the results of cut, link, scenario and heal as text and as JSON.
  *
- * `faults` is all that is wrong after the command, `changed` what it broke or healed.
+ * `faults` lists all faults after the command, and `changed` lists those that it added or healed.
  */
 
 import { type LinksReport, type ScenarioReport, faultToJson } from '../../core/admin/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { faultLines, healedLines } from './render-faults.js';
 
-/** `durationMs`: as it was typed; a moment of it is over. */
+/**
+ * `durationMs` is the value of --for. It is shown as typed, although a little of it has already
+ * elapsed.
+ */
 export function renderBrokenLinks(
   output: Output,
   report: LinksReport,
@@ -21,7 +24,7 @@ export function renderBrokenLinks(
   output.success(linksToJson(report));
 }
 
-/** What `link` alone answers. */
+/** Renders the output of `link` without arguments. */
 export function renderFaultList(output: Output, faults: LinksReport['faults']): void {
   if (faults.length === 0) output.note('no link is cut, slow or lossy');
   for (const line of faultLines(faults, Date.now())) output.line(line);

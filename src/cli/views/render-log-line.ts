@@ -1,7 +1,7 @@
 /**
- * A line of a node's log (JSON, S9) as people read it.
+ * Renders a line of a node's JSON log (S9) for reading.
  *
- * A line that is no JSON object is shown as it is: the last words of a process may be anything.
+ * A line that is not a JSON object is shown unchanged, because a dying process may print anything.
  */
 
 import { printable } from '../../core/text.js';
@@ -24,7 +24,9 @@ export function parseLogLine(pid: number, text: string): LogLine {
   }
 }
 
-/** For sorting lines of several nodes; a line without a time stays where it is. */
+/**
+ * Returns the key for sorting the lines of several nodes, which is empty if the line has no time.
+ */
 export function timeOf(line: LogLine): string {
   const time = line.fields?.time;
   return typeof time === 'string' ? time : '';

@@ -1,6 +1,4 @@
-/**
- * Who takes part in a cluster, and what a change of that has come to.
- */
+/** Renders the members of a cluster, and the result of a membership change. */
 
 import type { ClusterStatus, MemberReport } from '../../core/admin/index.js';
 import { overviewOf } from '../../core/admin/status/cluster-overview.js';

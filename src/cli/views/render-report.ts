@@ -1,5 +1,6 @@
 /**
- * What start, restart, recover, stop, crash, pause and resume answer, in words and as JSON.
+ * Renders the results of start, restart, recover, stop, crash, pause and resume as text and as
+ * JSON.
  */
 
 import type {
@@ -13,7 +14,7 @@ import { counted } from '../terminal/counted.js';
 import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
-/** Nodes that did not need the command are notes: the exit status is 0 all the same. */
+/** Nodes that needed no action are reported in notes, and the exit status is still 0. */
 export function renderStart(output: Output, report: StartReport): void {
   for (const node of report.nodes) {
     if (node.outcome === 'started') {
@@ -44,7 +45,7 @@ export function renderRecover(output: Output, report: RecoverReport): void {
   output.success(reportToJson(report));
 }
 
-/** "842 entries from its disk, 13 from the others". */
+/** Returns a text such as "842 entries from its disk, 13 from the others". */
 export function describeCatchUp(node: {
   readonly fromIdx: number;
   readonly toIdx: number;
@@ -53,7 +54,7 @@ export function describeCatchUp(node: {
   return `${counted(fromIdx, 'entry', 'entries')} from its disk, ${Math.max(0, toIdx - fromIdx)} from the others`;
 }
 
-/** Whoever recovers what is down may mean these as well. */
+/** Mentions paused nodes, which `recover` skips although the user may have meant them too. */
 export function notePaused(output: Output, pids: readonly number[]): void {
   if (pids.length === 0) return;
   const are = pids.length === 1 ? 'is' : 'are';

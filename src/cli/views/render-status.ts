@@ -1,7 +1,7 @@
 /**
- * The state of a cluster as a table and as JSON.
+ * Renders the details, notes and health error of `status`.
  *
- * Health is the exit status of `status`: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
+ * The exit status reflects health: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
 import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overview.js';
@@ -21,7 +21,7 @@ import { isFault } from '../../core/admin/status/link-overview.js';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
 
-/** What one needs to know of single processes, and not to see how the cluster is. */
+/** The per-process table of `status --detail`. */
 export function detailTable(status: ClusterStatus): string[] {
   const rows = status.nodes.map(({ pid, osPid, version, status: node }) => [
     String(pid),
@@ -34,7 +34,7 @@ export function detailTable(status: ClusterStatus): string[] {
   return renderTable([DETAIL_HEADER, ...rows]);
 }
 
-/** How late event loops were in the last minute: a line for each node that says so (R8). */
+/** Returns a line for each node that reports its event loop delay over the last minute (R8). */
 export function loopDelays(status: ClusterStatus): string[] {
   return status.nodes.flatMap(({ pid, status: node }) => {
     if (node?.loopDelay === undefined) return [];
@@ -50,7 +50,10 @@ export function usageLines(status: ClusterStatus, isDetailed: boolean): string[]
   return [`${counted(store.keyCount, 'key')}, ${describeUsage(store)}`];
 }
 
-/** A cut without an end is said by its cell of the matrix. */
+/**
+ * Returns the faults that need their own line. The link matrix fully describes only a cut without
+ * an expiry.
+ */
 export function faultsBeyondMatrix(status: ClusterStatus): readonly DirectedFault[] {
   return status.faults.filter((at) => !at.fault.isCut || at.expiresAtEpochMs !== undefined);
 }
@@ -60,7 +63,7 @@ function pidsThatAre(status: ClusterStatus, state: NodeState): number[] {
   return members.filter((node) => node.state === state).map((node) => node.pid);
 }
 
-/** What is odd about single nodes, each with what to do. */
+/** Returns notes about problems of individual nodes, with remedies. */
 export function statusNotes(status: ClusterStatus): string[] {
   const notes = describeFailures(status.nodes);
   const open = status.nodes.filter((node) => node.isDataOpenToAll).map(({ pid }) => pid);
@@ -106,7 +109,10 @@ function nonMemberNote({ pid, standing }: ClusterStatus['nodes'][number]): strin
     : `node ${pid} is not a member yet; if omnikv member was interrupted, repeat it or run ${remove}`;
 }
 
-/** For a cluster that no command brings back: too few nodes have their data. */
+/**
+ * The error for a cluster that cannot be recovered in place, because too few nodes still have their
+ * data.
+ */
 export function lostMajority(
   { lost, of }: { readonly lost: number; readonly of: number },
   dataDirectory: string,
@@ -121,7 +127,10 @@ export function lostMajority(
   });
 }
 
-/** Undefined if the cluster is healthy. `dataDirectory`: a path that whoever reads this can use. */
+/**
+ * Returns undefined if the cluster is healthy. `dataDirectory` appears in suggested commands, so it
+ * must be a path that the user can use.
+ */
 export function healthError(status: ClusterStatus, dataDirectory: string): OmnikvError | undefined {
   if (status.difference !== undefined) {
     return new OmnikvError('OMNIKV_STATES_DIFFER', describeDifference(status.difference));
@@ -149,18 +158,19 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
     ...(full.length > 0
       ? ['free space on that disk, or omnikv del large values: some space is reserved for deletes']
       : []),
-    // Only the disk of the leader refuses writes, and another one has room.
+    // If the leader's disk is full and another node has space, moving the leader can unblock
+    // writes.
     ...(full.some((pid) => pid === status.leader) && status.nodes.some(hasRoom)
       ? ['omnikv leader move']
       : []),
   ];
   if (status.health === 'noQuorum' && 2 * lost.length >= members.length) {
-    // No command can bring them back, and too few are left to take new ones in.
+    // The lost nodes cannot be recovered, and the rest have no quorum to add replacements.
     return lostMajority({ lost: lost.length, of: members.length }, dataDirectory);
   }
   if (status.health === 'noQuorum') {
     const isStopped = down.length === members.length;
-    // A node that reaches a quorum takes over by itself; what else is wrong can wait.
+    // A node that reaches a quorum takes over by itself, so other problems can wait.
     const comesByItself = candidatesOf(overview).length > 0 || suggestions.length === 0;
     const next = comesByItself ? ['omnikv wait --for leader'] : suggestions;
     return new OmnikvError('OMNIKV_NO_QUORUM', `${running}; no leader serves`, {

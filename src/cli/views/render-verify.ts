@@ -1,5 +1,5 @@
 /**
- * What verify answers: one line for all nodes if they are equal, one for each if not.
+ * Renders the result of `verify`: one line if all states are equal, otherwise one line per node.
  */
 
 import type { VerifyReport } from '../../core/admin/index.js';

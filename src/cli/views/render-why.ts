@@ -1,6 +1,4 @@
-/**
- * `why` in sentences and as JSON.
- */
+/** Renders the result of `why` as text and as JSON. */
 
 import type { ClusterExplanation } from '../../core/admin/index.js';
 import type { Remedy, RemedySet, SmallestRemedies } from '../../core/admin/diagnosis/remedies.js';
@@ -21,7 +19,7 @@ import {
 import type { JsonObject } from '../terminal/output.js';
 import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
 
-/** Why it is stuck, if it is; else why the leader leads, and what is wrong all the same. */
+/** Explains why the cluster is stuck, or else why the leader leads and what problems remain. */
 export function renderWhy({ leader, stuck, deadNodes = [] }: ClusterExplanation): string[] {
   const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${remedy}`);
   const deaths = [...describeFailures(deadNodes), ...remedies];
@@ -79,7 +77,10 @@ function renderNoLeader({ needed, nodes }: NoLeaderExplanation): string[] {
   ];
 }
 
-/** By reason, not by node: seven nodes that are cut off from one another stay readable. */
+/**
+ * Groups the unreachable peers by reason, which keeps the output readable even for seven isolated
+ * nodes.
+ */
 function becauseOf(peers: readonly PeerAnswer[]): string {
   const of = (kind: Answer['kind']) => {
     const pids = peers.filter(({ answer }) => answer.kind === kind).map(({ pid }) => pid);
@@ -209,7 +210,10 @@ function renderRemedies({ sets, isCut }: SmallestRemedies): string[] {
   ];
 }
 
-/** What to type: nodes of one kind in one command, each link in one of its own. */
+/**
+ * Converts remedies into commands: one for all nodes to recover, one for all to resume, and one per
+ * link to heal.
+ */
 export function commandsOf(remedies: readonly Remedy[]): string[] {
   const nodes = (kind: 'recover' | 'resume') => {
     const pids = remedies.flatMap((remedy) => (remedy.kind === kind ? [remedy.pid] : []));

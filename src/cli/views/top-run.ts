@@ -1,7 +1,8 @@
 /**
- * What `omnikv top` remembers between two looks: samples of what is decided, and events.
+ * The state of `omnikv top` between polls: samples of the decided index, and events.
  *
- * On a terminal each look redraws the screen; elsewhere each event is a line, under --json an object.
+ * On a terminal each poll redraws the screen. Otherwise each event is printed as a line, or as an
+ * object under --json.
  */
 
 import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
@@ -18,9 +19,9 @@ import type { StatusWatch } from './status-watch.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { Screen } from '../terminal/screen.js';
 
-/** More are not shown. */
+/** The maximum number of samples and of events that are kept for display. */
 const KEPT = 40;
-/** What happened before the first look, for whoever asks why it is as it is. */
+/** The number of events from before the first poll that are shown for context. */
 const SHOWN_PAST = 5;
 const NO_PAST: Past = { nowEpochMs: 0, events: [] };
 
@@ -36,7 +37,7 @@ export class TopRun {
   #eventCount = 0;
   #scene: DetailedScene | undefined;
 
-  /** `readPast` gives what the nodes have logged so far. */
+  /** `readPast` returns the events that the nodes have logged so far. */
   constructor(output: Output, readPast: () => Past = () => NO_PAST, statusWatch?: StatusWatch) {
     this.#statusWatch = statusWatch;
     this.#output = output;
@@ -63,13 +64,13 @@ export class TopRun {
     else if (isFirst) this.#output.line(scene.sentence);
   }
 
-  /** What the last look leaves to be said by the exit status. */
+  /** The error that sets the exit status, based on the last poll. */
   get problem(): OmnikvError | undefined {
     const situation = this.#scene && diagnose(this.#scene.picture);
     return situation?.kind === 'leads' ? refusedWrites(situation.remarks) : undefined;
   }
 
-  /** How the whole run went. */
+  /** Returns the --json summary of the whole run. */
   answer(): JsonObject {
     const last = this.#samples.at(-1);
     const whole = [this.#first, last].flatMap((sample) => sample ?? []);
@@ -109,7 +110,10 @@ export class TopRun {
   }
 }
 
-/** The table of nodes shows it, or another event does: its line would push out what caused it. */
+/**
+ * True if the table of nodes or another event already shows this event, whose line would only push
+ * its cause off the screen.
+ */
 function isShownElsewhere(event: DescribedEvent): boolean {
   if (event.kind === 'relay') return true;
   return event.kind === 'leaderLost' && event.reason.kind === 'notRunning';

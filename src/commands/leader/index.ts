@@ -1,5 +1,6 @@
 /**
- * omnikv leader: which node leads. Exit 69 if none does. For scripts: people read it in status.
+ * omnikv leader: prints the leader, or exits with 69 if there is none. The command is for scripts,
+ * and is hidden because `status` shows the same.
  */
 
 import { ClusterCommand } from '../../cli/base/cluster-command.js';

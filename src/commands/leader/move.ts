@@ -1,7 +1,3 @@
-/**
- * omnikv leader move: hands the lead over to another node while the cluster works on.
- */
-
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';

@@ -1,5 +1,3 @@
-/** omnikv lock: runs a command while holding a lock. */
-
 import { string as stringArgument } from '@oclif/core/args';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
@@ -8,7 +6,7 @@ import { StoreCommand } from '../../cli/operations/store-command.js';
 import { quoteForMessage } from '../../cli/terminal/output.js';
 import { OmnikvError } from '../../core/errors.js';
 
-/** The statuses of a shell for a command that it cannot find, and for one that it cannot run. */
+/** The exit statuses that a shell uses for a command that is not found or not executable. */
 const NOT_FOUND_STATUS = 127;
 const NOT_EXECUTABLE_STATUS = 126;
 
@@ -44,7 +42,7 @@ export default class LockCommand extends StoreCommand {
 
   #isRunning = false;
 
-  /** While the command runs, Ctrl-C is for the command. */
+  /** While the child process runs, it handles Ctrl-C itself. */
   protected override interrupt(): void {
     if (!this.#isRunning) super.interrupt();
   }
@@ -88,7 +86,7 @@ export default class LockCommand extends StoreCommand {
       const interrupted = interruption.error('the wait for the lock was interrupted', [
         'omnikv lock list',
       ]);
-      // The handle's advice is written for programs.
+      // Drop the client library's suggestions, which are written for programs.
       throw interrupted ?? new OmnikvError(error.code, error.message, { cause: error.cause });
     }
   }

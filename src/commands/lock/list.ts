@@ -1,5 +1,3 @@
-/** omnikv lock list: shows the holders and waiters of locks. */
-
 import { string } from '@oclif/core/args';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';

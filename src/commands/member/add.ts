@@ -1,7 +1,3 @@
-/**
- * omnikv member add: makes nodes, has them learn all data, and lets them take part.
- */
-
 import { countFlag } from '../../cli/base/flags.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { MAX_INIT_NODES } from '../../core/limits.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv member list: who takes part in the cluster, who joins, and who was removed.
- */
-
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { memberTable } from '../../cli/views/render-members.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv member remove: nodes leave the cluster for good, while the others work on.
- */
-
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { resolveSelectors } from '../../core/admin/index.js';

@@ -1,7 +1,3 @@
-/**
- * omnikv member replace: new nodes in the place of others, which may have lost their disks.
- */
-
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { resolveSelectors } from '../../core/admin/index.js';

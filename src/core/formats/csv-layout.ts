@@ -9,7 +9,10 @@ import { FormatError, isKind, MAX_RECORD_LENGTH, quoted, type ColumnChoice } fro
 
 export interface CsvChoice extends ColumnChoice {
   readonly delimiter?: string | undefined;
-  /** Whether the table has a header row. Undefined: it has one if its names are recognised. */
+  /**
+   * Whether the table has a header row. If undefined, a header is assumed if its column names are
+   * recognised.
+   */
   readonly hasHeader?: boolean | undefined;
 }
 
@@ -38,7 +41,7 @@ interface Table {
 const DELIMITERS = ['\t', ';', ',', '|'];
 const MAX_TITLE_ROWS = 30;
 const SEPARATOR_LINE = /^"?sep=(.)"?[,;\t]*(?:\r|\n|$)/i;
-/** The best name comes first. */
+/** Column names in order of preference. */
 const KEY_NAMES =
   'key keys k schlüssel clé cle clave chiave chave sleutel ключ 键 キー name setting variable parameter property id';
 const VALUE_NAMES = 'value values val v wert valeur valor valore waarde значение 值 値';
@@ -144,7 +147,7 @@ function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvCho
   }
   const ttlAt = columnOf(header, undefined, 'ttlms');
   const kindAt = columnOf(header, undefined, 'kind');
-  // A first row too long for the sample is one of ours if the header is.
+  // If the first data row is too long for the sample, the header alone identifies an omnikv export.
   const first = rows.slice(at + 1).find((row) => kindAt < widthOf(row));
   const hasKinds = first === undefined || isKind(first[kindAt]?.toLowerCase());
   return {

@@ -18,11 +18,11 @@ import {
 } from './record.js';
 import type { TextChunks } from './text-input.js';
 
-/** `json` is records. */
+/** The shape `json` means records with a key field and a value field. */
 export type JsonShape = 'json' | 'json-object' | 'etcd' | 'consul';
 
 export interface JsonChoice extends ColumnChoice {
-  /** Undefined: the first document decides. */
+  /** If undefined, the shape is detected from the first document. */
   readonly shape?: JsonShape | undefined;
   /** Records are never taken for those of etcd or Consul, whose values are base64. */
   readonly isLiteral?: boolean;
