@@ -52,15 +52,15 @@ export async function runShortPath(argv: readonly string[]): Promise<readonly st
     begin(operation);
     writeAnswer(output, operation, answer);
   } catch (error) {
-    const refusal = error instanceof AnsweredError ? error : undefined;
-    const told = refusal?.error ?? error;
+    const answered = error instanceof AnsweredError ? error : undefined;
+    const reported = answered?.error ?? error;
     // A definite response is reported here, because a retry would append the same rejected write to
     // the log again.
-    if (!(told instanceof OmnikvError) || !ANSWERS.includes(told.exit))
+    if (!(reported instanceof OmnikvError) || !ANSWERS.includes(reported.exit))
       return continued(argv, error);
     begin(operation);
-    output.failure(told, refusal?.answer);
-    process.exitCode = told.exit;
+    output.failure(reported, answered?.answer);
+    process.exitCode = reported.exit;
   }
   return await endProcess();
 }

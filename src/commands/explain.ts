@@ -159,12 +159,12 @@ function inColumns(words: readonly string[]): string[] {
 
 /** Lists each item with the first sentence of its meaning, truncated to the screen width. */
 function listOf(items: readonly (readonly [name: string, meaning: string])[]): string[] {
-  const room = SCREEN_WIDTH - Math.max(...items.map(([name]) => name.length)) - 2;
+  const width = SCREEN_WIDTH - Math.max(...items.map(([name]) => name.length)) - 2;
   return renderTable(
     items.map(([name, meaning]) => {
       const sentence = /^.*?\.(?= |$)/.exec(meaning)?.[0] ?? meaning;
-      if (sentence.length <= room) return [name, sentence];
-      return [name, `${wrapText(sentence, room - 2)[0] ?? ''} …`];
+      if (sentence.length <= width) return [name, sentence];
+      return [name, `${wrapText(sentence, width - 2)[0] ?? ''} …`];
     }),
   );
 }

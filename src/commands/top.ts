@@ -49,7 +49,7 @@ export default class Top extends ClusterCommand {
       intervalMs: () => flags.interval ?? DEFAULT_INTERVAL_MS,
       durationMs: flags.for,
       signal: this.#end.signal,
-      onSample: (look) => top.look(look),
+      onSample: (sample) => top.look(sample),
     });
     this.conclude(statusWatch?.extend(top.answer()) ?? top.answer(), top.problem);
   }

@@ -77,7 +77,7 @@ export class BatchRun {
   readonly #options: BatchRunOptions;
   readonly tally = new OutcomeTally();
   readonly #lastOfKey = new Map<string, Task>();
-  readonly #doubtful = new Set<string>();
+  readonly #unknownKeys = new Set<string>();
   #slots: Slot[] = [];
   #windowBytes = 0;
   #ready: Task[] = [];
@@ -94,7 +94,7 @@ export class BatchRun {
   #peakInFlight = 0;
   #isFlushing = false;
   /** Set while a write to the output is pending. No operation starts meanwhile. */
-  #isClogged = false;
+  #isOutputPending = false;
   #stopReason: string | undefined;
   #thrown: Error | undefined;
   #wake: (() => void) | undefined;
@@ -184,24 +184,25 @@ export class BatchRun {
     while (count < this.#ready.length) {
       const task = this.#ready[count]!;
       task.sizeBytes = Math.max(task.requestBytes, task.readCount * this.#expectedReadBytes);
-      const isRoom =
+      const fitsByteLimit =
         this.#inFlight === 0 || this.#inFlightBytes + task.sizeBytes <= MAX_IN_FLIGHT_BYTES;
-      const isFree = this.#inFlight < this.#options.concurrency && isRoom && !this.#isClogged;
+      const isFree =
+        this.#inFlight < this.#options.concurrency && fitsByteLimit && !this.#isOutputPending;
       if (!isFree && this.#stopReason === undefined) break;
       count += 1;
-      const refusal = this.#refusalOf(task);
-      if (refusal === undefined) void this.#start(task);
-      else this.#finish(task, refusal);
+      const rejection = this.#rejectionOf(task);
+      if (rejection === undefined) void this.#start(task);
+      else this.#finish(task, rejection);
     }
     if (count > 0) this.#ready = this.#ready.slice(count);
   }
 
-  #refusalOf(task: Task): Outcome | undefined {
-    const isDoubtful =
+  #rejectionOf(task: Task): Outcome | undefined {
+    const followsUnknown =
       task.keys.length === 0
-        ? this.#doubtful.size > 0
-        : task.keys.some((key) => this.#doubtful.has(key));
-    const reason = isDoubtful
+        ? this.#unknownKeys.size > 0
+        : task.keys.some((key) => this.#unknownKeys.has(key));
+    const reason = followsUnknown
       ? 'an operation before it on the same key has an unknown outcome'
       : this.#stopReason;
     if (reason === undefined) return undefined;
@@ -221,7 +222,7 @@ export class BatchRun {
         task.isRepeated = true;
         this.#ready.push(task);
       } else {
-        this.#judge(task, outcome);
+        this.#recordOutcome(task, outcome);
         this.#finish(task, outcome);
       }
       this.#startReady();
@@ -250,9 +251,9 @@ export class BatchRun {
     return isRead && isLost && !task.isRepeated && wasUnderestimated;
   }
 
-  #judge(task: Task, outcome: Outcome): void {
+  #recordOutcome(task: Task, outcome: Outcome): void {
     if (outcome.kind === 'unknown') {
-      for (const key of task.keys.length === 0 ? [NO_KEY] : task.keys) this.#doubtful.add(key);
+      for (const key of task.keys.length === 0 ? [NO_KEY] : task.keys) this.#unknownKeys.add(key);
     }
     const isAnswered = outcome.kind !== 'unknown' && exitOf(outcome) !== EXIT.unavailable;
     if (isAnswered) this.#peakInFlight = this.#inFlight;
@@ -303,9 +304,9 @@ export class BatchRun {
       count += 1;
     }
     this.#slots = this.#slots.slice(count);
-    this.#isClogged = true;
+    this.#isOutputPending = true;
     await this.#options.write(text);
-    this.#isClogged = false;
+    this.#isOutputPending = false;
     this.#isFlushing = false;
     this.#startReady();
     if (this.#slots[0]?.text !== undefined) this.#flushSoon();

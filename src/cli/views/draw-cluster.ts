@@ -41,9 +41,9 @@ export function drawCluster(overview: ClusterOverview, options: DrawOptions = {}
   ];
 }
 
-type Look = readonly [mark: string, colour: Colour];
+type NodeStyle = readonly [mark: string, colour: Colour];
 
-const LOOKS = {
+const STYLES = {
   leader: ['★', 'green'],
   connected: ['●', 'green'],
   minority: ['○', 'yellow'],
@@ -51,8 +51,8 @@ const LOOKS = {
   down: ['✗', 'red'],
   paused: ['‖', 'yellow'],
   unknown: ['?', 'yellow'],
-  outsider: ['+', 'dim'],
-} as const satisfies Readonly<Record<string, Look>>;
+  nonMember: ['+', 'dim'],
+} as const satisfies Readonly<Record<string, NodeStyle>>;
 
 const NODE_HEADER = ['NODE', 'STATE', 'REACHES', 'BALLOT', 'DECIDED', 'ACCEPTED', 'LAG'] as const;
 
@@ -61,23 +61,23 @@ function drawNodes(overview: ClusterOverview, paint: Paint): string[] {
   const rows = [
     NODE_HEADER,
     ...nodes.map((node) => nodeCells(node, overview)),
-    ...outsiders.map(outsiderCells),
+    ...outsiders.map(nonMemberCells),
   ];
-  const looks = [...nodes.map(lookOf), ...outsiders.map(() => LOOKS.outsider)];
+  const styles = [...nodes.map(styleOf), ...outsiders.map(() => STYLES.nonMember)];
   return renderTable(rows).map((text, index) => {
-    const look = looks[index - 1];
-    return look === undefined ? `  ${paint(text, 'dim')}` : `${paint(...look)} ${text}`;
+    const style = styles[index - 1];
+    return style === undefined ? `  ${paint(text, 'dim')}` : `${paint(...style)} ${text}`;
   });
 }
 
-function outsiderCells(node: NonMemberOverview): readonly string[] {
+function nonMemberCells(node: NonMemberOverview): readonly string[] {
   const { pid, decidedIdx, lag } = node;
   const numbers = [decidedIdx, undefined, lag].map((number) => String(number ?? '-'));
-  return [String(pid), describeOutsider(node), '-', '-', ...numbers];
+  return [String(pid), describeNonMember(node), '-', '-', ...numbers];
 }
 
 /** Describes a node that is not a member: `joining 43%`, `removed` or `joining, down`. */
-export function describeOutsider({ state, standing, learned }: NonMemberOverview): string {
+export function describeNonMember({ state, standing, learned }: NonMemberOverview): string {
   if (state !== 'running') return `${standing}, ${state}`;
   const isLearning = standing === 'joining' && learned !== undefined;
   return isLearning ? `joining ${Math.floor(learned * 100)}%` : standing;
@@ -108,13 +108,13 @@ function reachOf(node: NodeOverview, overview: ClusterOverview): string {
   return node.isCutOff ? `${count}, cut off` : count;
 }
 
-function lookOf(node: NodeOverview): Look {
-  if (node.state === 'down') return LOOKS.down;
-  if (node.state === 'paused') return LOOKS.paused;
-  if (!node.isAnswering) return LOOKS.unknown;
-  if (node.isLeader) return node.isQuorumConnected ? LOOKS.leader : [LOOKS.leader[0], 'red'];
-  if (node.isCutOff) return LOOKS.cutOff;
-  return node.isQuorumConnected ? LOOKS.connected : LOOKS.minority;
+function styleOf(node: NodeOverview): NodeStyle {
+  if (node.state === 'down') return STYLES.down;
+  if (node.state === 'paused') return STYLES.paused;
+  if (!node.isAnswering) return STYLES.unknown;
+  if (node.isLeader) return node.isQuorumConnected ? STYLES.leader : [STYLES.leader[0], 'red'];
+  if (node.isCutOff) return STYLES.cutOff;
+  return node.isQuorumConnected ? STYLES.connected : STYLES.minority;
 }
 
 /**

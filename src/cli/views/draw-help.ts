@@ -51,9 +51,9 @@ export function drawCommandList(
     ...commands.map((name) => `  ${name.padEnd(width)}  ${summaries.get(name) ?? ''}`),
     '',
   ]);
-  const hasRoom = groups.flat().length + 1 < rows;
+  const fitsScreen = groups.flat().length + 1 < rows;
   return [
-    ...(hasRoom ? groups : groups.reverse()).flat(),
+    ...(fitsScreen ? groups : groups.reverse()).flat(),
     'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.',
   ];
 }

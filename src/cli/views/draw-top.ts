@@ -40,11 +40,11 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
   const bare = drawCluster(picture, { ...drawing, hasLinks: false });
   const whole = drawCluster(picture, { ...drawing, hasLinks: true });
   // The last row is reserved for the cursor.
-  const roomBeside = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
-  const hasLinks = roomBeside(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS);
+  const rowsLeftBy = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
+  const hasLinks = rowsLeftBy(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS);
   const cluster = hasLinks ? whole : bare;
-  const room = Math.min(roomBeside(cluster), Math.max(SHOWN_EVENTS, rows - 30));
-  return [...head, ...cluster, ...lastEvents(view, { columns, rows: room })];
+  const eventRows = Math.min(rowsLeftBy(cluster), Math.max(SHOWN_EVENTS, rows - 30));
+  return [...head, ...cluster, ...lastEvents(view, { columns, rows: eventRows })];
 }
 
 /** Returns a blank line, followed by as many of the latest events as fit completely. */
@@ -69,8 +69,8 @@ function headLine(view: TopView, columns: number): string {
   const speed = samples.length < 2 ? '- entries' : rate;
   const time = formatDuration(elapsedMs);
   const text = `watching for ${time}, Ctrl-C ends  ${speed} decided a second  `;
-  const room = Math.min(SHOWN_BARS, columns - text.length);
-  return `${text}${sparkline(samples, room)}`.slice(0, columns).trimEnd();
+  const maxBars = Math.min(SHOWN_BARS, columns - text.length);
+  return `${text}${sparkline(samples, maxBars)}`.slice(0, columns).trimEnd();
 }
 
 /** Draws one bar for the throughput between each pair of samples, scaled to the highest rate. */

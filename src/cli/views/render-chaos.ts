@@ -6,10 +6,10 @@ import { describeCatchUp } from './render-report.js';
 import type { JsonObject } from '../terminal/output.js';
 
 export function describeAction(action: ChaosAction): string {
-  return `${(action.atMs / 1_000).toFixed(3).padStart(9)} s  ${describeDeed(action)}`;
+  return `${(action.atMs / 1_000).toFixed(3).padStart(9)} s  ${describeStep(action)}`;
 }
 
-function describeDeed(action: ChaosAction): string {
+function describeStep(action: ChaosAction): string {
   const { pid } = action;
   switch (action.kind) {
     case 'crash':

@@ -6,15 +6,15 @@ import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { Configuration } from '../../core/membership.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable, type Output } from '../terminal/output.js';
-import { describeOutsider } from './draw-cluster.js';
+import { describeNonMember } from './draw-cluster.js';
 
 const HEADER = ['NODE', 'STANDING', 'PROCESS', 'DECIDED'] as const;
 
 export function memberTable(status: ClusterStatus, configuration: Configuration): string[] {
   const { outsiders } = overviewOf(status);
   const rows = status.nodes.map(({ pid, state, osPid, status: node }) => {
-    const outsider = outsiders.find((other) => other.pid === pid);
-    const standing = outsider === undefined ? 'member' : describeOutsider(outsider);
+    const nonMember = outsiders.find((other) => other.pid === pid);
+    const standing = nonMember === undefined ? 'member' : describeNonMember(nonMember);
     return [String(pid), standing, String(osPid ?? state), String(node?.decidedIdx ?? '-')];
   });
   const gone = configuration.members.filter((pid) =>

@@ -160,7 +160,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
       : []),
     // If the leader's disk is full and another node has space, moving the leader can unblock
     // writes.
-    ...(full.some((pid) => pid === status.leader) && status.nodes.some(hasRoom)
+    ...(full.some((pid) => pid === status.leader) && status.nodes.some(hasFreeSpace)
       ? ['omnikv leader move']
       : []),
   ];
@@ -189,7 +189,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
   });
 }
 
-function hasRoom({ status }: ClusterStatus['nodes'][number]): boolean {
+function hasFreeSpace({ status }: ClusterStatus['nodes'][number]): boolean {
   const disk = status?.disk;
   return disk !== undefined && disk.freeBytes >= disk.reserveBytes;
 }

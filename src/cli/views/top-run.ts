@@ -46,16 +46,16 @@ export class TopRun {
     this.#screen = new Screen(output);
   }
 
-  look(look: ClusterSample): void {
-    const { atMs } = look;
+  look(clusterSample: ClusterSample): void {
+    const { atMs } = clusterSample;
     const isFirst = this.#scene === undefined;
-    const scene = this.#scenes.next(look);
+    const scene = this.#scenes.next(clusterSample);
     this.#scene = scene;
     const sample = { atMs, decidedIdx: scene.picture.decidedIdx };
     this.#first ??= sample;
     this.#samples = [...this.#samples, sample].slice(-KEPT);
     if (isFirst && this.#output.canRedraw) this.#events = this.#pastLines(atMs);
-    this.#statusWatch?.update(look);
+    this.#statusWatch?.update(clusterSample);
     for (const event of scene.events) this.#add(atMs, event);
     if (this.#statusWatch?.hasUnprintedChange === true) {
       this.#stream(atMs, { kind: 'status', text: scene.sentence });
@@ -66,8 +66,8 @@ export class TopRun {
 
   /** The error that sets the exit status, based on the last poll. */
   get problem(): OmnikvError | undefined {
-    const situation = this.#scene && diagnose(this.#scene.picture);
-    return situation?.kind === 'leads' ? refusedWrites(situation.remarks) : undefined;
+    const diagnosis = this.#scene && diagnose(this.#scene.picture);
+    return diagnosis?.kind === 'leads' ? refusedWrites(diagnosis.remarks) : undefined;
   }
 
   /** Returns the --json summary of the whole run. */
