@@ -19,7 +19,7 @@ import { usefulOperations } from './useful-operations.js';
 import { ValueTable } from './data/value-table.js';
 
 const DEFAULT_MAX_CHECK_STEPS = 20_000_000;
-/** For making the window small, once it is known that there is one. */
+/** The step budget for minimising a counterexample, once a violation has been found. */
 const MAX_WINDOW_STEPS = 5_000_000;
 
 export function checkHistory(entries: readonly HistoryEntry[], limits: CheckLimits = {}): Verdict {
@@ -70,7 +70,7 @@ function checkKey(
   }
 }
 
-/** The entries of each key that only operations of format version 1 have touched. */
+/** Groups the entries by key, for the keys that only basic (format version 1) operations touch. */
 function searchableKeys(
   entries: readonly HistoryEntry[],
 ): ReadonlyMap<string, readonly BasicEntry[]> {

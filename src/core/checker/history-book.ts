@@ -1,8 +1,8 @@
 /**
- * Joins the events of a history to its entries.
+ * Assembles the events of a history into entries.
  *
- * A prefix of the events is a history too: what had begun and not ended has an unknown outcome. So
- * a recorder that dies leaves a history that can be judged.
+ * Any prefix of the events is also a history, in which unfinished operations have an unknown
+ * outcome. A recorder that crashes therefore leaves a history that can be checked.
  */
 
 import { assert } from '../assert.js';
@@ -34,12 +34,12 @@ export class HistoryBook {
     }
   }
 
-  /** Undefined if it has not begun, or is known to have failed. */
+  /** Returns undefined if the operation has not begun, or is known to have failed. */
   get(id: number): HistoryEntry | undefined {
     return this.#entries.get(id);
   }
 
-  /** In the order in which they began. */
+  /** Returns the entries in the order in which they began. */
   entries(): HistoryEntry[] {
     return [...this.#entries.values()];
   }

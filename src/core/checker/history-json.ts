@@ -1,7 +1,8 @@
 /**
- * Operations, results and values of a history as JSON, and back (docs/internals/formats.md).
+ * Converts the operations, results and values of a history to and from JSON
+ * (docs/internals/formats.md).
  *
- * Numbers of 64 bits are decimal text, bytes are hex. Whatever is read may be anything.
+ * 64-bit integers are decimal strings, and bytes are hex. All input is validated.
  */
 
 import { hexOf } from '../bytes.js';
@@ -145,7 +146,7 @@ function readOperation(
   const read = names
     .map((name) => [name, fields[name]!(given[name], `${what}.${name}`)] as const)
     .filter(([, value]) => value !== undefined);
-  // The table has a reader for each field of this kind.
+  // The cast is safe because `FORMATS` has a reader for each field of this kind.
   return { kind, ...Object.fromEntries(read) } as HistoryOperation;
 }
 
@@ -203,7 +204,7 @@ export function resultFromJson(
 }
 
 function statementResult(json: unknown, statement: HistoryStatement): StatementResult {
-  // The table allows no statement a result that nests.
+  // The cast is safe because `FORMATS` allows no nested result for a statement.
   return resultFromJson(json, statement, 2) as StatementResult;
 }
 
@@ -222,7 +223,7 @@ function optionalToJson(value: Value | undefined): unknown {
   return value === undefined ? null : toJson(value);
 }
 
-/** `null` says that there was no value; a field that is missing says nothing, and is refused. */
+/** `null` means that the key had no value. A missing field is rejected. */
 function optionalFromJson(json: unknown, what: string): Value | undefined {
   return json === null ? undefined : valueOf(json, what);
 }

@@ -1,8 +1,9 @@
 /**
- * A history as lines of JSON (docs/internals/formats.md): a header, then events or whole operations.
+ * The history file format (docs/internals/formats.md): lines of JSON, with a header followed by
+ * events or whole operations.
  *
- * A recorder writes the beginning of each operation before it sends anything, so that a file that
- * ends early is a history too. By hand, one line an operation is easier.
+ * A recorder writes the beginning of each operation before it sends anything, so a truncated file
+ * is still a valid history. The form with one line per operation is easier to write by hand.
  */
 
 import type { HistoryEntry, HistoryEvent } from './data/history.js';
@@ -33,12 +34,12 @@ export type ParsedHistory =
   | { readonly ok: false; readonly error: HistoryLineError };
 
 export interface HistoryLineError {
-  /** The first line is 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
   readonly reason: string;
 }
 
-/** One line, without its end. */
+/** Formats an event as one line, without a line break. */
 export function formatHistoryEvent(event: HistoryEvent): string {
   switch (event.kind) {
     case 'began': {
@@ -57,7 +58,7 @@ export function formatHistoryEvent(event: HistoryEvent): string {
   }
 }
 
-/** One line, without its end: the whole operation. */
+/** Formats a whole operation as one line, without a line break. */
 export function formatHistoryEntry(entry: HistoryEntry): string {
   const { client, call, operation, result } = entry;
   return JSON.stringify({
@@ -70,7 +71,7 @@ export function formatHistoryEntry(entry: HistoryEntry): string {
   });
 }
 
-/** The entries in the order in which they began in the file. Empty lines are passed over. */
+/** Returns the entries in the order in which they begin in the file. Empty lines are skipped. */
 export function parseHistory(text: string): ParsedHistory {
   const parser = new HistoryParser();
   for (const line of text.split('\n')) {
@@ -80,16 +81,18 @@ export function parseHistory(text: string): ParsedHistory {
   return parser.finish();
 }
 
-/** For files that are read piece by piece. */
+/** An incremental parser, for files that are read one line at a time. */
 export class HistoryParser {
   readonly #book = new HistoryBook();
   #line = 0;
-  /** 0 until the header was read. */
+  /** The format version, or 0 until the header has been read. */
   #version = 0;
-  /** Whole operations have no id in the file; theirs are negative. */
+  /** Counts the single-line operations. They have no id in the file, and get negative ones. */
   #wholeCount = 0;
 
-  /** One line, without its end. What is wrong with it; undefined: nothing. */
+  /**
+   * Parses one line without its line break. Returns the error, or undefined if the line is valid.
+   */
   add(text: string): HistoryLineError | undefined {
     this.#line += 1;
     if (text.trim() === '') return undefined;

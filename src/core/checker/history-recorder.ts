@@ -1,8 +1,8 @@
 /**
- * Writes down operations as they begin and end, with times that never repeat.
+ * Records operations as they begin and end, with strictly increasing timestamps.
  *
- * All callers of one process share one recorder. Two events of one microsecond get two times, in the
- * order in which they happened: an answer that came before a call is never taken for concurrent.
+ * All callers in a process share one recorder. Two events in the same microsecond get different
+ * times, in their real order, so a response that preceded a call never looks concurrent with it.
  */
 
 import type { HistoryEvent, HistoryOperation, HistoryResult } from './data/history.js';
@@ -21,19 +21,21 @@ export class HistoryRecorder {
     this.#options = options;
   }
 
-  /** To be called before anything is sent. Gives the operation's id. */
+  /** Records a call and returns its id. This must happen before anything is sent. */
   began(client: number, operation: HistoryOperation): number {
     const id = ++this.#lastId;
     this.#options.sink({ kind: 'began', id, client, call: this.#stampUs(), operation });
     return id;
   }
 
-  /** It was executed. An unknown outcome is never told: the operation stays open. */
+  /**
+   * Records that the operation executed. For an unknown outcome, call nothing and leave it open.
+   */
   ended(id: number, result: HistoryResult | undefined, at?: number): void {
     this.#options.sink({ kind: 'ended', id, return: this.#stampUs(), result, at });
   }
 
-  /** It certainly had no effect. */
+  /** Records that the operation certainly had no effect. */
   failed(id: number): void {
     this.#options.sink({ kind: 'failed', id });
   }

@@ -1,6 +1,4 @@
-/**
- * The checker: a history in, a verdict out. It knows the store's types, but not its code.
- */
+/** The linearizability checker. It shares types with the store, but none of the store's logic. */
 
 export type {
   BasicEntry,

@@ -1,29 +1,30 @@
 /**
- * The operations of one key, ready to be ordered: those that happened, and those that may have.
+ * Prepares the operations of one key for the search. A "certain" operation is known to have
+ * executed; a "possible" one may have.
  *
- * An operation that may have happened need not be placed; it has a first moment and no last one. An
- * operation that says nothing and changes nothing is left out.
+ * A possible operation has a call time but no return time, and the search need not place it. Reads
+ * without a result are dropped, because they neither reveal nor change anything.
  */
 
 import type { BasicEntry, BasicOperation } from './data/history.js';
 import { hasEffect, modelOf, type Step } from './models/index.js';
 import type { State, ValueTable } from './data/value-table.js';
 
-/** It was executed between its call and its return. */
+/** An operation that executed between its call and its return. */
 export interface CertainOperation extends Step {
   readonly entry: BasicEntry;
   readonly call: number;
   readonly return: number;
-  /** It changes no state in which it is legal. */
+  /** True if the operation leaves the state unchanged. */
   readonly isObserver: boolean;
 }
 
 export interface PossibleOperation extends Step {
   readonly operation: BasicOperation;
   readonly call: number;
-  /** The state that it makes; undefined if that depends on the state before. */
+  /** The state that the operation writes, or undefined if that depends on the previous state. */
   readonly written: State | undefined;
-  /** Equal names: equal effects, so that one of them is as good as another. */
+  /** Operations with equal names have equal effects, and are therefore interchangeable. */
   readonly name: string;
 }
 
@@ -43,7 +44,7 @@ export function keyHistoryOf(entries: readonly BasicEntry[], values: ValueTable)
   return { certain, possible };
 }
 
-/** The same operation if nobody had seen its answer; undefined if it changed nothing. */
+/** Returns the operation as if its outcome were unknown, or undefined if it changed nothing. */
 export function relaxed(
   { entry }: CertainOperation,
   values: ValueTable,
@@ -56,7 +57,7 @@ function certainOperation(entry: BasicEntry, values: ValueTable): CertainOperati
   if (entry.return === undefined) return undefined;
   if (result === undefined) {
     if (operation.kind === 'get') return undefined;
-    // Whether its version was the right one cannot be said.
+    // Without a result, it is unknown whether the version matched, so the write is only possible.
     if (operation.kind === 'put' && operation.ifVersion !== undefined) return undefined;
   }
   const step = modelOf(operation).step(operation, result, values);

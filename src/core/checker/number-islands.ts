@@ -1,19 +1,20 @@
 /**
- * Numbers that increments of unknown outcome could lead to one another, as groups.
+ * Groups numbers into "islands" within which increments of unknown outcome might lead from one
+ * number to another.
  *
- * Numbers of two groups are further apart than all those increments together reach. "No value" counts
- * as 0, as it does for an increment.
+ * Numbers on different islands are further apart than the sum of all those increments. A key
+ * without a value counts as 0, as it does for an increment.
  */
 
 export type Island = number;
 
 export class NumberIslands {
-  /** Ascending; an island reaches from its first number to `reach` behind its last one. */
+  /** In ascending order. An island extends `#reach` beyond its first and its last number. */
   readonly #firsts: bigint[] = [];
   readonly #lasts: bigint[] = [];
   readonly #reach: bigint;
 
-  /** `increments`: what each of them may add. */
+  /** `increments` holds the amount of each increment with an unknown outcome. */
   constructor(numbers: Iterable<bigint>, increments: Iterable<bigint>) {
     let reach = 0n;
     for (const by of increments) reach += by < 0n ? -by : by;
@@ -30,7 +31,7 @@ export class NumberIslands {
     }
   }
 
-  /** Undefined: no number of the history is near. */
+  /** Returns the island of a number, or undefined if no number in the history is within reach. */
   of(number: bigint): Island | undefined {
     let low = 0;
     let high = this.#firsts.length;

@@ -1,11 +1,11 @@
 /**
- * Wing and Gong's search with Lowe's cache: is there an order of the operations of one key that
- * explains every answer?
+ * Searches for an order of one key's operations that explains every response, using the algorithm
+ * of Wing and Gong with Lowe's cache.
  *
- * A list holds calls and returns by time. An operation may be placed next while no return stands
- * before its call; placing lifts both out of the list, going back puts them in again. Operations that
- * may have happened are placed only to make a next one legal: never after one another without need,
- * never before one that hides them.
+ * A linked list holds the calls and returns in time order. An operation may be placed next if no
+ * return precedes its call. Placing it unlinks both entries, and backtracking relinks them. An
+ * operation of unknown outcome (a "possible" one) is placed only to make a later one legal, and
+ * never directly before a blind write, which would hide its effect.
  */
 
 import type { CertainOperation, KeyHistory, PossibleOperation } from './key-history.js';
@@ -17,7 +17,7 @@ import { PlacedSet, Visited } from './visited.js';
 
 export type SearchResult =
   | { readonly kind: 'ordered' }
-  /** No order explains every answer; up to the return of `operation` one did. */
+  /** No order explains every response. The search could not get past the return of `operation`. */
   | { readonly kind: 'stuck'; readonly operation: CertainOperation }
   | { readonly kind: 'exhausted' };
 
@@ -29,15 +29,15 @@ export function searchOrder(
   return new OrderSearch(history, values, budget).run();
 }
 
-/** Operations of equal effect, by call: the first one not used stands for all. */
+/** Operations with equal effects, sorted by call. Only the first unused one needs to be tried. */
 type OperationClass = readonly PossibleOperation[];
 
-/** A certain operation, by index; or ~c for the next one of class c. */
+/** The index of a certain operation, or ~c for the next possible operation of class c. */
 type Choice = number;
 
 interface Placement {
   readonly choice: Choice;
-  /** There was no other choice worth trying. */
+  /** True if no other choice is worth trying when the search backtracks. */
   readonly isForced: boolean;
   readonly stateBefore: State;
   readonly wasTentative: boolean;
@@ -52,13 +52,13 @@ class OrderSearch {
   readonly #demand: StateDemand;
   readonly #used: Uint32Array;
   readonly #placements: Placement[] = [];
-  /** Calls are numbered 0…n-1, returns n…2n-1 alike; 2n is the head of the list. */
+  /** The linked list. Operation i has its call at i and its return at n + i; the head is at 2n. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #count: number;
   #leftCount: number;
   #state: State = ABSENT;
-  /** The last one placed may have happened, and nothing has needed it yet. */
+  /** True if the last operation placed is a possible one, whose effect nothing has needed yet. */
   #isTentative = false;
   #deepest = -1;
   #isExhausted = false;
@@ -94,7 +94,9 @@ class OrderSearch {
     return { kind: 'ordered' };
   }
 
-  /** The next choice behind `after` that leads somewhere new. False: this place is a dead end. */
+  /**
+   * Places the first choice after `after` that leads somewhere new. Returns false at a dead end.
+   */
   #placeNext(after: Choice | undefined): boolean {
     let nextClass = 0;
     let entry = this.#first();
@@ -105,15 +107,15 @@ class OrderSearch {
     for (; this.#isCall(entry); entry = this.#next[entry]!) {
       if (this.#placeCertain(entry)) return true;
     }
-    // Here stands a return: its operation must be placed before anything called after it.
+    // `entry` is now a return. Its operation must be placed before anything that was called later.
     if (this.#placePossible(nextClass, this.#timeOf(entry))) return true;
     this.#noteBlocked(entry);
     return false;
   }
 
   /**
-   * An operation that is legal now and changes nothing is placed at once: if it could be placed
-   * later, it can be placed now. False if that leads to a place that the search has left before.
+   * Places every operation that is legal now and changes nothing, since postponing it cannot help.
+   * Returns false if that leads to a position that the search has already explored.
    */
   #placeObservers(): boolean {
     let entry = this.#leftCount === 0 ? -1 : this.#first();
@@ -158,8 +160,8 @@ class OrderSearch {
   }
 
   /**
-   * Of writes that nobody will tell apart, only the one that must be first is tried: in any order
-   * they could change places.
+   * Blind writes whose values no later operation can distinguish are interchangeable, so only the
+   * one that returns first is tried.
    */
   #hasEarlierTwin(index: number, state: State): boolean {
     if (!this.#isJunkValue(state)) return false;
@@ -179,7 +181,7 @@ class OrderSearch {
   }
 
   #placePossible(from: number, beforeTime: number): boolean {
-    /** Kinds of values that nobody will tell apart: one of each is enough. */
+    /** Among values that no later operation can distinguish, one of each kind is enough. */
     const junkKinds = new Set<StateKind>();
     for (let at = 0; at < this.#classes.length; at++) {
       const candidate = this.#classes[at]![this.#used[at]!];
@@ -229,7 +231,7 @@ class OrderSearch {
     this.#isTentative = isTentative;
   }
 
-  /** Takes back the last placement that had an alternative, and gives its choice. */
+  /** Backtracks to the last placement that had an alternative, and returns its choice. */
   #goBack(): Choice | undefined {
     for (;;) {
       const placement = this.#placements.pop();
@@ -238,7 +240,8 @@ class OrderSearch {
       this.#state = placement.stateBefore;
       this.#isTentative = placement.wasTentative;
       if (choice >= 0) {
-        // In the opposite order, so that each finds its neighbours as they were.
+        // Relink in the reverse order of unlinking, so that each entry's old neighbours are in
+        // place.
         this.#relink(choice + this.#count);
         this.#relink(choice);
         this.#leftCount += 1;
@@ -270,7 +273,7 @@ class OrderSearch {
 
   // -- the list of calls and returns --------------------------------------------------------------
 
-  /** At one time calls come before returns: what touches is taken for concurrent. */
+  /** At equal times, calls sort before returns, so operations that touch count as concurrent. */
   #link(): void {
     const entries = Array.from({ length: 2 * this.#count }, (_, entry) => entry);
     entries.sort((a, b) => {

@@ -1,9 +1,9 @@
 /**
- * A client handle that writes down what it was asked and what it was answered (docs/internals/formats.md).
+ * Wraps a client so that it records its requests and responses (docs/internals/formats.md).
  *
- * The beginning of an operation is written before anything of it is sent; an unknown outcome has no
- * end. Left out: scans, watches, locks, reads of one node's own state (Q6), and repeats of an earlier request, whose
- * effect may lie before their call.
+ * The beginning of an operation is written before anything is sent, and an operation with an
+ * unknown outcome gets no end. Scans, watches, locks and local reads (Q6) are not recorded. Neither
+ * are retries by request id, because they may have taken effect before their call.
  */
 
 import { Client, type Request, type ResponseTo, type Sender } from '../client/client.js';
@@ -18,20 +18,20 @@ import { recordCall } from './store-history.js';
 
 export interface RecordHistoryOptions {
   /**
-   * Takes one line of JSON, without its end; the header comes first. What it throws fails the call
-   * whose line it was with OMNIKV_IO; a change may have been done all the same.
+   * Receives each line of JSON without its line break, starting with the header. If it throws, the
+   * call being recorded fails with OMNIKV_IO, although a write may have taken effect.
    */
   readonly writeLine: (line: string) => void;
-  /** Monotonic. The machine's own unless a test brings another. */
+  /** A monotonic clock. Default: the real clock. */
   readonly clock?: Clock;
 }
 
-/** Errors after which nobody knows whether the change was executed. */
+/** Errors that leave it unknown whether the write was executed. */
 const TELL_NOTHING: readonly string[] = ['OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL'];
 
 /**
- * One recording of several handles: all that it is given are written down together. Two recordings
- * cannot be joined afterwards, as their clocks may stamp an answer before the call that caused it.
+ * Starts one recording, and returns a function that adds a client to it. Two recordings cannot be
+ * merged afterwards, because their timestamps could put a response before the call that caused it.
  */
 export function startRecording(options: RecordHistoryOptions): (client: Client) => Client {
   const { writeLine, clock = realClock } = options;
@@ -60,7 +60,7 @@ function recorded(sender: Sender, callers: Callers): Sender {
   };
 }
 
-/** Gives each call under way a number, the lowest that is free: callers, as a reader sees them. */
+/** Gives each pending call the lowest free number, which appears as `client` in the history. */
 class Callers {
   readonly #recorder: HistoryRecorder;
   readonly #busy: boolean[] = [];
@@ -69,7 +69,7 @@ class Callers {
     this.#recorder = recorder;
   }
 
-  /** Settles as `settle` does, and writes it down first. */
+  /** Records the call, and returns a `Settle` that records the outcome before passing it on. */
   begin<R extends Request>(request: R, settle: Settle<ResponseTo<R>>): Settle<ResponseTo<R>> {
     const free = this.#busy.indexOf(false);
     const caller = free >= 0 ? free : this.#busy.length;
@@ -86,7 +86,7 @@ class Callers {
         );
       },
       reject: (error) => {
-        // After an unknown outcome, the number of the caller is never used again (C4).
+        // After an unknown outcome, the caller's number is never reused (C4).
         const isOver = isCertain(error);
         if (isOver) this.#busy[caller] = false;
         const write = () => {
@@ -98,7 +98,10 @@ class Callers {
   }
 }
 
-/** An answer comes from a socket: an error that left this function would end the process. */
+/**
+ * Turns a failed write into a rejection. This runs in a socket callback, where an exception would
+ * crash the process.
+ */
 function settleOnceWritten(
   write: () => void,
   settle: Pick<Settle<never>, 'reject'>,

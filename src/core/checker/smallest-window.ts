@@ -1,9 +1,9 @@
 /**
- * The smallest part of a history that cannot be ordered, for a person who asks why.
+ * Reduces a non-linearizable history to a minimal counterexample, the "window".
  *
- * An operation can be left out if the rest cannot be ordered even when it may take effect at any
- * time after its call, or never: then it explains nothing. What remains is minimal, and is proven
- * impossible once more (QuickXplain, Junker 2004).
+ * An operation is dropped if the rest still cannot be ordered when its outcome is treated as
+ * unknown, so that it may take effect at any time after its call, or never. The reduction uses
+ * QuickXplain (Junker 2004), and its result is checked once more.
  */
 
 import type { BasicEntry } from './data/history.js';
@@ -19,12 +19,12 @@ import { usefulOperations } from './useful-operations.js';
 import type { ValueTable } from './data/value-table.js';
 
 const MAX_STEPS_PER_SEARCH = 100_000;
-/** Partners of the last operation that are tried alone: most windows are a pair. */
+/** How many operations to try in a pair with the last one. Most windows are such a pair. */
 const MAX_PAIRS_TRIED = 300;
 
 export interface StuckHistory {
   readonly history: KeyHistory;
-  /** What was answered before it was can be ordered. */
+  /** The operations that returned before this one can be ordered. */
   readonly stuckAt: CertainOperation;
   readonly values: ValueTable;
 }
@@ -36,7 +36,9 @@ export function smallestWindow(stuck: StuckHistory, budget: StepBudget): readonl
 class WindowSearch {
   readonly #stuck: StuckHistory;
   readonly #budget: StepBudget;
-  /** By return; in doubt is whatever is not under test. */
+  /**
+   * Sorted by return. Those outside the subset under test are treated as having unknown outcomes.
+   */
   readonly #operations: readonly CertainOperation[];
   readonly #inDoubt: ReadonlyMap<CertainOperation, PossibleOperation | undefined>;
 
@@ -51,17 +53,20 @@ class WindowSearch {
   run(): readonly BasicEntry[] {
     const prefix = this.#impossiblePrefix();
     const last = prefix.at(-1)!;
-    // The latest first: they are the ones that a reader looks for.
+    // Prefer the latest operations, which are the most useful to a reader.
     const before = prefix.slice(0, -1).reverse();
     const pair = this.#pairWith(last, before);
     const window = pair ?? [last, ...this.#explain([last], { isNew: true }, before)];
-    // A search that ran out of steps may have misled us: then all that came before is the window.
+    // A search that ran out of steps may have dropped too much. In that case, report the whole
+    // prefix.
     const isProven = pair !== undefined || this.#isImpossible(window);
     const entries = (isProven ? window : prefix).map(({ entry }) => entry);
     return entries.sort((a, b) => a.call - b.call);
   }
 
-  /** The shortest one by return, as far as the steps go. Without its last operation it is possible. */
+  /**
+   * Returns the shortest prefix, by return time, that the step budget can prove to have no order.
+   */
   #impossiblePrefix(): readonly CertainOperation[] {
     const operations = this.#operations;
     let possible = operations.indexOf(this.#stuck.stuckAt);
@@ -89,7 +94,7 @@ class WindowSearch {
     return partner && [last, partner];
   }
 
-  /** The part of `candidates` that is needed beside `core` to make it impossible. */
+  /** Returns the `candidates` that must be added to `core` so that it cannot be ordered. */
   #explain(
     core: readonly CertainOperation[],
     { isNew }: { readonly isNew: boolean },

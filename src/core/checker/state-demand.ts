@@ -1,10 +1,10 @@
 /**
- * What the operations that are not placed yet still need: which states may be left, and which are
- * not worth making.
+ * Prunes the search by counting what the unplaced operations still need: which states the search
+ * may leave, and which are not worth producing.
  *
- * If every value is written once, this finds a wrong order at the next write, and not many answers
- * later. It refuses only what no order could repair, and treats states as equal only if no later
- * answer can tell them apart.
+ * If every value is written only once, this detects a wrong order at the next write instead of many
+ * responses later. It rejects only what no order could repair, and treats states as equal only if
+ * no later response can distinguish them.
  */
 
 import type { BasicOperation, BasicResult } from './data/history.js';
@@ -14,13 +14,13 @@ import { NumberIslands, type Island } from './number-islands.js';
 import { ABSENT, type State, type ValueTable } from './data/value-table.js';
 
 interface Demand {
-  /** The one state that makes it legal. */
+  /** The only state in which the operation is legal, if there is exactly one. */
   readonly state: State | undefined;
-  /** States of which each makes it legal. */
+  /** The states in which the operation is legal, if there are several. */
   readonly alternatives: readonly State[];
-  /** It is legal by the kind of the state: a value, a number. */
+  /** Whether legality depends on the `StateKind`, such as whether the key has a value. */
   readonly isOfKind: boolean;
-  /** It is legal, or does something, in states that cannot be listed. */
+  /** Whether the operation depends on the state in any other way that cannot be listed. */
   readonly isOther: boolean;
   readonly made: State | 'anyNumber' | undefined;
 }
@@ -32,11 +32,11 @@ export class StateDemand {
   readonly #demands: readonly Demand[];
   readonly #islands: NumberIslands;
   readonly #islandOfState = new Map<State, Island | undefined>();
-  /** Of what is not placed: by state, how many need it, could make it, or could go on from it. */
+  /** For each state, how many unplaced operations require it, could write it, or could use it. */
   readonly #needs: number[] = [];
   readonly #makers: number[] = [];
   readonly #wants: number[] = [];
-  /** The same for the numbers of an island. */
+  /** The counts of needs and makers for each island of numbers (see number-islands.ts). */
   readonly #islandNeeds: number[] = [];
   readonly #islandMakers: number[] = [];
   #numberMakers = 0;
@@ -55,7 +55,10 @@ export class StateDemand {
     for (const operation of possible) this.unused(operation);
   }
 
-  /** The counts must already be without what is placed now. */
+  /**
+   * False if an unplaced operation needs `state` and nothing could restore it. The counts must
+   * already exclude the operation that is being placed.
+   */
   mayLeave(state: State, next: State): boolean {
     if (count(this.#needs, state) === 0 || count(this.#makers, state) > 0) return true;
     if (this.#numberMakers === 0 || state === ABSENT) return false;
@@ -64,7 +67,7 @@ export class StateDemand {
     return count(this.#islandMakers, island) > 0 || this.#islandOf(next) === island;
   }
 
-  /** Nobody will look at this very state: it might as well be another one of its kind. */
+  /** Whether no unplaced operation can distinguish this state from another of the same kind. */
   isJunk(state: State): boolean {
     if (this.#otherNeeds > 0) return false;
     if (count(this.#needs, state) > 0 || count(this.#wants, state) > 0) return false;
@@ -73,7 +76,10 @@ export class StateDemand {
     return island === undefined || count(this.#islandNeeds, island) === 0;
   }
 
-  /** A change of kind matters only if a later answer depends on it. */
+  /**
+   * A junk state is worth producing only if it changes the kind and a later response depends on
+   * that.
+   */
   isWorthMaking(state: State, next: State): boolean {
     if (!this.isJunk(next)) return true;
     return this.#kindNeeds > 0 && this.kindOf(state) !== this.kindOf(next);

@@ -81,7 +81,7 @@ function operationsOf(request: Request): readonly HistoryOperation[] {
   }
 }
 
-/** The checks of locks are left out, because locks are. */
+/** Checks of locks are omitted, because histories do not include locks. */
 function checksOf({ checks }: Pick<Transaction, 'checks'>): HistoryStatement[] {
   return checks.flatMap((check) =>
     check.kind === 'key'

@@ -1,8 +1,8 @@
 /**
- * Leaves out operations that may have happened and could explain nothing: nobody needs their state.
+ * Drops the operations of unknown outcome that cannot help to explain any response.
  *
- * What a certain operation needs to be legal is a state, or any; what a needed operation wants is
- * needed too. Leaving out the rest changes no verdict, and keeps the search short.
+ * An operation is useful if it writes a state that a certain operation needs, or that another
+ * useful operation needs. Dropping the rest changes no verdict and shortens the search.
  */
 
 import type { KeyHistory, PossibleOperation } from './key-history.js';
@@ -11,9 +11,11 @@ import type { State, ValueTable } from './data/value-table.js';
 
 class Needs {
   readonly #states = new Set<State>();
-  /** Some operation looks at the state in a way that no list of states tells. */
+  /**
+   * True if some operation depends on states that cannot be listed, so that every state is needed.
+   */
   isAny = false;
-  /** Increments lead from any number to any other. */
+  /** True once an increment is useful, because increments can lead from any number to any other. */
   isAnyNumber = false;
   readonly #values: ValueTable;
 

@@ -1,10 +1,10 @@
 /**
- * Where the search has been: sets of placed operations with the state that they led to (Lowe).
+ * The cache of visited positions: sets of placed operations with the resulting state (Lowe).
  *
- * Sets are compared, never only their hashes: a collision would turn a valid history into an invalid
- * one. A set of certain operations is a run of whole words and a few more, since operations overlap
- * little. Of the possible operations only their number in each class counts, and having used fewer
- * of them is never worse.
+ * Sets are compared in full, because a hash collision would make a valid history look invalid.
+ * Operations overlap little, so the bit set of certain operations is a run of full words plus a few
+ * more. For operations of unknown outcome, only the count used in each class matters, and having
+ * used fewer is never worse.
  */
 
 import type { State } from './data/value-table.js';
@@ -12,12 +12,12 @@ import type { State } from './data/value-table.js';
 const FULL = 0xffffffff;
 const NO_COUNTS = new Uint32Array(0);
 
-/** A set of certain operations, with the bounds of what tells it from others. */
+/** A bit set of placed operations, which tracks the range of words that are partly filled. */
 export class PlacedSet {
   readonly #words: Uint32Array;
-  /** Words before it are full. */
+  /** All words before this index are full. */
   #low = 0;
-  /** Words behind it are empty. */
+  /** All words after this index are empty. */
   #high = -1;
   #hash = 0;
 
@@ -49,7 +49,7 @@ export class PlacedSet {
     while (this.#high >= 0 && this.#words[this.#high] === 0) this.#high -= 1;
   }
 
-  /** What is neither full nor empty. */
+  /** Returns a copy of the words from `#low` to `#high`. */
   middle(): Uint32Array {
     return this.#words.slice(this.#low, this.#high + 1);
   }
@@ -75,7 +75,10 @@ interface Place {
 export class Visited {
   readonly #places = new Map<number, Place>();
 
-  /** False if the search has been here, or at a place from which at least as much was possible. */
+  /**
+   * Records a position. Returns false if it, or one that leaves at least as many options, was
+   * visited.
+   */
   add(
     placed: PlacedSet,
     counts: Uint32Array,
@@ -107,7 +110,7 @@ function isNowhereMore(a: Uint32Array, b: Uint32Array): boolean {
   return true;
 }
 
-/** Well spread, and the same in every run. */
+/** A well-distributed, deterministic hash. */
 function hashOf(index: number): number {
   let hash = Math.imul(index + 1, 0x9e3779b1);
   hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);

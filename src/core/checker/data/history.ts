@@ -1,10 +1,10 @@
 /**
- * What clients saw of the store: who called what, when, and what was answered.
+ * The types of a history: which client called what, when, and with which result.
  *
- * Types only. Times are of one monotonic clock, in microseconds if a TTL occurs.
- * An operation that certainly had no
- * effect is left out of a history; one whose outcome is unknown has no `return`: it may take effect
- * at any time after its call, or never (C4). Every key starts without a value.
+ * Times come from one monotonic clock, and are in microseconds if the history has a TTL. An
+ * operation that certainly had no effect is omitted. An operation with an unknown outcome has no
+ * `return`: it may take effect at any time after its call, or never (C4). Every key starts without
+ * a value.
  */
 
 import type { Value } from '../../kv/model/value.js';
@@ -16,13 +16,16 @@ export type BasicOperation =
       readonly kind: 'put';
       readonly key: string;
       readonly value: Value;
-      /** Only if the key has no value. */
+      /** Writes only if the key has no value. */
       readonly ifAbsent?: boolean | undefined;
-      /** Only if the key has this version. The search accepts either response; the replay does not. */
+      /**
+       * Writes only if the key has this version. The replay checks this; the search ignores
+       * versions.
+       */
       readonly ifVersion?: number | undefined;
     }
   | { readonly kind: 'get'; readonly key: string }
-  /** One for each key. */
+  /** A delete of several keys is recorded as one operation per key. */
   | { readonly kind: 'delete'; readonly key: string }
   | Extract<Operation, { readonly kind: 'increment' | 'compareAndSet' }>;
 
@@ -85,21 +88,24 @@ export type HistoryOperation =
 
 export type HistoryResult =
   | StatementResult
-  /** One for each key or statement. Undefined stands for a success without details. */
+  /** One result per key or statement. Undefined stands for a success without details. */
   | { readonly kind: 'results'; readonly results: readonly (StatementResult | undefined)[] }
   /** The transaction changed nothing, because the statement with this number (from 0) failed. */
   | { readonly kind: 'aborted'; readonly statement: number; readonly result: StatementResult };
 
 export interface HistoryEntry {
-  /** Tells callers apart for a reader; order comes from the times alone. */
+  /** Identifies the caller for human readers. The checker orders operations by time alone. */
   readonly client: number;
   readonly call: number;
-  /** Undefined: the outcome is unknown, or the call was still open. */
+  /** The time of the response. Undefined if the outcome is unknown or the call is still pending. */
   readonly return: number | undefined;
   readonly operation: HistoryOperation;
-  /** Undefined beside a `return`: it was executed, and what it answered is not recorded. */
+  /**
+   * If this is undefined but `return` is set, the operation executed and its result was not
+   * recorded.
+   */
   readonly result: HistoryResult | undefined;
-  /** The log index of a write, or the applied index of a read, if the response named it. */
+  /** The log index of a write, or the applied index of a read, if the response included it. */
   readonly at?: number | undefined;
 }
 
@@ -108,7 +114,7 @@ export interface BasicEntry extends HistoryEntry {
   readonly result: BasicResult | undefined;
 }
 
-/** A history as it happens. `id` joins the beginning and the end of one operation. */
+/** One event of a history that is being recorded. `id` pairs an operation's beginning and end. */
 export type HistoryEvent =
   | {
       readonly kind: 'began';
@@ -124,20 +130,20 @@ export type HistoryEvent =
       readonly result: HistoryResult | undefined;
       readonly at?: number | undefined;
     }
-  /** Certainly without effect: as if it had never been called. */
+  /** The operation certainly had no effect, and is dropped from the history. */
   | { readonly kind: 'failed'; readonly id: number };
 
 export type Verdict =
-  /** There is an order of the operations that explains every answer. */
+  /** Some order of the operations explains every response. */
   | { readonly kind: 'valid' }
   /** No order explains the operations on this key. `window` holds those that conflict. */
   | { readonly kind: 'invalid'; readonly key: string; readonly window: readonly HistoryEntry[] }
-  /** The search was ended before it knew. */
+  /** The check reached a limit or was stopped before it had a result. */
   | { readonly kind: 'undecided'; readonly reason: string };
 
 export interface CheckLimits {
-  /** Attempts to put an operation next, over all keys. */
+  /** The maximum number of attempts to place an operation, summed over all keys. */
   readonly maxSteps?: number;
-  /** Asked every few thousand steps; true ends the search undecided. */
+  /** Polled every few thousand steps. Returning true ends the check as `undecided`. */
   readonly shouldStop?: () => boolean;
 }

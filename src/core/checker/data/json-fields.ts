@@ -1,7 +1,8 @@
 /**
- * Reading JSON of unknown origin: what is missing, of another type or not known is an error.
+ * Validators for untrusted JSON. A missing, mistyped or unknown field is an error.
  *
- * An unknown field is refused: a misspelt "return" would otherwise turn an answer into a doubt.
+ * Unknown fields are rejected because a misspelt "return" would otherwise silently turn a completed
+ * operation into one with an unknown outcome.
  */
 
 import { bytesOfHex } from '../../bytes.js';
@@ -11,7 +12,7 @@ const MAX_NUMBER = 2n ** 64n - 1n;
 
 export type JsonFields = Readonly<Record<string, unknown>>;
 
-/** Thrown and caught inside the room. */
+/** Internal to the checker: the parser catches it and reports the line. */
 export class MalformedHistoryError extends Error {
   override readonly name = 'MalformedHistoryError';
 }
@@ -20,7 +21,7 @@ export function refuse(reason: string): never {
   throw new MalformedHistoryError(reason);
 }
 
-/** The object, if it has no other fields than these. */
+/** Returns the object after checking that it has only `known` fields. */
 export function fieldsOf(json: unknown, what: string, known: readonly string[]): JsonFields {
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
     refuse(`${what} is not a JSON object`);
@@ -50,7 +51,7 @@ export function wholeNumberOf(json: unknown, what: string): number {
   return Number.isSafeInteger(json) ? (json as number) : refuse(`${what} is not a whole number`);
 }
 
-/** As text, since JSON has no exact numbers of 64 bits. */
+/** Parses a decimal string, because JSON numbers cannot hold 64-bit integers exactly. */
 export function bigintOf(json: unknown, what: string): bigint {
   const text = textOf(json, what);
   return /^-?[0-9]{1,20}$/.test(text) ? BigInt(text) : refuse(`${what} is not a decimal number`);

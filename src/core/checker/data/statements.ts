@@ -1,6 +1,6 @@
 import type { HistoryOperation, HistoryStatement } from './history.js';
 
-/** Any operation as a list of operations on one key each. */
+/** Splits an operation into single-key statements. */
 export function statementsOf(operation: HistoryOperation): readonly HistoryStatement[] {
   if (operation.kind === 'transaction') return operation.statements;
   if (operation.kind === 'getMany') return operation.keys.map((key) => ({ kind: 'get', key }));

@@ -1,6 +1,4 @@
-/**
- * How long a search may go on, counted in steps: the room has no clock (A1).
- */
+/** Limits a search by counting steps, because the checker has no clock (A1). */
 
 const STEPS_BETWEEN_QUESTIONS = 4_096;
 
@@ -14,7 +12,7 @@ export class StepBudget {
     this.#shouldStop = shouldStop;
   }
 
-  /** The owner of the search asked to end it. */
+  /** Whether `shouldStop` has returned true. */
   get isStopped(): boolean {
     return this.#isStopped;
   }
@@ -23,7 +21,7 @@ export class StepBudget {
     return this.#left;
   }
 
-  /** False: no more steps. */
+  /** Consumes one step. Returns false if the budget is exhausted or stopped. */
   take(): boolean {
     if (this.#left <= 0 || this.#isStopped) return false;
     this.#left -= 1;
@@ -31,7 +29,7 @@ export class StepBudget {
     return !this.#isStopped;
   }
 
-  /** A part of it, for a search of its own. What it uses is taken from here by `spend`. */
+  /** Returns a smaller budget for a sub-search. The caller deducts the steps used with `spend`. */
   share(maxSteps: number): StepBudget {
     return new StepBudget(Math.min(maxSteps, this.#left), this.#shouldStop);
   }

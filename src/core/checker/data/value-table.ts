@@ -1,5 +1,6 @@
 /**
- * Values of one key as small numbers, so that states compare and hash fast. 0 is "no value".
+ * Interns the values of one key as small integers, so that states compare and hash quickly. 0 means
+ * that the key has no value.
  */
 
 import { unreachable } from '../../assert.js';
@@ -33,7 +34,9 @@ export class ValueTable {
     return this.#values[state];
   }
 
-  /** What an increment counts from; undefined if the key holds no number. */
+  /**
+   * Returns the number that an increment would start from, or undefined if the value is no number.
+   */
   numberOf(state: State): bigint | undefined {
     if (state === ABSENT) return 0n;
     const value = this.#values[state];
@@ -41,7 +44,7 @@ export class ValueTable {
   }
 }
 
-/** Two values have the same name if they are equal in kind and content. */
+/** Returns a string that is equal for two values exactly if their kind and content are equal. */
 export function nameOf(value: Value): string {
   switch (value.kind) {
     case 'u64':

@@ -1,6 +1,4 @@
-/**
- * The checker's compareAndSet: equal in kind and in content.
- */
+/** The checker's model of compareAndSet. Values must be equal in both kind and content. */
 
 import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
 

@@ -1,6 +1,4 @@
-/**
- * The checker's delete, of one key.
- */
+/** The checker's model of a single-key delete. */
 
 import { ABSENT } from '../data/value-table.js';
 import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';

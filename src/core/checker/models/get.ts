@@ -1,6 +1,4 @@
-/**
- * The checker's get.
- */
+/** The checker's model of get. */
 
 import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
 

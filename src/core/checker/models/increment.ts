@@ -1,6 +1,4 @@
-/**
- * The checker's increment: a key without a value counts from 0.
- */
+/** The checker's model of increment. A key without a value counts as 0. */
 
 import type { State } from '../data/value-table.js';
 import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';

@@ -1,5 +1,6 @@
 /**
- * What each operation does to one key and says of it, and what both prunings of the search ask.
+ * The table of operation models, and the queries on it that prune the search (in state-demand.ts
+ * and useful-operations.ts).
  */
 
 import type { BasicOperation, HistoryOperation } from '../data/history.js';
@@ -35,7 +36,7 @@ export function isBasicOperation(operation: HistoryOperation): operation is Basi
   );
 }
 
-/** False if the answer says that nothing was changed. */
+/** False if the operation is a read, or its result shows that it changed nothing. */
 export function hasEffect({ kind }: BasicOperation, result: Result): boolean {
   if (kind === 'get') return false;
   if (result === undefined) return true;
@@ -43,7 +44,7 @@ export function hasEffect({ kind }: BasicOperation, result: Result): boolean {
   return result.kind === 'stored' || result.kind === 'number' || result.kind === 'swapped';
 }
 
-/** What a state must be for the operation to be legal. */
+/** Returns the states in which the operation can have this result. */
 export function neededBy(
   operation: BasicOperation,
   result: Result,
@@ -69,7 +70,10 @@ export function neededBy(
   }
 }
 
-/** The state after it, if there is only one; `anyNumber` for an increment whose sum nobody saw. */
+/**
+ * Returns the state that the operation writes, if that is known, or `anyNumber` for an increment
+ * with an unknown result.
+ */
 export function madeBy(
   operation: BasicOperation,
   result: Result,

@@ -1,8 +1,9 @@
 /**
- * What the checker knows of one operation: how it changes a key, and what it may answer.
+ * The checker's model of an operation: how it changes a key, and which results it can have.
  *
- * Written apart from the store on purpose: a mistake in both would have to be the same one. A step is
- * legal or not, and leads to one state. A result that is not known makes every state legal.
+ * The models deliberately share no code with the store, so a bug goes unnoticed only if both have
+ * it. In a given state, a step is either illegal or leads to exactly one next state. A step with an
+ * unknown result is legal in every state.
  */
 
 import type { BasicOperation, BasicResult } from '../data/history.js';
@@ -12,17 +13,19 @@ export const ILLEGAL: State = -1;
 
 export type Result = BasicResult | undefined;
 
-/** What the search needs to know of an operation, prepared once. */
+/** An operation with its result, precomputed for the search. */
 export interface Step {
-  /** The next state, or ILLEGAL if the result contradicts the state. */
+  /** Returns the next state, or ILLEGAL if the result contradicts the state. */
   readonly apply: (state: State) => State;
-  /** Legal everywhere and always to the same state: it hides what was before it. */
+  /** True for a blind write: it is legal in every state, and always leads to the same state. */
   readonly isBlind: boolean;
 }
 
 export const NEVER: Step = { apply: () => ILLEGAL, isBlind: false };
 
-/** Alternatives; none: every state will do. Undefined: a list of states cannot tell. */
+/**
+ * The acceptable states. Empty if every state is acceptable; undefined if they cannot be listed.
+ */
 export type NeededStates = readonly State[] | undefined;
 
 export interface Model<O extends BasicOperation> {
@@ -30,11 +33,14 @@ export interface Model<O extends BasicOperation> {
   /** The operation's fields in format version 1, besides `kind` and `key`. */
   readonly fields: readonly string[];
   step(operation: O, result: Result, values: ValueTable): Step;
-  /** What a state must be for the operation to change it, if it may have happened. */
+  /** Returns the states in which the operation would change the key. */
   wants(operation: O, values: ValueTable): NeededStates;
-  /** The state after it; undefined if that depends on the state before. */
+  /**
+   * Returns the state that the operation writes, or undefined if that depends on the previous
+   * state.
+   */
   writes(operation: O, values: ValueTable): State | undefined;
-  /** With `writes` it tells two effects apart. */
+  /** Returns the parameters that, together with `writes`, identify the operation's effect. */
   condition(operation: O, values: ValueTable): readonly unknown[];
 }
 
@@ -43,7 +49,7 @@ export type OperationOf<K extends BasicOperation['kind']> = Extract<
   { readonly kind: K }
 >;
 
-/** Whether the answer could have been given in a state. */
+/** Returns a test for whether a state matches the value that a failed condition reported. */
 export function sightOf(
   { actual }: Extract<BasicResult, { kind: 'conditionFailed' }>,
   values: ValueTable,

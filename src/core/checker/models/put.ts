@@ -1,5 +1,6 @@
 /**
- * The checker's put: a condition on the version is believed, for versions are not judged.
+ * The checker's model of put. The search does not track versions, so it trusts the reported outcome
+ * of `ifVersion`.
  */
 
 import { ABSENT } from '../data/value-table.js';
@@ -21,7 +22,7 @@ export const put: Model<OperationOf<'put'>> = {
     }
     if (result !== undefined && result.kind !== 'stored') return NEVER;
     if (!ifAbsent && ifVersion === undefined) return { apply: () => written, isBlind: true };
-    // Which version it was is not known; that there was one is.
+    // Versions are not tracked, but `ifVersion` can hold only if the key has a value.
     const isMet = (state: number) => (state === ABSENT) === ifAbsent;
     const isCertain = result !== undefined;
     return {

@@ -8,7 +8,10 @@ import type { Conditions, HeldValue, HistoryStatement, StatementResult } from '.
 import { nameOf } from '../data/value-table.js';
 
 const MAX_NUMBER = 2n ** 64n - 1n;
-/** A key lives at least 95 % of its TTL by any clock. This converts milliseconds to microseconds, too. */
+/**
+ * A key lives for at least 95 % of its TTL by any clock. The factor also converts milliseconds to
+ * microseconds.
+ */
 const MIN_LIFE_PER_TTL_MS = 950;
 
 /** What is known about a key that exists. */
@@ -35,7 +38,9 @@ export interface StepContext {
   /** The version of what the step writes, as far as it is known. */
   readonly version: number | undefined;
   readonly minVersion: number;
-  /** Whether a write with this index is in the history. A write of unknown index has another one. */
+  /**
+   * Whether a write with this index is in the history. A write of unknown index cannot share it.
+   */
   readonly isTaken: (version: number) => boolean;
 }
 

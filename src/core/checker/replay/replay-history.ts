@@ -1,11 +1,11 @@
 /**
- * Checks a history against the order of the log, which most responses reveal: a write names its index,
- * and a read the index of the state that it saw.
+ * Checks a history against the order of the log, which most responses reveal: a write reports its
+ * index, and a read the index of the state that it saw.
  *
- * The log order must agree with real time. Given that, a transaction is one step on each of its keys at
- * the same index, so the keys can be replayed one by one, and the history is strictly serializable if
- * every replay succeeds. An operation of unknown outcome gets its index from a version that only it can
- * have written.
+ * The log order must agree with real time. Given that, a transaction is one step on each of its
+ * keys at the same index, so the keys can be replayed one by one, and the history is strictly
+ * serializable if every replay succeeds. An operation of unknown outcome gets its index from a
+ * version that only it can have written.
  */
 
 import type { HeldValue, HistoryEntry, Verdict } from '../data/history.js';
@@ -22,7 +22,10 @@ interface Sighting {
   readonly value: NonNullable<HeldValue['value']>;
 }
 
-/** `searched` has the keys that the search decides, so that a replay beyond the limits does not matter. */
+/**
+ * `searched` holds the keys that the order search covers. If the replay of such a key exceeds its
+ * limits, the verdict is unaffected.
+ */
 export function replayHistory(
   entries: readonly HistoryEntry[],
   budget: StepBudget,

@@ -42,22 +42,27 @@ export interface Access {
 interface Open {
   readonly id: number;
   readonly access: Access;
-  /** Operations with equal effects have equal names. It is undefined if nothing changes. */
+  /**
+   * Operations with equal effects have equal strings. Undefined if the operation changes nothing.
+   */
   readonly effect: string | undefined;
 }
 
 /** One explanation of all responses so far. */
 interface Candidate {
   readonly state: KeyState;
-  /** How many operations with an index it has replayed. */
+  /** How many operations with an index this candidate has replayed. */
   readonly position: number;
-  /** The ids of the open operations that it has replayed, in ascending order. */
+  /** The ids of the open operations that this candidate has replayed, in ascending order. */
   readonly done: readonly number[];
-  /** How many operations of unknown outcome it has used. */
+  /** How many operations of unknown outcome this candidate has used. */
   readonly guessCount: number;
 }
 
-/** Accesses with an index come first, in log order. Returns the conflicting entries if there are any. */
+/**
+ * Returns the conflicting entries if the replay fails. In `accesses`, those with an index must come
+ * first, in log order.
+ */
 export function replayKey(
   accesses: readonly Access[],
   isTaken: (version: number) => boolean,
@@ -92,7 +97,7 @@ class KeyReplay {
   #candidates: readonly Candidate[] = [{ state: 'absent', position: 0, done: [], guessCount: 0 }];
   /** How many operations with an index were called. */
   #calledCount = 0;
-  /** In order of return. */
+  /** The open operations, sorted by return time. */
   #open: Open[] = [];
   /** What the operations of unknown outcome that were called so far can do. */
   readonly #unknown = { count: 0, mayWrite: false, removesFrom: Infinity };
