@@ -1,6 +1,4 @@
-/**
- * The door of the simulator: a whole cluster in one thread, from one seed.
- */
+/** The entry point of the simulator, which runs a whole cluster in one thread from one seed. */
 
 export { LEGEND } from './base/event-trace.js';
 export { MARKS, type Mark } from './base/marks.js';

@@ -1,10 +1,12 @@
 /**
- * After the storm: a random quorum-connected core must make progress, then everybody must catch up.
+ * The liveness phase, after the faults end: a random quorum-connected core must make progress, and
+ * then all nodes must catch up.
  *
- * In the core one node reaches an accept and a prepare quorum; every other link may be cut, every
- * other node down, stopped or cut off. That is all that OmniPaxos asks for: within the election
- * budget of docs/internals/rules.md, and an allowance for connections and logs to be repaired, something new
- * must be decided. A run in which nothing is is reported like a broken invariant.
+ * One node of the core reaches an accept quorum and a prepare quorum. Every other link may be cut,
+ * and every other node may be down, stopped or isolated. OmniPaxos needs no more than that, so a
+ * new entry must be decided within the election budget of docs/internals/rules.md, plus an
+ * allowance for repairing connections and logs. Otherwise the run fails as it would for a broken
+ * invariant.
  */
 
 import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../limits.js';
@@ -18,19 +20,22 @@ import type { ClusterPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import type { World } from './world.js';
 
-/** One for the phase of the round in which the cut fell, four for the pattern. */
+/** One timeout for the round that the cut interrupted, and four for the partition pattern. */
 const ELECTION_TIMEOUTS = 5;
 const CONVERGENCE_MS = 20_000;
 const FINAL_READS_MS = 20_000;
 const EXPIRY_CHECK_MS = 20;
-/** Two clock entries on the slowest network and disks, and a few ticks. */
+/** Enough for two clock entries on the slowest network and disks, plus a few ticks. */
 const EXPIRY_ALLOWANCE_MS = 200;
-/** Simulated logs are short: who learns under load may fall behind one more than once, but not for ever. */
+/**
+ * Simulated logs are short, so a learner under load may need several snapshots, but not endless
+ * ones.
+ */
 export const MAX_FETCHES = 4;
-/** How often somebody asks again for a change that was refused. */
+/** How often a rejected membership change is retried. */
 const ASK_AGAIN_MS = 50;
 
-/** The drawn clients may all be readers, or asleep: this one writes. */
+/** The probe client guarantees writes, because the random clients may all be readers or idle. */
 const PROBE_ID = 0;
 const PROBE_PLAN: ClientPlan = {
   weights: { put: 1 },
@@ -47,7 +52,7 @@ const PROBE_PLAN: ClientPlan = {
   isConfined: false,
 };
 
-/** Nodes whose disks cannot be trusted any more are left alone from here on. */
+/** Ends all injected faults. Disks that were corrupted stay corrupted. */
 export function repairMachines(world: World): void {
   world.network.mend();
   world.clientNetwork.mend();
@@ -55,7 +60,7 @@ export function repairMachines(world: World): void {
   for (const node of world.nodes.values()) {
     node.disk.mend();
     world.editQuorum(node.pid);
-    // One that has promised nothing yet may run with the sizes of an edited file.
+    // A node that has promised nothing yet may be running with edited quorum sizes, so restart it.
     const membership = node.isAlive ? node.membership : undefined;
     if (membership !== undefined && differenceOf(membership, world.membership) !== undefined) {
       world.kill(node.pid);
@@ -64,8 +69,8 @@ export function repairMachines(world: World): void {
 }
 
 /**
- * A change that was decided, and that no leader has begun with yet, still needs the members before it (M8).
- * So nobody is cut off until that is over.
+ * Waits until the newest configuration has had a ready leader. Until then the previous members are
+ * still needed (M8), so no node may be cut off.
  */
 export function requireSettledMembers(world: World): void {
   if (world.needed.isSettled) return;
@@ -98,8 +103,8 @@ export function requireProgress(world: World, plan: ClusterPlan, prng: Prng): vo
 }
 
 /**
- * Under load, a new node takes the place of all that are lost or damaged. Whoever needs a snapshot for
- * that must not begin again and again, while the others go on.
+ * Checks that, under load, a new node can replace all lost or corrupted members. If it needs a
+ * snapshot, it must not keep starting over while the others advance.
  */
 export function requireNewMember(world: World): void {
   makeWhole(world);
@@ -132,7 +137,7 @@ function askForMember(world: World, pid: number): void {
   }
 }
 
-/** Everything is whole again: all members that can run must agree, and every client be answered. */
+/** Repairs everything, then checks that all healthy members converge and every client call ends. */
 export function requireConvergence(world: World): void {
   makeWhole(world);
   for (const client of world.clients.values()) client.stopNew();
@@ -140,7 +145,7 @@ export function requireConvergence(world: World): void {
   if (!world.run(untilUs, () => isIdle(world) && hasConverged(world))) {
     fail(world, `no agreement ${CONVERGENCE_MS} ms after everything was repaired`);
   }
-  // It knows every node: that of a confined client may have been damaged for good.
+  // The probe knows every node. A confined client's only node may be permanently corrupted.
   const reader = world.clients.get(PROBE_ID) ?? world.addClient(PROBE_ID, PROBE_PLAN);
   const keys = Array.from({ length: MAX_KEY_COUNT }, (_, index) => keyName(index));
   reader.readAll(
@@ -151,7 +156,7 @@ export function requireConvergence(world: World): void {
   }
 }
 
-/** In a healed cluster whose clients have stopped, every key with a TTL and every ticket must expire. */
+/** In a healed cluster whose clients have stopped, every ticket and key with a TTL must expire. */
 export function requireExpiry(world: World): void {
   const { coordination } = world.invariants;
   const healedUs = world.queue.nowUs;
@@ -163,7 +168,9 @@ export function requireExpiry(world: World): void {
   }
 }
 
-/** Since the core has gone on, nothing has failed any more. */
+/**
+ * Limits the snapshots that a node has fetched since the core made progress and the faults ended.
+ */
 export function checkFetches(world: World): void {
   for (const [pid, count] of world.fetchCounts) {
     if (count <= MAX_FETCHES) continue;
@@ -224,7 +231,9 @@ function bringUp(world: World, pid: number): void {
   if (state === 'stopped') world.resume(pid);
 }
 
-/** By the nodes that run: what the others have decided is in the log of a quorum anyway. */
+/**
+ * Returns the highest decided index of any live node. What others decided is in a quorum's logs.
+ */
 function mostDecided(world: World): number {
   let most = 0;
   for (const node of world.nodes.values()) {
@@ -251,7 +260,8 @@ function hasConverged(world: World): boolean {
     if (node.stateMachine.appliedIdx !== most || node.consensus.getAcceptedIdx() !== most) {
       return false;
     }
-    // Whoever has missed how it began follows the log for ever, and votes for nothing.
+    // A node that missed the start of the configuration would follow the log forever without
+    // voting.
     if (node.replica.configuration?.configurationId !== configurationId) return false;
   }
   return true;

@@ -1,6 +1,4 @@
-/**
- * Which events hit which coverage mark.
- */
+/** Maps the events of a run to coverage marks. */
 
 import type { Message } from '../omnipaxos/model/messages.js';
 import type { ConfigurationHistory } from './invariants/configuration-history.js';
@@ -87,7 +85,7 @@ export function markNamed(marks: MarkCounter, snapshot: NamedSnapshot): void {
 export class MemberMarks {
   readonly #marks: MarkCounter;
   readonly #history: ConfigurationHistory;
-  /** Who was the last to lead each configuration. */
+  /** The last leader of each configuration. */
   readonly #leaders = new Map<number, number>();
   #lastId: number;
 
@@ -101,7 +99,7 @@ export class MemberMarks {
     this.#leaders.set(configurationId, pid);
   }
 
-  /** Some node has entered a configuration; each of them counts once. */
+  /** Called when any node enters a configuration. Each configuration is counted once. */
   entered(): void {
     while (this.#lastId < this.#history.inForce.configurationId) {
       const before = this.#history.withId(this.#lastId)!;
@@ -118,7 +116,7 @@ export class MemberMarks {
 
 export class RelayMarks {
   readonly #marks: MarkCounter;
-  /** Who gave the last chunk of each snapshot to each node. */
+  /** The sender of the last chunk, keyed by receiver and snapshot index. */
   readonly #sources = new Map<string, number>();
 
   constructor(marks: MarkCounter) {

@@ -1,9 +1,9 @@
 /**
- * Somebody who changes the members at any moment: lets nodes join, removes and replaces them, and takes
- * away the disks of members and of those that are not needed any more.
+ * A simulated operator who changes the membership at random: adds, removes and replaces nodes, and
+ * destroys the disks of members and of removed nodes.
  *
- * Asks any node, often two at once, and breaks things while the change is under way. It never leaves
- * fewer members than a quorum needs (`NeededMembers`).
+ * Changes are sent to any node, sometimes two at once, and faults are injected while they are in
+ * progress. Enough members for a quorum are always left (`NeededMembers`).
  */
 
 import { MAX_NODES } from './base/plan.js';
@@ -12,7 +12,7 @@ import type { World } from './world.js';
 
 export interface MemberChangesOptions {
   readonly world: World;
-  /** Right after a change was proposed. */
+  /** Called right after a change was requested, so that the nemesis can inject a fault. */
   readonly onProposed: (prng: Prng, pid: number) => void;
 }
 
@@ -33,14 +33,17 @@ export class MemberChanges {
       if (prng.chance(0.2)) this.#propose(prng, this.#pickNode(prng) ?? pid);
       this.#options.onProposed(prng, pid);
     }
-    // What joins has learned enough by the next time, or it has not.
+    // Start learners now. They may or may not have caught up by the next change.
     const joiningCount = world.pids.filter((each) => each > world.inForce.lastPid).length;
     if (joiningCount < prng.int(0, 3) && world.nodes.size < MAX_NODES) {
       world.start(world.join());
     }
   }
 
-  /** The disk of a removed node, as soon as it may go; or that of a member. */
+  /**
+   * Destroys the disk of a removed node that is no longer needed, or else sometimes that of a
+   * member.
+   */
   #takeAway(prng: Prng): void {
     const { world } = this.#options;
     const released = world.pids.filter((pid) => world.needed.isReleased(pid));
@@ -51,7 +54,7 @@ export class MemberChanges {
     }
   }
 
-  /** Mostly one that leads; the others refuse. */
+  /** Usually picks a leader, because other nodes reject the change. */
   #pickNode(prng: Prng): number | undefined {
     const { world } = this.#options;
     const running = world.pids.filter((pid) => world.stateOf(pid) === 'running');
@@ -60,7 +63,7 @@ export class MemberChanges {
     return running.length > 0 ? prng.pick(running) : undefined;
   }
 
-  /** About: the node that is asked judges for itself. */
+  /** Estimates whether a learner has caught up. The leader makes its own check. */
   #hasLearned(pid: number): boolean {
     const { world } = this.#options;
     const node = world.node(pid);

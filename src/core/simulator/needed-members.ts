@@ -1,8 +1,8 @@
 /**
- * Whom the nemesis may break for good: never so many that the others could not go on.
+ * Decides which nodes the nemesis may destroy without leaving the cluster short of a quorum.
  *
- * While a configuration begins, the members of the one before are needed, too (M8). A change that was
- * proposed may still be decided, so its members count from then on.
+ * While a configuration starts, the members of the previous one are still needed (M8). A proposed
+ * change may still be decided, so its members count from the moment of the proposal.
  */
 
 import { membershipOf, type Configuration, type Membership } from '../membership.js';
@@ -11,11 +11,11 @@ import type { Reconfiguration } from '../wire/client-messages.js';
 
 export class NeededMembers {
   readonly #history: ConfigurationHistory;
-  /** Its disk is whole, as far as anybody knows. */
+  /** Whether a node's disk is neither corrupted nor lost. */
   readonly #isTrusted: (pid: number) => boolean;
-  /** The next memberships that some leader has taken. */
+  /** The memberships that some leader has proposed. */
   readonly #proposed: Membership[] = [];
-  /** The newest configuration that had a leader which was ready. */
+  /** The id of the newest configuration that has had a ready leader. */
   #readyId: number;
 
   constructor(history: ConfigurationHistory, isTrusted: (pid: number) => boolean) {
@@ -24,7 +24,9 @@ export class NeededMembers {
     this.#readyId = history.inForce.configurationId;
   }
 
-  /** A leader of the newest configuration was ready: nobody else is needed any more. */
+  /**
+   * Whether the newest configuration has had a ready leader, so that former members are not needed.
+   */
   get isSettled(): boolean {
     return this.#readyId === this.#history.inForce.configurationId;
   }
@@ -37,17 +39,19 @@ export class NeededMembers {
     this.#proposed.push(nextOf(change));
   }
 
-  /** Without this node, all that are or may be in force can still elect and decide. */
+  /**
+   * Whether every current or proposed configuration can still elect and decide without this node.
+   */
   canSpare(pid: number): boolean {
     return this.#all().every((membership) => this.#canGoOn(membership, pid));
   }
 
-  /** Those who would then be members can elect and decide. */
+  /** Whether the members after this change could elect a leader and decide. */
   canFollow(change: Reconfiguration): boolean {
     return this.#canGoOn(nextOf(change));
   }
 
-  /** It was a member, and a leader that is ready does without it (M8). */
+  /** Whether the node was removed, and the new configuration has had a ready leader (M8). */
   isReleased(pid: number): boolean {
     const { members, lastPid } = this.#history.inForce;
     return this.isSettled && pid <= lastPid && !members.includes(pid);
@@ -63,7 +67,7 @@ export class NeededMembers {
 
   #canGoOn({ members, readQuorumSize, writeQuorumSize }: Membership, without?: number): boolean {
     const left = members.filter((pid) => pid !== without && this.#isTrusted(pid));
-    // Whom it does not need, it can always spare.
+    // A configuration can always spare a node that is not one of its members.
     const isConcerned = without === undefined || members.includes(without);
     return !isConcerned || left.length >= Math.max(readQuorumSize, writeQuorumSize);
   }

@@ -1,10 +1,10 @@
 /**
- * Breaks things: kills, power cuts, stops, partitions, clogged and flapping links, damage at rest; and
- * moves the lead and the members about.
+ * Injects faults: kills, power cuts, pauses, partitions, clogged and flapping links, and disk
+ * corruption. It also triggers leader hand-overs and membership changes.
  *
- * Each class of faults has its own clock and its own stream of draws. What it breaks it repairs after
- * a while; `end` stops it, and whoever ends it repairs the rest. The fault atlas: data at rest is
- * damaged on so few nodes that the others can always agree without them.
+ * Each class of faults has its own timer and random stream, and is undone after a while. After
+ * `end`, the caller must repair whatever is still broken. Data is corrupted on so few nodes that
+ * the others can always form a quorum.
  */
 
 import type { FlexibleQuorum } from '../membership.js';
@@ -24,7 +24,7 @@ export interface NemesisOptions {
   readonly victim: World;
 }
 
-/** A process needs about so long to start again. */
+/** The delay before a node is restarted once the nemesis has ended. */
 const AFTER_STORM_US = 10_000;
 const LOSSY: LinkWeather = { lossProbability: 0.3, extraLatencyUs: 0 };
 const SLOW: LinkWeather = { lossProbability: 0, extraLatencyUs: 500_000 };
@@ -75,7 +75,9 @@ export class Nemesis {
     this.#repeat('members', plan.changeEveryMs, (prng) => changes.strike(prng));
   }
 
-  /** A typing error that is there from the beginning, when no data can tell (M12). */
+  /**
+   * Gives one node wrong quorum sizes from the start, when it has no data to contradict them (M12).
+   */
   editBeforeFirstStart(): void {
     const { plan, victim } = this.#options;
     const prng = this.#options.prng.split('first edit');
@@ -93,15 +95,15 @@ export class Nemesis {
     this.#hasEnded = true;
   }
 
-  /** A node that ended by itself comes back like one that was killed. */
+  /** Schedules the restart of a node that exited by itself. */
   restartLater(pid: number): void {
     if (this.#hasEnded) {
-      // Of what its disk failed at in the storm, a node that was stopped or slow hears only now.
+      // A stopped or slow node may see a disk error only after the faults have ended.
       this.#options.queue.after(AFTER_STORM_US, () => this.#startIfDown(pid));
       return;
     }
     const prng = this.#options.prng.split(`restart ${this.#options.queue.nowUs} ${pid}`);
-    // In no time at all the same would be drawn again: a full disk would hold the clock for ever.
+    // With no delay, the same draw would repeat, and a full disk would stall virtual time forever.
     const downMs = Math.max(1, prng.exponential(this.#options.plan.downMs));
     this.#after(downMs, () => this.#startIfDown(pid));
   }
@@ -161,8 +163,8 @@ export class Nemesis {
   }
 
   /**
-   * Asks all nodes, as it does not know who leads. Now and then the process ends in the middle of
-   * it (S1).
+   * Asks every node to hand over, because the nemesis does not know which one leads. Sometimes it
+   * also kills a node during the hand-over (S1).
    */
   #handOver(prng: Prng): void {
     const { victim } = this.#options;
@@ -179,8 +181,9 @@ export class Nemesis {
   }
 
   /**
-   * In all files, so that they agree; each node reads its own at its next start. Not before something
-   * is decided: a cluster may well begin with other sizes than those that the invariants know.
+   * Edits the quorum sizes in every node's configuration; each node reads them at its next start.
+   * This waits for the first decided entry, because a new cluster may legitimately start with sizes
+   * other than those that the invariants assume.
    */
   #edit(prng: Prng): void {
     const { victim, plan } = this.#options;
@@ -215,7 +218,7 @@ export class Nemesis {
     if (isNeeded) victim.damageSnapshot(pid);
   }
 
-  /** While a change of the members is under way: often as soon as it was proposed. */
+  /** May inject a fault during a membership change, often right after it was proposed. */
   #disturb(prng: Prng, pid: number): void {
     const { victim, plan } = this.#options;
     const kind = prng.pick(['none', 'none', 'none', 'kill', 'power cut', 'blackout', 'isolate']);
@@ -271,7 +274,7 @@ function drawSizes(prng: Prng, nodeCount: number): FlexibleQuorum {
   return { readQuorumSize: prng.int(nodeCount - writeQuorumSize + 1, nodeCount), writeQuorumSize };
 }
 
-/** Often a moment, at times longer than an election timeout. */
+/** Returns 50 to 500 ms: usually brief, but sometimes longer than an election timeout. */
 function flapMs(prng: Prng): number {
   return 50 * 10 ** prng.fraction();
 }

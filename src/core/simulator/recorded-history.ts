@@ -1,6 +1,4 @@
-/**
- * What the clients did and were answered, for the checker, and how much of it became of which outcome.
- */
+/** Collects the clients' operations for the checker, and counts their outcomes. */
 
 import { HistoryBook, HistoryRecorder, type HistoryEvent } from '../checker/index.js';
 

@@ -1,7 +1,8 @@
 /**
- * One run of a seed, from start to end: a safety phase under faults, a liveness phase, the last checks.
+ * Runs one seed: a safety phase with faults, a liveness phase, and the final checks.
  *
- * Synchronous and complete: the same options give the same report, bit for bit, in any process.
+ * The run is synchronous and deterministic. The same options give an identical report in any
+ * process.
  */
 
 import { checkHistory } from '../checker/index.js';
@@ -24,18 +25,18 @@ import { World } from './world.js';
 
 export interface SimulationOptions {
   readonly seed: bigint;
-  /** 1 to 7; drawn if it is not given. */
+  /** The number of nodes, from 1 to 7. Default: drawn from the seed. */
   readonly nodeCount?: number | undefined;
-  /** Milliseconds of the safety phase. Default 6,000. */
+  /** The length of the safety phase in simulated milliseconds. Default: 6,000. */
   readonly safetyMs?: number | undefined;
   readonly onTrace?: ((line: string) => void) | undefined;
 }
 
 export interface SimulationReport {
-  /** 0x and 16 digits. */
+  /** The seed, as 0x and 16 hex digits. */
   readonly seed: string;
   readonly nodeCount: number;
-  /** Of everything that happened, 16 hex digits. */
+  /** The hash of all events in the run, as 16 hex digits. */
   readonly hash: string;
   readonly events: number;
   readonly simulatedMs: number;
@@ -53,7 +54,7 @@ export type SimulationVerdict =
   | { readonly kind: 'passed' }
   | {
       readonly kind: 'violated';
-      /** The promise that was broken. */
+      /** The guarantee that was broken. */
       readonly name: string;
       readonly message: string;
       readonly atMs: number;
@@ -61,14 +62,14 @@ export type SimulationVerdict =
 
 const COORDINATING_CLIENTS = [4, 5];
 const DEFAULT_SAFETY_MS = 6_000;
-/** Steps of the search; far beyond what a history of a run needs. */
+/** The checker's step limit, which is far more than the history of a run needs. */
 const MAX_CHECK_STEPS = 5_000_000;
 
 export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace } = options;
   const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs });
-  // Both need each other: a node that ends by itself is started again by the nemesis.
+  // The box breaks a cycle: the nemesis needs the world, which asks it to restart exited nodes.
   const nemesisBox: { nemesis?: Nemesis } = {};
   const world: World = new World({
     plan,
@@ -106,7 +107,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   return report(options, world, plan.faults);
 }
 
-/** What can be judged only once everything has happened. */
+/** Runs the checks that need the complete run. */
 function checkEnd(world: World): void {
   const verdict = checkHistory(world.history.entries(), { maxSteps: MAX_CHECK_STEPS });
   if (verdict.kind === 'undecided') world.marks.hit('history too hard to judge');

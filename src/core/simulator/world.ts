@@ -1,9 +1,9 @@
 /**
- * A whole cluster in one thread: nodes, disks, network, clients and the nemesis, on virtual time.
+ * A whole cluster in one thread and in virtual time: nodes, disks, network and clients.
  *
- * It carries events between them, and shows each to the trace, the marks and the invariants. The
- * first violation of an invariant ends the run: `violation` holds it, no matter where it was
- * thrown.
+ * The world passes events between them, and reports each event to the trace, the coverage marks and
+ * the invariant checks. The first violation ends the run and is stored in `violation`, wherever it
+ * was thrown.
  */
 
 import { OmnikvError, reasonOf } from '../errors.js';
@@ -60,7 +60,7 @@ export interface WorldOptions {
   readonly plan: RunPlan;
   readonly prng: Prng;
   readonly onTrace?: ((line: string) => void) | undefined;
-  /** A node ended by itself and may be started again. */
+  /** Called when a node has exited by itself and may be restarted. */
   readonly onExit: (pid: number) => void;
 }
 
@@ -68,9 +68,9 @@ export class World {
   readonly queue = new EventQueue();
   readonly trace: EventTrace;
   readonly marks = new MarkCounter();
-  /** What the cluster was made with. */
+  /** The initial membership. */
   readonly membership: Membership;
-  /** All that there ever were. */
+  /** Every node that has ever existed, including lost ones. */
   readonly nodes = new Map<number, SimulatedNode>();
   readonly clients = new Map<number, SimulatedClient>();
   readonly history = new RecordedHistory(() => this.queue.nowUs);
@@ -120,12 +120,12 @@ export class World {
     for (let id = 1; id <= plan.clients.count; id++) this.addClient(id);
   }
 
-  /** The nodes that there are: those whose disk is lost for good are none. */
+  /** The ids of all nodes except the permanently lost ones. */
   get pids(): readonly number[] {
     return [...this.nodes.keys()].filter((pid) => this.stateOf(pid) !== 'lost');
   }
 
-  /** Who takes part, as far as anybody has decided. */
+  /** The newest configuration in the decided log. */
   get inForce(): Configuration {
     return this.invariants.configurations.inForce;
   }
@@ -136,7 +136,7 @@ export class World {
     return node;
   }
 
-  /** Runs until that time, or until `isReached`. False if a violation or the time ended it. */
+  /** Runs until `isReached`, a violation or `untilUs`. Returns true only in the first case. */
   run(untilUs: number, isReached: () => boolean = () => false): boolean {
     while (this.violation === undefined) {
       if (isReached()) return true;
@@ -149,7 +149,7 @@ export class World {
     return false;
   }
 
-  /** A client that has not started yet; its plan is drawn if none is given. */
+  /** Adds a client without starting it. Its plan is drawn at random if none is given. */
   addClient(id: number, plan?: ClientPlan): SimulatedClient {
     const client = new SimulatedClient({
       id,
@@ -163,7 +163,7 @@ export class World {
     return client;
   }
 
-  /** A client that uses the features of level 2. It has not started yet. */
+  /** Adds a client that uses the features of level 2, without starting it. */
   addCoordinatingClient(id: number, plan: CoordinationPlan): SimulatedClient {
     const prng = this.#options.prng.split(`client ${id}`);
     const { marks } = this;
@@ -197,7 +197,7 @@ export class World {
 
   // -- what the nemesis may do -----------------------------------------------------------------
 
-  /** Something is decided. */
+  /** Whether any entry has been decided. */
   get hasBegun(): boolean {
     return this.invariants.decided.length > 0;
   }
@@ -255,7 +255,7 @@ export class World {
     for (const [from, to] of cuts) this.network.heal(from, to);
   }
 
-  /** Until it is set anew. */
+  /** Sets the extra loss and latency of these links until the next call. */
   setWeather(links: readonly CutLink[], weather: LinkWeather): void {
     markWeather(this.marks, weather);
     for (const [from, to] of links) this.network.setWeather(from, to, weather);
@@ -267,14 +267,14 @@ export class World {
     this.network.clog(from, to, this.queue.nowUs + forUs);
   }
 
-  /** Does nothing if the node does not lead. `to` 0: to any node that can take it (E8). */
+  /** Asks a node to hand over if it leads. If `to` is 0, any suitable node may take over (E8). */
   handOver(pid: number, to: number): void {
     this.node(pid).handle((replica) => {
       replica.handOver({ to, timeoutMs: HAND_OVER_TIMEOUT_MS }, () => undefined);
     });
   }
 
-  /** A new node, not started yet, which will learn from the members. Its id is above all others. */
+  /** Adds a learner without starting it, and returns its id, which is higher than all others. */
   join(): number {
     const pid = this.nodes.size + 1;
     this.marks.hit('node joined');
@@ -283,7 +283,7 @@ export class World {
     return pid;
   }
 
-  /** Asks that node for other members, as `omnikv member` does. */
+  /** Asks a node to change the membership, as `omnikv member` does. */
   reconfigure(pid: number, change: Reconfiguration): void {
     this.node(pid).handle((replica) => {
       const refusal = replica.reconfigure(change);
@@ -295,7 +295,7 @@ export class World {
     });
   }
 
-  /** The node with its disk, for good. */
+  /** Destroys a node and its disk permanently. */
   lose(pid: number): void {
     if (this.inForce.members.includes(pid)) this.marks.hit('disk of a member lost for good');
     this.#say(pid, 'is lost with its disk');
@@ -303,14 +303,14 @@ export class World {
     this.#gone(pid);
   }
 
-  /** Nobody needs this removed node any more (M8). */
+  /** Destroys a removed node, after checking that the cluster no longer needs it (M8). */
   release(pid: number): void {
     this.marks.hit('removed node gone');
     this.invariants.onReleased(pid);
     this.lose(pid);
   }
 
-  /** False if there is nothing to damage. */
+  /** Corrupts the disk of a node that is down. Returns false if there is nothing to corrupt. */
   damage(pid: number): boolean {
     const node = this.node(pid);
     const damage = node.disk.damageAtRest();
@@ -321,7 +321,7 @@ export class World {
     return true;
   }
 
-  /** Damages the snapshot of a running node (D42). False if it has none. */
+  /** Corrupts the snapshot of a running node (D42). Returns false if it has none. */
   damageSnapshot(pid: number): boolean {
     const node = this.node(pid);
     const damage = node.disk.damageSnapshot();
@@ -333,7 +333,9 @@ export class World {
     return true;
   }
 
-  /** Takes effect with its next start. Undefined: what the cluster was made with (M12). */
+  /**
+   * Sets a node's quorum sizes for its next start. By default it restores the original ones (M12).
+   */
   editQuorum(pid: number, flexibleQuorum = this.#options.plan.cluster.flexibleQuorum): void {
     const node = this.node(pid);
     if (!node.hasJoined) node.flexibleQuorum = flexibleQuorum;
@@ -461,11 +463,11 @@ export class World {
     };
   }
 
-  /** Judges the membership as `transport/dial.ts` does (M12). */
+  /** Compares memberships as the handshake in `transport/dial.ts` does (M12). */
   #isWelcome(at: number, peer: number): boolean {
     const [ours, theirs] = [this.node(at), this.node(peer)];
     if (!ours.isAlive || !theirs.isAlive) return true;
-    // Who has joined was told by the log, not by its files.
+    // A node that joined later gets its membership from the log, not from its configuration.
     if (ours.membership === undefined || theirs.membership === undefined) return true;
     if (differenceOf(ours.membership, theirs.membership) === undefined) return true;
     this.marks.hit('other quorums refused in a handshake');
@@ -512,7 +514,8 @@ export class World {
     const { configurationId = 0 } = parseBallot(ballot) ?? {};
     const wasSettled = this.needed.isSettled;
     this.needed.leaderReady(configurationId);
-    // From this moment on they may go. By the time the nemesis takes one, the others have long caught up (M8).
+    // Check removed nodes now, the earliest moment at which they may go. By the time the nemesis
+    // destroys one, the others have long caught up (M8).
     const released = wasSettled ? [] : this.pids.filter((each) => this.needed.isReleased(each));
     for (const each of released) this.invariants.onReleased(each);
     this.#memberMarks.leaderReady(configurationId, pid);
@@ -531,7 +534,7 @@ export class World {
     this.trace.record('nemesis', '', [text.length], () => text);
   }
 
-  /** A violation may be wrapped in another error. Anything else is thrown on. */
+  /** Records a violation, even a wrapped one. Other errors are rethrown unless `orGoOn` is set. */
   #noteViolation(error: unknown, { orGoOn = false } = {}): void {
     const violation = violationIn(error);
     if (violation !== undefined) this.violation ??= violation;

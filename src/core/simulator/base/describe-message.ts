@@ -1,6 +1,4 @@
-/**
- * A message of the protocol, or what a client and a node say to each other, in one line for the trace.
- */
+/** Formats a protocol message or a client frame as one line of the trace. */
 
 import { formatBallot } from '../../omnipaxos/model/ballot.js';
 import type { LogSlice, Message } from '../../omnipaxos/model/messages.js';

@@ -1,8 +1,8 @@
 /**
  * Virtual time: a binary heap of events ordered by (time, sequence).
  *
- * Two events of one time run in the order in which they were added, so that a run depends on its
- * seed alone. Times are whole microseconds.
+ * Events with equal times run in insertion order, so that a run depends only on its seed. Times are
+ * whole microseconds.
  */
 
 interface QueuedEvent {
@@ -37,7 +37,9 @@ export class EventQueue {
     this.at(this.#nowUs + Math.round(delayUs), run);
   }
 
-  /** Runs the next event if it is due by `untilUs`; otherwise moves the clock there. */
+  /**
+   * Runs the next event if it is due by `untilUs`. Otherwise advances the clock and returns false.
+   */
   step(untilUs: number): boolean {
     const next = this.#heap[0];
     if (next === undefined || next.timeUs > untilUs) {

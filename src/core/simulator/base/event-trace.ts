@@ -1,8 +1,8 @@
 /**
- * What happened in a run: every event goes into one hash, and into lines for people who ask.
+ * The trace of a run. Every event is mixed into one hash and, on request, printed as a line.
  *
- * The hash covers times, kinds and contents; two runs of one seed have the same (A1). Texts are made
- * only if somebody reads them.
+ * The hash covers times, kinds and contents, so two runs of one seed have the same hash (A1).
+ * Descriptions are built only if there is an `onLine` listener.
  */
 
 import type { EventQueue } from './event-queue.js';
@@ -21,7 +21,7 @@ export const TRACE_EVENT = {
 
 export type TraceEvent = keyof typeof TRACE_EVENT;
 
-/** What stands in the third column of a line, in the order of how often it is met. */
+/** Explains the notation of trace lines, most frequent first. */
 export const LEGEND: readonly string[] = [
   'time        who          what',
   'n2 → n3     node 2 sends to node 3; n2 ⇢ n3: it arrives; n2 ✕ n3: it is lost',
@@ -47,7 +47,7 @@ export class EventTrace {
     return this.#eventCount;
   }
 
-  /** `number` and `other` say in numbers what `describe` says in words. */
+  /** Hashes `numbers`, which must summarise the event. `describe` is called only for printing. */
   record(event: TraceEvent, who: string, numbers: readonly number[], describe: () => string): void {
     this.#eventCount += 1;
     this.#mix(this.#queue.nowUs);
@@ -58,20 +58,20 @@ export class EventTrace {
     this.#onLine(`${timeMs}  ${who.padEnd(11)}  ${describe()}`);
   }
 
-  /** 16 hex digits. */
+  /** Returns the hash as 16 hex digits. */
   hash(): string {
     const word = (value: number): string => (value >>> 0).toString(16).padStart(8, '0');
     return word(this.#high) + word(this.#low);
   }
 
-  /** Two lanes of FNV-1a over 32-bit words, the second fed with the first. */
+  /** Two FNV-1a hashes over 32-bit words. The second also mixes in the first. */
   #mix(value: number): void {
     this.#high = Math.imul(this.#high ^ (value | 0), 0x01000193);
     this.#low = Math.imul(this.#low ^ Math.floor(value / 2 ** 32) ^ this.#high, 0x01000193) + 1;
   }
 }
 
-/** The checksum that ends the frame: two halves of 16 bits. */
+/** Returns the length of a frame and its trailing checksum, split into two 16-bit halves. */
 export function checksumOf(frame: Uint8Array): readonly number[] {
   const at = frame.length - 4;
   const low = (frame[at] ?? 0) | ((frame[at + 1] ?? 0) << 8);

@@ -1,8 +1,9 @@
 /**
- * One life of a process: its clock and timers, and the gate through which every event reaches it.
+ * A "life" is one run of a simulated process, from start to exit. It provides the process's clock
+ * and timers, and every event for the process passes through it.
  *
- * After its death nothing reaches it. While it is stopped (SIGSTOP) events wait, and come one by one
- * when it goes on. Its clock may run a little fast or slow.
+ * A dead process receives no events. While the process is stopped (SIGSTOP), events are queued and
+ * then delivered in order when it resumes. Its clock may run slightly fast or slow.
  */
 
 import type { Clock, Scheduler, Timer } from '../../platform/ports/index.js';
@@ -10,9 +11,9 @@ import type { EventQueue } from './event-queue.js';
 
 export interface LifeOptions {
   readonly queue: EventQueue;
-  /** Its own milliseconds for each millisecond that passes. */
+  /** The milliseconds that this process's clock advances per millisecond of true time. */
   readonly clockRate: number;
-  /** Has the process handle an event; what must follow each of them follows here. */
+  /** Wraps the handling of each event, so that the owner can run checks afterwards. */
   readonly handle: (event: () => void) => void;
 }
 
@@ -57,7 +58,7 @@ export class Life implements Clock, Scheduler {
     };
   }
 
-  /** Hands an event to the process, now or when it goes on. */
+  /** Delivers an event to the process now or, if it is stopped, when it resumes. */
   run(task: () => void): void {
     if (this.#state === 'dead') return;
     if (this.#state === 'stopped') {

@@ -1,8 +1,8 @@
 /**
- * Coverage marks: rare events that a set of runs must have met, counted.
+ * Coverage marks: counters of rare events that a set of runs must reach.
  *
- * A simulator proves only what its faults can bring about. The marks show what a run, or a thousand
- * of them, really reached; a mark that is never hit is a hole in the proof.
+ * A simulator tests only the situations that its faults produce. The marks show which ones the runs
+ * really reached, and a mark that is never hit is a gap in the coverage.
  */
 
 export const MARKS = [
@@ -90,13 +90,13 @@ export type Mark = (typeof MARKS)[number];
 export class MarkCounter {
   readonly #counts = new Map<Mark, number>();
 
-  /** Undefined: an event that no mark is about. */
+  /** Counts a mark. Undefined is ignored, for events that have no mark. */
   hit(mark: Mark | undefined, times = 1): void {
     if (mark !== undefined && times > 0)
       this.#counts.set(mark, (this.#counts.get(mark) ?? 0) + times);
   }
 
-  /** Those that were hit, in the order of the list. */
+  /** Returns the counts of the marks that were hit, in the order of `MARKS`. */
   counts(): Readonly<Partial<Record<Mark, number>>> {
     const found: Partial<Record<Mark, number>> = {};
     for (const mark of MARKS) {

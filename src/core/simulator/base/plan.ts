@@ -1,10 +1,9 @@
 /**
- * From a seed to a plan: which classes of faults exist in this run, and how strong each is.
+ * Derives the plan of a run from its seed: which classes of faults occur, and at which rates.
  *
- * Every class is off in half of the runs or more, and every rate is drawn anew: what is hidden by
- * one fault shows in a run without it (swarm testing). A probability or a weight of 0, and an
- * interval or a bound of Infinity, mean that the class does not exist in this run. Each part draws
- * from a stream of its own.
+ * Every class is off in at least half of the runs, and every rate is drawn afresh, so a bug that
+ * one fault masks shows up in a run without it (swarm testing). A probability or weight of 0, or an
+ * interval or bound of Infinity, disables the class. Each part has its own random stream.
  */
 
 import type { FlexibleQuorum } from '../../membership.js';
@@ -20,10 +19,10 @@ export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
-/** Those that join included; the first ones are at most seven. */
+/** The limit includes nodes that join later. A run starts with at most seven. */
 export const MAX_NODES = 14;
 
-/** No clock runs faster or slower than true time by more than this share. */
+/** No clock runs faster or slower than true time by more than this fraction. */
 export const MAX_CLOCK_DRIFT = 0.04;
 
 export interface DrawOptions {
@@ -47,18 +46,18 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     network,
     nemesis,
     clients: {
-      /** Clients of level 1. Those of level 2 take the place of one. */
+      /** The number of level-1 clients. One is dropped if the run also has level-2 clients. */
       count: isCoordinating ? Math.max(1, clientCount - 1) : clientCount,
-      /** One way between a client and a node. */
+      /** The one-way latency between a client and a node. */
       meanLatencyUs: network.meanLatencyUs,
-      /** Of one request or answer: its connection ends, with all that is in flight on it. */
+      /** The probability that a frame breaks its connection, losing everything in flight. */
       breakProbability: faults.draw('broken client connections', 0.5, 0, () => {
         return logUniform(prng.split('client connections'), 0.001, 0.1);
       }),
     },
     /** The length of the safety phase. */
     safetyMs: options.safetyMs,
-    /** The classes of faults that exist, for people. */
+    /** The names of the fault classes that are enabled, for the report. */
     faults: faults.present as readonly string[],
   };
 }
@@ -71,7 +70,7 @@ class FaultClasses {
     this.#prng = prng;
   }
 
-  /** The drawn strength if this run has this class of faults, else `absent`. */
+  /** Returns `strength()` if this run enables the fault class, and otherwise `absent`. */
   draw(name: string, probability: number, absent: number, strength: () => number): number {
     const isPresent = this.#prng.split(name).chance(probability);
     if (isPresent) this.present.push(name);
@@ -79,7 +78,7 @@ class FaultClasses {
   }
 }
 
-/** Between the two, small values as often as large ones. */
+/** Draws from [min, max) so that every order of magnitude is equally likely. */
 function logUniform(prng: Prng, min: number, max: number): number {
   return min * (max / min) ** prng.fraction();
 }
@@ -93,14 +92,16 @@ export function drawCoordination(prng: Prng) {
   return {
     /** The clients begin late in some runs, so that the level is raised in a cluster with data. */
     startMs: prng.pick([0, 0, 700, 1_500]),
-    /** Whether the nodes know their peers' versions, so that a cluster without data raises its level at once. */
+    /**
+     * Whether nodes know their peers' versions, so that an empty cluster raises its level at once.
+     */
     knowsVersions: prng.chance(0.5),
     thinkUs: prng.pick([10_000, 30_000, 100_000]),
     maxTtlMs: prng.pick([30, 200, 1_000]),
     bankShare: prng.pick([0, 0.3, 0.8]),
     quotaShare: prng.pick([0, 0, 0.05]),
     lockTtlMs: prng.pick([200, 500, 1_000]),
-    /** These two are for each client. */
+    /** `lockUserCount` and `watcherCount` are per client. */
     lockUserCount: prng.pick([0, 1, 2]),
     watcherCount: prng.pick([0, 1, 1]),
     historySizes: {
@@ -118,7 +119,7 @@ function drawCluster(prng: Prng, wanted: number | undefined) {
     flexibleQuorum: drawQuorum(prng.split('quorum'), nodeCount),
     electionTickTimeout: prng.pick([20, 30, 30, 30, 40]),
     tickMs: 10,
-    /** Each node's own clock, relative to true time. */
+    /** The speed of each node's clock relative to true time. */
     clockRates: numbers.map((i) => drawClockRate(prng.split(`clock ${i}`))),
     leaderPriorities: numbers.map((i) => prng.split(`priority ${i}`).pick([0, 0, 0, 1, 5])),
     segmentBytes: prng.pick([4_096, 8_192, 16_384, 65_536]),
@@ -129,13 +130,13 @@ function drawCluster(prng: Prng, wanted: number | undefined) {
   };
 }
 
-/** The entries of a run take some 10 KB: it makes many snapshots, or a few, or none. */
+/** A run logs about 10 KB of entries, so these distances give many snapshots, a few, or none. */
 function drawSnapshots(prng: Prng): SnapshotDistances {
   const pointBytes = prng.pick([512, 512, 1_024, 1_024, 2_048, 4_096, 16_384]);
   return { pointBytes, keptBytes: pointBytes / prng.pick([1, 2, 8]) };
 }
 
-/** Undefined: majorities. */
+/** Returns undefined for majority quorums. */
 function drawQuorum(prng: Prng, nodeCount: number): FlexibleQuorum | undefined {
   if (nodeCount < 3 || !prng.chance(0.25)) return undefined;
   const writeQuorumSize = prng.int(2, nodeCount - 1);
@@ -149,38 +150,41 @@ function drawDisk(prng: Prng, faults: FaultClasses) {
   };
   const syncLatencyUs = logUniform(prng.split('latency'), 100, 5_000);
   return {
-    /** Means of exponentials; a write and an fdatasync are drawn apart. */
+    /** Means of exponential distributions. Writes and fdatasyncs are drawn independently. */
     writeLatencyUs: syncLatencyUs / 10,
     syncLatencyUs,
-    /** Of an fdatasync of a flush: that it holds the process and ends at once (R8). */
+    /** The probability that a flush calls fdatasync synchronously, as on a fast disk (R8). */
     quickSyncProbability: prng.split('quick').pick([0, 0, 0, 0.5, 1]),
     spikeProbability: rate('slow disk', 0.3, 0.001, 0.02),
     spikeUs: logUniform(prng.split('spike'), 20_000, 800_000),
-    /** EIO of one call of any kind. */
+    /** The probability that any one call fails with EIO. */
     errorProbability: rate('disk errors', 0.3, 0.000_05, 0.001),
-    /** True: after the first EIO every call of this life fails. */
+    /** If true, every call after the first EIO fails until the process restarts. */
     isErrorForEver: prng.split('for ever').chance(0.3),
-    /** EIO of an fdatasync that leaves the pages marked clean: no later sync covers them. */
+    /**
+     * The probability that an fdatasync fails and marks its pages clean, so no later sync writes
+     * them.
+     */
     syncErrorProbability: rate('sync errors', 0.3, 0.000_1, 0.002),
-    /** A write of which only a part reached the file before it failed with ENOSPC. */
+    /** The probability that a write stores only a prefix and then fails with ENOSPC. */
     shortWriteProbability: rate('short writes', 0.3, 0.000_1, 0.002),
-    /** ENOSPC beyond it. */
+    /** Writes beyond this capacity fail with ENOSPC. */
     capacityBytes: faults.draw('full disk', 0.3, Infinity, () => {
       return logUniform(prng.split('capacity'), 60_000, 1_500_000);
     }),
     crash: drawCrash(prng.split('crash')),
-    /** Of a directory entry (created, renamed, removed) that no directory sync has covered. */
+    /** The probability that a power cut undoes an unsynced create, rename or remove. */
     entryLossProbability: prng.split('entries').pick([0, 0.2, 0.5, 1]),
   };
 }
 
-/** What becomes of each sector that was not synced when the power goes; weights, any scale. */
+/** Draws the relative weights of what a power cut does to each unsynced sector. */
 function drawCrash(prng: Prng) {
   const weight = (): number => (prng.chance(0.4) ? 0 : prng.fraction());
   return {
     keep: 0.1 + weight(),
     drop: weight(),
-    /** The first or the last bytes of the sector are old, the others new. */
+    /** A torn sector has old bytes at its start or its end, and new bytes in the rest. */
     tear: weight(),
     garbage: weight(),
   };
@@ -192,27 +196,29 @@ function drawNetwork(prng: Prng, faults: FaultClasses) {
   };
   const meanLatencyUs = logUniform(prng.split('latency'), 50, 5_000);
   return {
-    /** One way: a floor and the mean of an exponential on top. */
+    /** One-way latency is this minimum plus an exponential delay with mean `meanLatencyUs`. */
     minLatencyUs: meanLatencyUs / 5,
     meanLatencyUs,
-    /** What one direction of a link carries. */
+    /** The bandwidth of one direction of a link. */
     bytesPerSecond: faults.draw('narrow links', 0.3, Infinity, () => {
       return logUniform(prng.split('bandwidth'), 1_000_000, 100_000_000);
     }),
-    /** Of one frame, silently. */
+    /** The probability that a frame is silently dropped. */
     lossProbability: rate('message loss', 0.3, 0.001, 0.1),
     duplicateProbability: rate('duplication', 0.3, 0.001, 0.1),
-    /** A frame gets a delay of its own and may be overtaken, as across two connections. */
+    /** The probability that a frame is delayed and may be overtaken, as across two connections. */
     reorderProbability: rate('reordering', 0.3, 0.001, 0.1),
     reorderUs: logUniform(prng.split('reorder'), 1_000, 1_000_000),
-    /** Of one frame: the connection that carries it ends, with all that is in flight on it. */
+    /** The probability that a frame breaks its connection, losing everything in flight. */
     breakProbability: rate('broken connections', 0.3, 0.000_1, 0.005),
-    /** Whether a cut is seen as a closed connection, or frames just vanish. */
+    /** If true, a cut link silently drops frames. Otherwise its connection closes. */
     isCutSilent: prng.split('silent').chance(0.5),
   };
 }
 
-/** How often each fault comes, and how long it lasts: means of exponentials. */
+/**
+ * Draws how often each fault occurs and how long it lasts, as means of exponential distributions.
+ */
 function drawNemesis(prng: Prng, faults: FaultClasses) {
   const changeEveryMs = faults.draw('changes of the members', 0.35, Infinity, () => {
     return logUniform(prng.split('changes of the members'), 50, 1_500);
@@ -223,27 +229,27 @@ function drawNemesis(prng: Prng, faults: FaultClasses) {
   return {
     killEveryMs: every('kill', 0.5, 200, 3_000),
     powerCutEveryMs: every('power cut', 0.5, 300, 3_000),
-    /** All nodes at once. */
+    /** A blackout is a power cut of all nodes at once. */
     blackoutEveryMs: every('blackout', 0.3, 1_000, 5_000),
     pauseEveryMs: every('pause', 0.4, 300, 3_000),
     partitionEveryMs: every('partition', 0.5, 300, 3_000),
     clogEveryMs: every('clog', 0.3, 200, 2_000),
-    /** A link that goes up and down a few times. */
+    /** A flapping link goes down and up several times. */
     flapEveryMs: every('flapping', 0.3, 500, 3_000),
-    /** 30 % of what goes over one link is lost. */
+    /** A lossy link drops 30 % of its frames. */
     lossyEveryMs: every('lossy link', 0.2, 500, 3_000),
-    /** Everything to and from one node takes half a second more. */
+    /** All traffic to and from a slow node takes an extra half second. */
     slowEveryMs: every('slow node', 0.2, 500, 3_000),
-    /** Of the data of a node that is down; at most a minority in one run (the atlas). */
+    /** Corrupts the data of a node that is down, but never of so many that a quorum is lost. */
     damageEveryMs: every('damage at rest', 0.3, 1_000, 5_000),
-    /** Nodes join, are removed and replaced, and lose their disks for good. */
+    /** Nodes join, are removed or replaced, and lose their disks permanently. */
     changeEveryMs,
     /**
-     * Somebody edits the quorum sizes of all nodes and restarts one, then thinks better of it. Not
-     * where members change: the files then say what has long been changed.
+     * An operator edits the quorum sizes of all nodes, restarts one, and then reverts the edit.
+     * This is disabled in runs with membership changes, where the files are out of date anyway.
      */
     editEveryMs: changeEveryMs < Infinity ? Infinity : every('edited quorums', 0.3, 200, 3_000),
-    /** Somebody asks the leader to hand over (E8). */
+    /** An operator asks the leader to hand over (E8). */
     handOverEveryMs: every('hand-over', 0.4, 50, 1_500),
     downMs: logUniform(prng.split('down'), 20, 1_500),
     pauseMs: logUniform(prng.split('pause'), 50, 3_000),

@@ -1,8 +1,8 @@
 /**
- * Seeded randomness: sfc32, 128 bits of state, split by name.
+ * A seeded random number generator (sfc32, 128 bits of state) that can be split by name.
  *
- * A split stream depends on the seed and its name alone, so that one more draw in one place does
- * not shift all the others: one for each node, link, disk and client.
+ * A split stream depends only on the seed and its name, so an extra draw in one place does not
+ * shift the draws elsewhere. Each node, link, disk and client has its own stream.
  */
 
 import type { Random } from '../../platform/ports/index.js';
@@ -20,12 +20,12 @@ export class Prng {
     for (let i = 0; i < 12; i++) this.next();
   }
 
-  /** A stream of its own. */
+  /** Returns an independent stream for this name. */
   split(name: string): Prng {
     return new Prng(`${this.seed}/${name}`);
   }
 
-  /** Uniform in [0, 2^32). */
+  /** Returns a uniform integer in [0, 2^32). */
   next(): number {
     const sum = (this.#a + this.#b + this.#counter) | 0;
     this.#counter = (this.#counter + 1) | 0;
@@ -39,12 +39,12 @@ export class Prng {
     return this.next() / 2 ** 32;
   }
 
-  /** An integer in [min, max], both included. */
+  /** Returns an integer from `min` to `max`, inclusive. */
   int(min: number, max: number): number {
     return min + Math.floor(this.fraction() * (max - min + 1));
   }
 
-  /** Above 0, most often small: the time until something that may come at any moment. */
+  /** Draws from an exponential distribution, which models the wait for a random event. */
   exponential(mean: number): number {
     return -mean * Math.log(1 - this.fraction());
   }
@@ -65,7 +65,7 @@ export class Prng {
   }
 }
 
-/** FNV-1a with three offsets. */
+/** Hashes a string to three words, using FNV-1a with three different offsets. */
 function hashToWords(text: string): [number, number, number] {
   const words: [number, number, number] = [0x811c9dc5, 0x9e3779b9, 0x85ebca6b];
   for (let i = 0; i < text.length; i++) {
@@ -76,7 +76,7 @@ function hashToWords(text: string): [number, number, number] {
   return words;
 }
 
-/** The Random port, from a seed. */
+/** Adapts a seeded generator to the `Random` port. */
 export function seededRandom(prng: Prng): Random {
   return {
     bytes: (count) => Uint8Array.from({ length: count }, () => prng.next() & 0xff),

@@ -1,8 +1,9 @@
 /**
- * A caller of a client: one call after the other, each followed to one of its three ends (C4).
+ * A caller makes one call at a time through a client, and records which of the three outcomes it
+ * had (C4).
  *
- * It concludes from an answer or an error what docs/client.md lets a program conclude, and writes that
- * down: `UnknownOutcomeError` is the only "maybe". Every call is in the history before it is made.
+ * It draws only the conclusions that docs/client.md allows a program to draw: any error other than
+ * `UnknownOutcomeError` means that nothing changed. A call is recorded before it is made.
  */
 
 import { assert } from '../../assert.js';
@@ -25,9 +26,9 @@ import {
 } from './operation-mix.js';
 
 export interface CallerOptions {
-  /** Names it in the history; no other caller of any client has it. */
+  /** Identifies the caller in the history. Ids are unique across all clients. */
   readonly id: number;
-  /** The one that is open now. */
+  /** Returns the client's current handle, which is replaced from time to time. */
   readonly handle: () => CallbackClient;
   readonly life: Life;
   readonly prng: Prng;
@@ -42,13 +43,13 @@ interface Call {
   /** Undefined for an operation that histories leave out. */
   readonly recorded: RecordedCall | undefined;
   readonly isFinalRead: boolean;
-  /** It repeats an earlier call, whose outcome is unknown. */
+  /** Set if this call retries an earlier one whose outcome is unknown. */
   readonly requestId?: string;
 }
 
-/** The client looks at its deadlines every 10 ms. */
+/** How late a call may end. The client checks its deadlines every 10 ms. */
 const LATE_MS = 15;
-/** Errors that no user should ever see: the client, or a node, has made a mistake. */
+/** Errors that can only mean a bug in the client or in a node. */
 const OUR_BUGS: readonly ErrorId[] = [
   'OMNIKV_USAGE',
   'OMNIKV_INVALID_KEY',
@@ -64,7 +65,7 @@ export class Caller {
   #isTakingNew = false;
   readonly #finalReads: string[] = [];
   #call: Call | undefined;
-  /** Ended unknown, and will be repeated. */
+  /** A call that ended with an unknown outcome and will be retried next. */
   #doubtful: Call | undefined;
 
   constructor(options: CallerOptions) {
@@ -74,7 +75,7 @@ export class Caller {
     this.#choices = prng.split('choices');
   }
 
-  /** Nothing is under way, and nothing will begin. */
+  /** Whether no call is pending and none will be started. */
   get isIdle(): boolean {
     return this.#call === undefined && !this.#isTakingNew && this.#finalReads.length === 0;
   }
@@ -84,12 +85,12 @@ export class Caller {
     if (this.#call === undefined) this.#think();
   }
 
-  /** Ends the call under way, and makes no other. */
+  /** Lets the pending call finish, and starts no more. */
   stopNew(): void {
     this.#isTakingNew = false;
   }
 
-  /** Reads each key until it gets an answer. */
+  /** Reads each key, retrying until it gets a response. */
   readAll(keys: readonly string[]): void {
     this.#isTakingNew = false;
     this.#finalReads.push(...keys);

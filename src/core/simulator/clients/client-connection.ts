@@ -1,10 +1,10 @@
 /**
- * One connection between a simulated client and a node: requests and answers as real frames, late and
- * in order (`transport/client-connection.ts` without sockets).
+ * One connection between a simulated client and a node. It carries real frames, delayed but in
+ * order, like `transport/client-connection.ts` without sockets.
  *
- * A process that dies closes its connections: what it had answered arrives first, then the news. One
- * that is stopped is connected to all the same, by its kernel, and says nothing (N4). A connection that
- * breaks loses what is under way in both directions.
+ * When a node dies, the responses that it had sent arrive before the close. A stopped node still
+ * accepts connections, as its kernel would, but does not respond (N4). A connection that breaks
+ * loses what is in flight in both directions.
  */
 
 import { assert } from '../../assert.js';
@@ -34,10 +34,10 @@ export interface ClientConnectionOptions {
   readonly client: Life;
   readonly node: SimulatedNode;
   readonly handlers: ConnectionHandlers;
-  /** Bytes under way to the node from which on the client shall wait. */
+  /** `send` signals backpressure once this many bytes are in flight to the node. */
   readonly highWaterBytes: number;
   readonly drawLatencyUs: () => number;
-  /** Whether the next frame ends the connection instead of arriving. */
+  /** Decides whether the next frame breaks the connection instead of arriving. */
   readonly drawBreak: () => boolean;
   readonly onRequest: (request: ReceivedRequest) => (answer: ServerReplyBody) => void;
   readonly onFrame: (frame: Uint8Array, content: ClientRequest | ServerReply) => void;
@@ -45,13 +45,13 @@ export interface ClientConnectionOptions {
 
 export class ClientConnection implements NodeConnection {
   readonly #options: ClientConnectionOptions;
-  /** The life of the process that has accepted it; 0: none has. */
+  /** The life (start count) of the process that accepted the connection, or 0 if none has. */
   #life = 0;
   #isClosedHere = false;
   #hasEnded = false;
-  /** Frames to the client of an earlier count are lost. */
+  /** Frames to the client are dropped if this count has changed since they were sent. */
   #breakCount = 0;
-  /** When the last thing in each direction arrives: nothing overtakes it. */
+  /** The latest scheduled arrival in each direction. Later frames never arrive before it. */
   readonly #lastArrivalUs = { toNode: 0, toClient: 0 };
   #waitingBytes = 0;
   #isClogged = false;
@@ -76,7 +76,7 @@ export class ClientConnection implements NodeConnection {
     this.#isClosedHere = true;
   }
 
-  /** The process with this life has ended. True: the connection was to that one. */
+  /** Closes the connection if it belongs to the process that died, and returns whether it did. */
   nodeDied(life: number): boolean {
     if (this.#life !== life) return false;
     this.#end('the process has ended');

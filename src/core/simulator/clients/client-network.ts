@@ -1,5 +1,6 @@
 /**
- * How the simulated clients reach the nodes: a connector for each, over connections that may break.
+ * The network between simulated clients and nodes. Each client gets a connector whose connections
+ * may break.
  */
 
 import type { Connector } from '../../client/dispatch/connector.js';
@@ -19,7 +20,7 @@ export interface ClientNetworkOptions {
   readonly prng: Prng;
   readonly plan: RunPlan['clients'];
   readonly nodes: ReadonlyMap<number, SimulatedNode>;
-  /** Gives what is to be told of each answer to this request, which a node has just been given. */
+  /** Called when a node receives a request. Returns the listener for the responses to it. */
   readonly onRequest: (node: SimulatedNode, request: ReceivedRequest) => AnswerListener;
   readonly trace: EventTrace;
 }
@@ -28,7 +29,7 @@ export type AnswerListener = (body: ServerReplyBody) => void;
 
 export class ClientNetwork {
   readonly #options: ClientNetworkOptions;
-  /** By node: those that its next death ends. */
+  /** For each node, the connections that must be closed when it dies. */
   readonly #connections = new Map<number, ClientConnection[]>();
   #isMended = false;
 
@@ -36,7 +37,7 @@ export class ClientNetwork {
     this.#options = options;
   }
 
-  /** As the directory of a cluster lists them: without those that are gone for good. */
+  /** The node ids, as the cluster directory would list them: without permanently lost nodes. */
   get pids(): readonly number[] {
     const there = [...this.#options.nodes.values()].filter(({ state }) => state !== 'lost');
     return there.map(({ pid }) => pid);
@@ -48,7 +49,7 @@ export class ClientNetwork {
       const node = nodes.get(pid)!;
       const connection = new ClientConnection({
         ...{ queue, client, node, handlers },
-        // If one byte is already too much, the client must wait after each request.
+        // With a limit of one byte, the client meets backpressure after every request.
         highWaterBytes: prng.pick([1, CLIENT_HIGH_WATER_BYTES]),
         drawLatencyUs: () => {
           return Math.round(plan.meanLatencyUs * (0.2 - Math.log(1 - prng.fraction())));
@@ -68,18 +69,20 @@ export class ClientNetwork {
     };
   }
 
-  /** The process is gone: each of its clients hears it after what it was told before. */
+  /**
+   * Closes the connections of a dead node. Each client first receives the responses already sent.
+   */
   nodeDied(pid: number): void {
     const { life } = this.#options.nodes.get(pid)!;
     const connections = this.#connections.get(pid) ?? [];
-    // One that is still on its way there may find the next process.
+    // A connection that has not been accepted yet is kept, because it may reach the next process.
     this.#connections.set(
       pid,
       connections.filter((connection) => !connection.nodeDied(life)),
     );
   }
 
-  /** No connection breaks by itself from now on. */
+  /** Stops breaking connections at random. */
   mend(): void {
     this.#isMended = true;
   }

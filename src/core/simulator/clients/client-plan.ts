@@ -1,15 +1,15 @@
 /**
- * How a simulated client behaves: what it calls, how many calls at a time, how long it waits.
+ * The behaviour of a simulated client: its operations, its concurrency and its deadlines.
  *
- * Few keys, so that clients meet. Each client draws a plan of its own: impatient ones beside those
- * that repeat a request for seconds.
+ * There are few keys, so that clients contend. Each client draws its own plan, so clients with
+ * short deadlines run alongside clients that retry for seconds.
  */
 
 import type { Prng } from '../base/prng.js';
 
 export type Call = 'get' | 'put' | 'putIfAbsent' | 'delete' | 'increment' | 'compareAndSet';
 
-/** How often each call is made; any scale. */
+/** The relative frequency of each call. */
 type CallWeights = Readonly<Partial<Record<Call, number>>>;
 
 export type ClientPlan = Readonly<ReturnType<typeof drawClientPlan>>;
@@ -19,30 +19,32 @@ export const MAX_KEY_COUNT = 5;
 export function drawClientPlan(prng: Prng) {
   return {
     weights: drawWeights(prng.split('weights')),
-    /** The first key holds a counter, and nothing else. */
+    /** The number of keys. The first key is used only as a counter. */
     keyCount: prng.split('keys').int(1, MAX_KEY_COUNT),
-    /** Of values: large ones, so that logs grow over several segments. */
+    /** The fraction of values that are large, so that logs span several segments. */
     largeShare: prng.split('large').pick([0, 0, 0.1, 0.5]),
     largeSizeBytes: prng.split('size').pick([200, 1_000, 5_000]),
-    /** Of changes: those sent without a session (K6). */
+    /** The fraction of writes that use an idempotency key instead of a session (K6). */
     oneShotShare: prng.split('one-shots').pick([0, 0.2, 0.5, 1]),
-    /** Of those whose outcome is unknown: how many are repeated by their request id (K7). */
+    /** The fraction of unknown outcomes that are retried by request id (K7). */
     repeatShare: prng.split('repeats').pick([0, 0.5, 1]),
-    /** Between an answer and the next call, mean of an exponential. */
+    /** The mean pause between a response and the next call. */
     thinkUs: prng.split('think').pick([1_000, 5_000, 20_000, 100_000]),
-    /** Of one call, all its attempts. */
+    /** The deadline of one call, including all its attempts. */
     deadlineMs: prng.split('deadline').pick([50, 500, 2_000, 5_000]),
-    /** Callers that share connections and sessions, each with one call at a time. */
+    /**
+     * The number of callers, which share connections and sessions. Each makes one call at a time.
+     */
     callerCount: prng.split('callers').pick([1, 1, 1, 2, 4]),
     maxSessions: prng.split('sessions').pick([1, 2, 256]),
-    /** How often the handle is closed, whatever is under way; mean of an exponential. */
+    /** The mean interval at which the handle is closed, even with calls pending. */
     closeEveryMs: prng.split('closing').pick([Infinity, Infinity, 200, 2_000]),
-    /** It knows one node alone, which passes on what only the leader can answer (X7). */
+    /** A confined client knows only one node, which relays its requests to the leader (X7). */
     isConfined: prng.split('confined').pick([false, false, false, true]),
   };
 }
 
-/** Every kind is left out in some plans; a get is always possible. */
+/** Each kind of write is omitted from some plans. Gets always occur. */
 function drawWeights(prng: Prng): CallWeights {
   const weight = (): number => (prng.chance(0.3) ? 0 : prng.fraction());
   return {

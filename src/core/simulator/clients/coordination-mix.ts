@@ -53,7 +53,7 @@ export class CoordinationMix implements Mix {
     } else if (operation === OPEN_ACCOUNTS) this.#hasAccounts = response.kind !== 'quotaExceeded';
   }
 
-  /** The credit comes first, so that an account without funds leaves something to discard. */
+  /** The credit comes first, so that a failed debit leaves a change that must be rolled back. */
   #transfer(): Operation {
     const [from, to] = this.#prng.shuffle(ACCOUNTS) as [string, string];
     const by = BigInt(this.#prng.int(1, 12));

@@ -22,7 +22,7 @@ const IMPOSSIBLE: readonly ErrorId[] = [
 ];
 const DIED = new OmnikvError('OMNIKV_ABORTED', 'the simulated holder has died');
 
-/** The clients that believe that they hold each lock, by their own signals. */
+/** Tracks which clients believe that they hold each lock, and checks the limits and the fences. */
 export class Holders {
   readonly #holding = new Map<LockUser, string>();
   readonly #lastFences = new Map<string, number>();

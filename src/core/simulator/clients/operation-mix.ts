@@ -1,8 +1,8 @@
 /**
- * What a simulated client calls next. No value is written twice, by any client.
+ * Chooses a simulated client's next operation. No value is written twice, by any client.
  *
- * A compare-and-set expects what this client saw last, so that some of them succeed. Numbers are
- * far apart: increments do not reach the next one.
+ * A compare-and-set expects the value that this client saw last, so that some succeed. Written
+ * numbers are so far apart that increments never lead from one to the next.
  */
 
 import { unreachable } from '../../assert.js';
@@ -73,7 +73,7 @@ export class OperationMix implements Mix {
     }
   }
 
-  /** The answer to the call that `next` gave last. */
+  /** Tells the mix the response to the last operation. */
   saw(operation: ClientOperation, result: ClientResponse): void {
     if (!('key' in operation)) return;
     const value = valueAfter(operation, result);

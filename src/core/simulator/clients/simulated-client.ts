@@ -1,6 +1,7 @@
 /**
- * A client process in virtual time: the real client, sessions, routing and deadlines included, on a
- * simulated connector, and the callers that share it. Now and then it closes its handle and opens another.
+ * A client process in virtual time: the real client (with sessions, routing and deadlines) on a
+ * simulated connector, and the callers that share it. It occasionally closes its handle and opens
+ * another.
  */
 
 import { CallbackClient } from '../../client/callback-client.js';
@@ -20,14 +21,14 @@ import type { Mix } from './operation-mix.js';
 
 /** One activity of a client process: a caller, a watcher or a user of locks. */
 export interface Actor {
-  /** Nothing is under way, and nothing will begin. */
+  /** Whether nothing is pending and nothing will be started. */
   readonly isIdle: boolean;
   start(): void;
   /** The actor finishes what it has begun, and begins nothing else. */
   stopNew(): void;
 }
 
-/** The handle knows all nodes and is never closed. */
+/** What actors use to reach the cluster. This sender knows all nodes and is never closed. */
 export interface ClientProcess {
   readonly sender: Sender;
   readonly ports: ClientPorts;
@@ -91,7 +92,7 @@ export class SimulatedClient {
     if (plan.closeEveryMs < Infinity) this.#closeLater(plan.closeEveryMs, prng.split('closing'));
   }
 
-  /** Nothing is under way, and nothing will begin. */
+  /** Whether nothing is pending and nothing will be started. */
   get isIdle(): boolean {
     return this.#actors.every((actor) => actor.isIdle);
   }
@@ -100,12 +101,12 @@ export class SimulatedClient {
     for (const actor of this.#actors) actor.start();
   }
 
-  /** Ends the calls under way, and makes no other. */
+  /** Lets the pending calls finish, and starts no more. */
   stopNew(): void {
     for (const actor of this.#actors) actor.stopNew();
   }
 
-  /** Reads each key until it gets an answer. */
+  /** Reads each key, retrying until it gets a response. */
   readAll(keys: readonly string[]): void {
     this.#callers[0]?.readAll(keys);
   }
@@ -120,7 +121,7 @@ export class SimulatedClient {
   }
 }
 
-/** It would have ended the process of the user. */
+/** Reports an exception as a violation, because it would have crashed a real user's process. */
 function mustNotThrow(id: number, event: () => void): void {
   try {
     event();

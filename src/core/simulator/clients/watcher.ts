@@ -39,7 +39,7 @@ export class Watcher implements Actor {
   readonly #meanPauseMs: number;
   readonly #view: View = new Map();
   #stream: WatchStream | undefined;
-  /** The position in the log's changes of the next one to expect; undefined before `synced`. */
+  /** The position in `log.changes` of the next expected change. Undefined before `synced`. */
   #position: number | undefined;
   #cursor: number | undefined;
   #isEnding = false;
@@ -102,7 +102,9 @@ export class Watcher implements Actor {
     });
   }
 
-  /** An old cursor meets the start of a node's history, which a snapshot may have moved. */
+  /**
+   * Moves the cursor back, to test the start of a node's history, which a snapshot may have moved.
+   */
   #rewind(): void {
     const { log, prng } = this.#options;
     this.#cursor = prng.int(0, log.appliedIdx);
@@ -145,7 +147,7 @@ export class Watcher implements Actor {
     this.#position += 1;
   }
 
-  /** Moves the position past the changes of other keys. */
+  /** Skips the changes of other keys, and returns the next change that the watch must report. */
   #expected(): KeyChange | undefined {
     const { changes } = this.#options.log;
     let position = this.#position!;

@@ -1,11 +1,11 @@
 /**
- * A power cut: what becomes of everything that no sync had covered.
+ * Simulates a power cut by deciding the fate of all unsynced data.
  *
- * Sectors and names are drawn one by one, in any mixture, as a disk that reorders and tears would
- * leave them. Bytes of a sector that were not being written stay as they are: a disk that destroys
- * its neighbours breaks every log, and is damage, not a power cut.
+ * Each sector and directory entry is drawn independently, as on a disk that reorders and tears
+ * writes. Bytes of a sector that were not being written stay intact. No log survives a disk that
+ * destroys neighbouring bytes, so that counts as corruption (damage.ts), not as a power cut.
  *
- * Pages that a failed sync left behind were never written and are always gone.
+ * Pages that a failed sync marked clean were never written, and are always lost.
  */
 
 import type { CrashWeights, DiskPlan } from '../base/plan.js';
@@ -14,7 +14,7 @@ import { setName, type DirectoryNode, type NameChange, type Node } from './direc
 import { SECTOR_BYTES, type SectorFile, type UnsyncedSector } from './sectors.js';
 import type { Volume } from './volume.js';
 
-/** How many of the unsynced sectors and names met which fate. */
+/** The number of unsynced sectors and directory entries that had each fate. */
 export interface CrashSummary {
   kept: number;
   dropped: number;
@@ -66,7 +66,7 @@ function crashNames(directory: DirectoryNode, lossProbability: number, crash: Cr
       setName(durable, change.name, change.node);
     } else {
       crash.summary.entriesLost += 1;
-      // Of one name a later change never without the earlier one.
+      // Once a change to a name is lost, all later changes to that name are lost too.
       stopped.add(change.name);
     }
   }
@@ -75,7 +75,7 @@ function crashNames(directory: DirectoryNode, lossProbability: number, crash: Cr
   for (const [name, node] of durable) directory.entries.set(name, node);
 }
 
-/** A rename may leave both names of a file, never none. */
+/** An interrupted rename may leave a file with both names, but never with neither. */
 function isNameKept(change: NameChange, lossProbability: number, prng: Prng): boolean {
   const target = change.target;
   if (target?.isKept === false) return false;
@@ -105,7 +105,7 @@ function crashSector(
       return;
     case 'drop':
       summary.dropped += 1;
-      // Between two syncs under way the disk may hold any of the versions.
+      // With several syncs in flight, the disk may hold any of the sector's earlier versions.
       bytes.set(isLost || versions.length === 1 ? versions[0]! : prng.pick(versions));
       return;
     case 'tear': {
@@ -122,7 +122,7 @@ function crashSector(
   }
 }
 
-/** The size is metadata of its own: it may be there without the bytes, or the bytes without it. */
+/** The size is separate metadata, so it may persist without the data, or the data without it. */
 function drawSize(durableBytes: number, sizeBytes: number, fate: Fate, prng: Prng): number {
   if (durableBytes === sizeBytes || fate === 'keep') return sizeBytes;
   return fate === 'drop' ? durableBytes : prng.int(durableBytes, sizeBytes);

@@ -1,9 +1,9 @@
 /**
- * Damage at rest: bytes that were synced long ago and come back different.
+ * Corruption at rest: changes bytes that were synced long ago.
  *
- * It strikes where a log must notice it: anywhere in a sealed segment, and in the header of the
- * last one, and anywhere in a snapshot. Damage to the last records of the last segment looks like a torn write and is cut. That
- * is a stated risk (D24), so the simulation must not count it as a failure.
+ * It targets only places where the log must detect it: sealed segments, the header of the last
+ * segment, and snapshots. Corruption of the last records looks like a torn write and is truncated.
+ * That is a documented risk (D24), so the simulation must not count it as a failure.
  */
 
 import { hasEqualBytes } from '../../bytes.js';
@@ -12,7 +12,7 @@ import type { FileNode } from './directory.js';
 import { SECTOR_BYTES } from './sectors.js';
 import { visit, type Volume } from './volume.js';
 
-/** Of the last segment nothing behind it is touched. */
+/** In the last segment, only this many leading bytes are corrupted. */
 const HEADER_BYTES = 64;
 
 interface Damageable {
@@ -21,7 +21,7 @@ interface Damageable {
   readonly sizeBytes: number;
 }
 
-/** Says what it did; undefined if there is nothing to damage. Call it on a disk at rest. */
+/** Corrupts one file of an idle disk. Returns a description, or undefined if there is no target. */
 export function damageAtRest(volume: Volume, prng: Prng): string | undefined {
   const found = damageableFiles(volume);
   if (found.length === 0) return undefined;
@@ -30,7 +30,7 @@ export function damageAtRest(volume: Volume, prng: Prng): string | undefined {
   return (isMisdirected ? misdirect(target, prng) : undefined) ?? flipBits(target, prng);
 }
 
-/** Flips a bit in a snapshot, which may be in use. Undefined if there is none. */
+/** Flips a bit in a snapshot, which may be in use. Returns undefined if there is no snapshot. */
 export function damageSnapshot(volume: Volume, prng: Prng): string | undefined {
   const found = damageableFiles(volume).filter(({ path }) => path.endsWith('.snap'));
   return found.length === 0 ? undefined : flipBits(prng.pick(found), prng);
@@ -71,7 +71,7 @@ function flipBits({ path, file, sizeBytes }: Damageable, prng: Prng): string {
   return `bit flipped at ${at} of ${path}`;
 }
 
-/** A whole sector lands on another of the same file. Undefined if both hold the same. */
+/** Copies one sector over another of the same file. Returns undefined if the two are equal. */
 function misdirect({ path, file, sizeBytes }: Damageable, prng: Prng): string | undefined {
   const sectors = Math.floor(sizeBytes / SECTOR_BYTES);
   const from = prng.int(0, sectors - 1);

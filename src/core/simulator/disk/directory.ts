@@ -1,8 +1,8 @@
 /**
- * Files and directories by name: what a process sees, and which names a power cut may take back.
+ * The simulated directory tree: the names that a process sees, and the ones that are durable.
  *
- * Every change of a name waits in `changes` until a sync of its directory covers it. A sync covers
- * the changes that were made before it was begun.
+ * Every change of a name stays in `changes` until a sync of its directory covers it. A sync covers
+ * the changes that were made before it began.
  */
 
 import { SectorFile } from './sectors.js';
@@ -11,9 +11,9 @@ export interface FileNode {
   readonly kind: 'file';
   readonly id: number;
   readonly contents: SectorFile;
-  /** Names under which it can be found. */
+  /** The number of names that refer to this file. */
   links: number;
-  /** One write at a time (D14). */
+  /** Used to assert that a file has only one write in flight (D14). */
   isBeingWritten: boolean;
 }
 
@@ -21,7 +21,7 @@ export interface DirectoryNode {
   readonly kind: 'directory';
   readonly id: number;
   readonly entries: Map<string, Node>;
-  /** The names that a power cut cannot take. */
+  /** The entries that survive any power cut. */
   readonly durable: Map<string, Node>;
   changes: NameChange[];
 }
@@ -31,11 +31,11 @@ export type Node = FileNode | DirectoryNode;
 export interface NameChange {
   readonly number: number;
   readonly name: string;
-  /** What the name means from then on; undefined: nothing. */
+  /** What the name refers to after the change, or undefined if the name was removed. */
   readonly node: Node | undefined;
-  /** Of the old name of a rename: the new one. */
+  /** If this change removes the old name of a rename, the change that added the new name. */
   readonly target: NameChange | undefined;
-  /** Drawn at a power cut. */
+  /** Whether the change survived. This is set during a power cut. */
   isKept: boolean | undefined;
 }
 
@@ -47,7 +47,7 @@ export function directoryNode(id: number): DirectoryNode {
   return { kind: 'directory', id, entries: new Map(), durable: new Map(), changes: [] };
 }
 
-/** Gives or takes a name; `number` counts all changes of the disk. */
+/** Adds, replaces or removes a name. `number` is a disk-wide sequence number of the change. */
 export function changeName(
   directory: DirectoryNode,
   number: number,
@@ -64,8 +64,8 @@ export function changeName(
 }
 
 /**
- * Makes the changes up to `number` durable. One that failed leaves them as they were: names are in
- * the journal, and unlike a page of a file they wait for the next sync.
+ * Makes the changes up to `number` durable. A failed directory sync loses nothing: names are
+ * journalled, so unlike the pages of a file they are written by the next sync.
  */
 export function endDirectorySync(directory: DirectoryNode, number: number): void {
   if (directory.changes.length === 0) return;

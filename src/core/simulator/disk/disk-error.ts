@@ -1,6 +1,4 @@
-/**
- * The errors of the simulated disk: a Node errno in `code`, as the real file system throws them.
- */
+/** The errors of the simulated disk. Like Node's, they have the errno name in `code`. */
 
 import type { FileSystemError } from '../../platform/ports/index.js';
 

@@ -1,14 +1,14 @@
 /**
- * Which call fails, and how: drawn once a call, by the plan, from a stream of its own.
+ * Decides which disk calls fail and how, by drawing from the plan's probabilities.
  *
- * It must change nothing itself. A class whose probability is 0 draws nothing, so that a plan
- * without it runs as if there were no such class.
+ * This class never modifies the disk. A fault with probability 0 draws no random number, so a plan
+ * that disables a fault runs exactly as if that fault did not exist.
  */
 
 import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 
-/** For the trace and the marks. */
+/** An injected fault, reported for the trace and the coverage marks. */
 export interface DiskEvent {
   readonly kind: 'error' | 'syncError' | 'shortWrite' | 'full' | 'spike' | 'crash' | 'damage';
   readonly detail: string;
@@ -22,7 +22,7 @@ export interface FaultsOptions {
 
 export interface WriteFault {
   readonly code: 'EIO' | 'ENOSPC';
-  /** How much of it reached the file. */
+  /** How many bytes reached the file before the write failed. */
   readonly prefixBytes: number;
 }
 
@@ -33,7 +33,9 @@ export class Faults {
   readonly #onEvent: FaultsOptions['onEvent'];
   #isMended = false;
   #isPaused = false;
-  /** `isErrorForEver`: the disk of this life is gone. */
+  /**
+   * Set after an EIO if the plan has `isErrorForEver`. All calls then fail until the next start.
+   */
   #isBroken = false;
 
   constructor({ prng, plan, onEvent }: FaultsOptions) {
@@ -82,7 +84,7 @@ export class Faults {
     return true;
   }
 
-  /** Of a failed sync: whether a page reached the disk all the same. */
+  /** Whether a page of a failed sync reached the disk anyway. */
   hasPageArrived(): boolean {
     return this.#faults.chance(0.25);
   }
@@ -101,7 +103,7 @@ export class Faults {
     return this.#faults.int(0, sizeBytes);
   }
 
-  /** Of a sync that was under way when its process died: whether it still ended. */
+  /** Whether a sync that was in flight when its process died still completed. */
   hasSyncEnded(): boolean {
     return this.#faults.chance(0.5);
   }

@@ -1,8 +1,8 @@
 /**
- * The FileSystem port of one life of a process.
+ * The `FileSystem` port for one run ("life") of a simulated process.
  *
- * What waits for the disk ends later, by the queue, never inline; when the process dies, what is
- * under way may still happen in part, and nobody hears of it. After that every call throws.
+ * Asynchronous calls complete through the event queue, never inline. When the process dies, calls
+ * in flight may partly take effect, but their callbacks never run. After that, every call throws.
  */
 
 import type {
@@ -21,11 +21,11 @@ import type { Volume } from './volume.js';
 
 type Done = (error: Error | undefined) => void;
 
-/** A call that is under way. */
+/** An asynchronous call that is in flight. */
 interface Operation {
-  /** Its effect on the disk. */
+  /** Applies the call to the disk, and returns its error if it fails. */
   readonly end: () => FileSystemError | undefined;
-  /** The process died: what happens of it all the same. */
+  /** Applies whatever part of the call takes effect although the process has died. */
   readonly abandon: () => void;
 }
 
@@ -36,11 +36,11 @@ export interface ProcessFilesOptions {
   readonly process: ProcessEvents;
 }
 
-/** What the process hears: a stopped one only when it goes on. */
+/** Callbacks into the process. `tell` delays a completion while the process is stopped. */
 export interface ProcessEvents {
   readonly tell: (news: () => void) => void;
   readonly onRenamed: (path: string) => void;
-  /** It is gone for good: its directory was synced. */
+  /** Called once a removal is durable, that is, after its directory has been synced. */
   readonly onRemoved: (path: string) => void;
 }
 
@@ -50,7 +50,7 @@ export class ProcessFiles implements FileSystem {
   readonly #after: ProcessFilesOptions['after'];
   readonly #process: ProcessEvents;
   readonly #underWay = new Set<Operation>();
-  /** Whose removal may still be undone by a power cut. */
+  /** The removed files that a power cut could still bring back. */
   readonly #removed = new Set<string>();
   #isDead = false;
 
@@ -65,7 +65,7 @@ export class ProcessFiles implements FileSystem {
     return this.#isDead;
   }
 
-  /** What was under way may have happened in part. */
+  /** Marks the process as dead. Calls in flight may partly take effect. */
   die(): void {
     this.#isDead = true;
     for (const operation of this.#underWay) operation.abandon();
@@ -203,7 +203,7 @@ export class ProcessFiles implements FileSystem {
     };
   }
 
-  /** What the write will do, decided now and done when it is called. */
+  /** Draws the fate of a write now, and returns a function that performs it. */
   #beginWrite(
     file: FileNode,
     path: string,
@@ -222,7 +222,7 @@ export class ProcessFiles implements FileSystem {
     };
   }
 
-  /** What may be written at `position` before the disk is full. */
+  /** Returns how many bytes can be written at `position` before the disk is full. */
   #roomBytes({ contents }: FileNode, position: number): number {
     const { capacityBytes } = this.#faults;
     if (capacityBytes === Infinity) return Infinity;

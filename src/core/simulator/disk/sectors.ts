@@ -1,22 +1,23 @@
 /**
- * The bytes of one file: what readers see, and what a power cut may go back to.
+ * The contents of one file: the bytes that readers see, and the older bytes that a power cut may
+ * restore.
  *
- * Readers see one buffer. The first write to a sector since the last sync saves what it held, in
- * the open generation; a sync closes the generation and, when it ends well, forgets it. So a write
- * costs the copy of the sectors it touches, and a sync next to nothing.
+ * The first write to a sector since the last sync saves its old contents in the open generation. A
+ * sync closes that generation and, if it succeeds, discards it. A write therefore costs a copy of
+ * the sectors that it touches, and a sync costs almost nothing.
  *
- * Invariant: a sync covers what was written before it was begun, never what came later.
+ * Invariant: a sync covers the writes made before it began, and no later ones.
  */
 
 export const SECTOR_BYTES = 512;
 export const SECTORS_PER_PAGE = 8;
 
-/** What was written between two syncs. */
+/** The writes between the starts of two syncs. */
 interface Generation {
   readonly number: number;
-  /** Sectors from here on held nothing but zeros. */
+  /** The size of the file before this generation. Sectors beyond it held only zeros. */
   readonly sizeBefore: number;
-  /** The sectors as they were before, in the order in which they were written first. */
+  /** The old contents of the sectors, in the order of their first write. */
   readonly saved: Map<number, SavedSector>;
 }
 
@@ -32,15 +33,15 @@ export interface SyncTicket {
   readonly sizeBytes: number;
 }
 
-/** A sector that differs, or may differ, from what the disk surely holds. */
+/** A sector whose contents may not be durable. */
 export interface UnsyncedSector {
   readonly sector: number;
-  /** What it held, oldest first: the first is what was synced. */
+  /** The sector's earlier contents, oldest first. The first is the durable version. */
   readonly versions: Uint8Array[];
-  /** Bytes [from, to) of it were written since. */
+  /** Bytes [from, to) of the sector were written since the last sync. */
   from: number;
   to: number;
-  /** A sync of it failed: its page is clean, so nothing will ever write it. */
+  /** True if a failed sync marked the page clean, so that no later sync writes it. */
   readonly isLost: boolean;
 }
 
@@ -50,7 +51,7 @@ export class SectorFile {
   #bytes = new Uint8Array(0);
   #sizeBytes = 0;
   #durableSizeBytes = 0;
-  /** Not synced, oldest first. The last may be open. */
+  /** The unsynced generations, oldest first. The last one may still be open. */
   #generations: Generation[] = [];
   #open: Generation | undefined;
   #lastNumber = 0;
@@ -81,7 +82,7 @@ export class SectorFile {
     );
   }
 
-  /** A copy; shorter at the end of the file. */
+  /** Returns a copy, which is shorter than `length` at the end of the file. */
   read(position: number, length: number): Uint8Array {
     const end = Math.min(position + length, this.#sizeBytes);
     return this.#bytes.slice(Math.min(position, end), end);
@@ -108,7 +109,7 @@ export class SectorFile {
     return { upTo: this.#lastNumber, sizeBytes: this.#sizeBytes };
   }
 
-  /** What was written before the sync began is durable. */
+  /** Makes everything that was written before the sync began durable. */
   endSync({ upTo, sizeBytes }: SyncTicket): void {
     while (this.#generations[0] !== undefined && this.#generations[0].number <= upTo) {
       this.#generations.shift();
@@ -117,8 +118,8 @@ export class SectorFile {
   }
 
   /**
-   * The sync failed: its pages count as clean, so that no later sync writes them, until they are
-   * written again. `hasArrived` says of a page that it reached the disk all the same.
+   * Models a failed sync: its pages are marked clean, so no later sync writes them unless they are
+   * modified again. `hasArrived` decides whether a page reached the disk anyway.
    */
   failSync({ upTo }: SyncTicket, hasArrived: (page: number) => boolean): void {
     const failed = this.unsynced(upTo);
@@ -131,13 +132,13 @@ export class SectorFile {
       const page = pageOf(found.sector);
       if (!arrived.has(page)) arrived.set(page, hasArrived(page));
       if (arrived.get(page) === true) continue;
-      // Dirty again already: the next sync writes the whole page.
+      // The page is already dirty again, so the next sync writes all of it.
       if (later.has(page)) this.#adopt(found);
       else this.#lost.set(found.sector, { ...found, isLost: true });
     }
   }
 
-  /** What the disk surely holds. */
+  /** Returns the contents that are guaranteed to be on disk. */
   durableBytes(): Uint8Array {
     const copy = this.#bytes.slice(0, roundUp(this.#sizeBytes));
     for (const { sector, versions } of this.unsynced()) {
@@ -146,7 +147,7 @@ export class SectorFile {
     return copy.slice(0, this.#durableSizeBytes);
   }
 
-  /** Sectors of generations up to `upTo` that are not synced, each once, with what they held. */
+  /** Returns each unsynced sector of the generations up to `upTo`, with its earlier contents. */
   unsynced(upTo = Infinity): UnsyncedSector[] {
     const found = new Map<number, UnsyncedSector>(upTo === Infinity ? this.#lost : []);
     for (const generation of this.#generations) {
@@ -164,12 +165,12 @@ export class SectorFile {
     return [...found.values()];
   }
 
-  /** The bytes themselves, to be changed by what a power cut or time does to them. */
+  /** Returns a mutable view of a sector, for injecting crashes and corruption. */
   sectorBytes(sector: number): Uint8Array {
     return this.#bytes.subarray(sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
   }
 
-  /** From now on what is there is what the disk holds, up to `sizeBytes`. */
+  /** Makes the current contents durable, truncated to `sizeBytes`. */
   settle(sizeBytes: number): void {
     this.#generations = [];
     this.#open = undefined;
@@ -208,7 +209,10 @@ export class SectorFile {
     }
   }
 
-  /** The sector will be written by the next sync; until then the disk holds its first version. */
+  /**
+   * Moves a sector into a later generation. Until that is synced, the disk holds the oldest
+   * version.
+   */
   #adopt(found: UnsyncedSector, into?: Generation): void {
     const page = pageOf(found.sector);
     const { saved } =

@@ -1,9 +1,9 @@
 /**
- * One disk of one node, over all lives of its process.
+ * The disk of one node, which persists across restarts of its process.
  *
- * What a process wrote is seen by the next one until the power goes; what it synced stays. Faults
- * and latencies come from the plan and the seed alone. Nothing here waits: completions are events
- * of the queue.
+ * Unsynced writes are visible to the next process until a power cut; synced writes are permanent.
+ * Faults and latencies depend only on the plan and the seed. Nothing here blocks: completions are
+ * events in the queue.
  */
 
 import { assert } from '../../assert.js';
@@ -40,7 +40,7 @@ export class SimulatedDisk {
     this.#damages = prng.split('damage');
   }
 
-  /** The file system of one life of a process. The life before must have ended. */
+  /** Returns the file system for a new process. The previous process must have died. */
   openLife(process = UNWATCHED): FileSystem {
     assert(this.#life?.isDead !== false, 'the life before has not ended');
     this.#faults.beginLife();
@@ -54,12 +54,12 @@ export class SimulatedDisk {
     return this.#life;
   }
 
-  /** The page cache survives; of what is under way a part may happen. */
+  /** The page cache survives the process, and calls in flight may partly take effect. */
   processDied(): void {
     if (this.#life?.isDead === false) this.#life.die();
   }
 
-  /** What no sync covered is kept, lost, torn or garbage, as the plan says. */
+  /** Keeps, drops, tears or garbles each piece of unsynced data, according to the plan. */
   powerCut(): CrashSummary {
     this.processDied();
     const summary = cutPower(this.#volume, this.#options.plan, this.#crashes);
@@ -67,17 +67,19 @@ export class SimulatedDisk {
     return summary;
   }
 
-  /** From now on nothing fails, nothing is slow, and the disk is never full. */
+  /** Disables all errors, latency spikes and the capacity limit from now on. */
   mend(): void {
     this.#faults.mend();
   }
 
-  /** What `run` does meets no fault and no full disk: for preparations. */
+  /** Runs setup code with all faults and the capacity limit disabled. */
   withoutFaults<Result>(run: () => Result): Result {
     return this.#faults.pausedDuring(run);
   }
 
-  /** Only while the process is dead. Undefined if there is nothing to damage. */
+  /**
+   * Corrupts a file while the process is dead. Returns undefined if there is nothing to corrupt.
+   */
   damageAtRest(): string | undefined {
     assert(this.#life?.isDead !== false, 'the disk is in use');
     const detail = damageAtRest(this.#volume, this.#damages);
@@ -85,7 +87,9 @@ export class SimulatedDisk {
     return detail;
   }
 
-  /** Also while the process runs. Undefined if there is no snapshot. */
+  /**
+   * Corrupts a snapshot, even while the process runs. Returns undefined if there is no snapshot.
+   */
   damageSnapshot(): string | undefined {
     const detail = damageSnapshot(this.#volume, this.#damages);
     if (detail !== undefined) this.#faults.report('damage', detail);
@@ -93,8 +97,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * A disk of its own, as a power cut would leave this one that loses everything unsynced. Writes
-   * to it stay there; nothing of it ever completes. It draws nothing.
+   * Returns an independent copy that holds only the synced data, as after the worst power cut. Its
+   * asynchronous calls never complete, and it draws no random numbers.
    */
   durableCopy(): FileSystem {
     const volume = this.#volume.durableCopy();

@@ -1,8 +1,8 @@
 /**
- * The tree of one disk, and what can be done to it: no latency, no fault, no process.
+ * The file tree of one disk and its operations, without latency, faults or processes.
  *
- * It throws what the real file system throws. Names and bytes changed here are seen at once and
- * durable only after a sync of the directory or the file.
+ * It throws the same errors as a real file system. Changes are visible at once, but durable only
+ * after a sync of the directory or file.
  */
 
 import type { FileStatus } from '../../platform/ports/index.js';
@@ -40,7 +40,7 @@ export class Volume {
     return this.#usedBytes;
   }
 
-  /** Changes of names made until now: what a directory sync that begins now covers. */
+  /** The number of the latest change of a name. A directory sync that begins now covers it. */
   get lastChange(): number {
     return this.#lastChange;
   }
@@ -136,7 +136,7 @@ export class Volume {
     if (links > 0) this.#usedBytes += contents.sizeBytes - before;
   }
 
-  /** Counts links and bytes anew, after a power cut has changed the tree. */
+  /** Recomputes the link counts and the used bytes after a power cut has changed the tree. */
   recount(): void {
     this.#usedBytes = 0;
     const seen = new Set<Node>();
@@ -151,7 +151,7 @@ export class Volume {
     });
   }
 
-  /** Another volume, with what is durable and nothing else. */
+  /** Returns a new volume that contains only the durable names and bytes. */
   durableCopy(): Volume {
     const copies = new Map<Node, Node>();
     const copyOf = (node: Node): Node => {
@@ -197,7 +197,7 @@ export class Volume {
   }
 }
 
-/** Calls back for everything below `directory` under the names that a process sees. */
+/** Calls `found` for every visible file and directory below `directory`. */
 export function visit(
   directory: DirectoryNode,
   path: string,

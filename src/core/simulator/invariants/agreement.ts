@@ -1,9 +1,9 @@
 /**
- * Agreement: one decided log for all nodes ever (1, 2), chosen by an accept quorum's disks (5), and
- * logs that agree if their accepted rounds are equal (6).
+ * Checks agreement: all nodes share one decided log (invariants 1 and 2), each decided entry is on
+ * the disks of an accept quorum (5), and logs with equal accepted rounds agree (6).
  *
- * Only what has changed since the last look is compared. A node is looked at after each of its
- * events, and before anything it says or applies is believed.
+ * Only what has changed since the last check is compared. A node is checked after each of its
+ * events, and before its messages or applied entries are trusted.
  */
 
 import { compareBallots, formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
@@ -18,18 +18,18 @@ import type { ObservedNode } from './observed-node.js';
 interface Seen {
   life: number;
   decidedIdx: number;
-  /** Encoded bytes of the entries below decidedIdx. */
+  /** The encoded size of the entries below `decidedIdx`. */
   decidedBytes: number;
 }
 
 export interface AgreementOptions {
-  /** Who the members are at first. */
+  /** The initial membership. */
   readonly membership: Membership;
   readonly nodes: () => Iterable<ObservedNode>;
 }
 
 export class Agreement {
-  /** The one decided log, as far as any node has ever known it. */
+  /** The global decided log: the longest prefix that any node has known to be decided. */
   readonly decided: Uint8Array[] = [];
   readonly configurations: ConfigurationHistory;
   /** The round of the node that first knew each entry to be decided. */
@@ -42,7 +42,7 @@ export class Agreement {
     this.configurations = new ConfigurationHistory(this.decided, options.membership);
   }
 
-  /** True if the node's log has changed. */
+  /** Checks a node, and returns whether its log has changed since the last check. */
   observe(node: ObservedNode): boolean {
     const { shadow } = node;
     const seen = this.#seenBy(node);
@@ -55,17 +55,17 @@ export class Agreement {
     }
     const decidedIdx = node.consensus.getDecidedIdx();
     if (decidedIdx !== seen.decidedIdx) this.#checkDecided(node, seen, decidedIdx);
-    // A batch of decided entries may have replaced what was accepted below its own end.
+    // A batch of decided entries may have replaced accepted entries below its own end.
     if (change !== undefined) this.#checkRounds(shadow, change.fromIdx, decidedIdx);
     return change !== undefined;
   }
 
-  /** Encoded bytes behind the decided length that was last seen. */
+  /** Returns the encoded size of the node's entries after its last observed decided index. */
   undecidedBytes(node: ObservedNode): number {
     return node.shadow.visible.totalBytes - this.#seenBy(node).decidedBytes;
   }
 
-  /** What a message says of decided entries, and what a leader says stands at decided positions. */
+  /** Checks a message's decided index, and the entries that it carries for decided positions. */
   checkMessage(node: ObservedNode, body: MessageBody<Uint8Array>): void {
     switch (body.kind) {
       case 'acceptSync':
@@ -131,7 +131,9 @@ export class Agreement {
     );
   }
 
-  /** At the moment of deciding, the disks of an accept quorum of its members hold the entries. */
+  /**
+   * Checks that newly decided entries are on the disks of an accept quorum of their configuration.
+   */
   #checkChosen(pid: number, fromIdx: number): void {
     const round = this.#rounds[fromIdx]!;
     const { configuration, endIdx } = this.configurations.at(fromIdx);
@@ -163,7 +165,7 @@ export class Agreement {
       if (pid === own.pid) continue;
       const theirs = shadow.visible;
       if (compareBallots(acceptedRound, theirs.acceptedRound) !== 0) continue;
-      // One that did not come up yet has shown nothing: then what it has stored tells.
+      // A node that has not started yet has not been observed, so also use its stored index.
       const otherDecidedIdx = Math.max(theirs.decidedIdx, this.#seenBy({ pid, life }).decidedIdx);
       const toIdx = Math.min(entries.length, theirs.entries.length);
       for (let idx = Math.max(changedFromIdx, decidedIdx, otherDecidedIdx); idx < toIdx; idx++) {
@@ -188,7 +190,7 @@ export class Agreement {
     );
   }
 
-  /** A leader of a later round proposes what was chosen in an earlier one. */
+  /** Checks that a leader of the same or a later round sends the entries that were chosen. */
   #checkSlice(
     node: ObservedNode,
     slice: { readonly firstIdx: number; readonly entries: readonly Uint8Array[] },

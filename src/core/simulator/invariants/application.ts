@@ -1,8 +1,9 @@
 /**
- * Application: every node's state machine is the decided log folded once by a shadow of its own (7),
- * its session and one-shot tables too (9), and what a client was told is what the fold says (11).
+ * Checks each state machine against a reference one, the "fold", which applies the decided log
+ * once. The data must match (invariant 7), as must the session and idempotency-key tables (9) and
+ * the responses to clients (11).
  *
- * Replies are compared at every entry, digests every now and then and at the end.
+ * Replies are compared at every entry. Digests are compared periodically and at the end.
  */
 
 import type { Command, CommandReply } from '../../kv/operations/command.js';
@@ -16,9 +17,9 @@ import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 
-/** Entries between two digests. */
+/** The number of entries between two digest comparisons. */
 const DIGEST_INTERVAL = 256;
-/** Commands of the same request of which one is compared in full. */
+/** Only one command in this many is compared in full. The rest are compared by request identity. */
 const COMPARE_INTERVAL = 8;
 
 interface Outcome {
@@ -36,9 +37,9 @@ export class Application {
   readonly #machine = new KvStateMachine();
   readonly #commands: Command[] = [];
   readonly #replies: CommandReply[] = [];
-  /** By applied length. */
+  /** The digests of the reference state, by applied index. */
   readonly #digests = new Map<number, string>();
-  /** What each request did when it was executed. */
+  /** The index and reply of each request's first execution. */
   readonly #outcomes = new Map<string, Outcome>();
   readonly #progress = new Map<number, Progress>();
   #acknowledgedIdx = 0;
@@ -59,18 +60,18 @@ export class Application {
     if (key !== undefined && !this.#arrivalsUs.has(key)) this.#arrivalsUs.set(key, this.#nowUs());
   }
 
-  /** Everything below was acknowledged to some client, or stands before what was. */
+  /** The index after the last entry that was acknowledged to a client. */
   get acknowledgedIdx(): number {
     return this.#acknowledgedIdx;
   }
 
-  /** The limits that entry 0 of the log has set. */
+  /** The session limit that entry 0 of the log has set. */
   get sessionLimit(): number {
     const first = this.#commands[0];
     return first?.kind === 'configure' ? first.sessionLimit : Infinity;
   }
 
-  /** A snapshot has taken the place of the state: the entry behind it is next. */
+  /** Records that a node has loaded a snapshot, so that it must apply entry `snapshotIdx` next. */
   onLoaded(node: ObservedNode, snapshotIdx: number): void {
     const progress = this.#progressOf(node);
     if (snapshotIdx < progress.nextIdx) {
@@ -107,8 +108,8 @@ export class Application {
   }
 
   /**
-   * What a node answers to a client. Only what was executed is a promise. `isPassedOn`: the node that it
-   * asked has applied it; this one may not have heard of it (X7).
+   * Checks a response that reports a write as executed. With `isPassedOn`, the request may have
+   * been relayed, so this node need not have applied it yet (X7).
    */
   onAcknowledged(
     node: ObservedNode,
@@ -134,9 +135,9 @@ export class Application {
     this.#acknowledgedIdx = Math.max(this.#acknowledgedIdx, outcome.idx + 1);
   }
 
-  /** Folds the log again from its start and compares every node that runs. */
+  /** Replays the log from the start, and compares the state of every live node with the result. */
   atEnd(nodes: Iterable<ObservedNode>): void {
-    // A state that is being loaded may not be read.
+    // A state machine must not be read while it is loading a snapshot.
     const alive = [...nodes].filter((node) => node.isAlive && !node.stateMachine.isLoading);
     alive.sort((a, b) => a.stateMachine.appliedIdx - b.stateMachine.appliedIdx);
     const machine = new KvStateMachine();
@@ -158,7 +159,7 @@ export class Application {
     }
   }
 
-  /** A session that was evicted may be registered again with its nonce: its id tells which entry. */
+  /** An evicted session may register again with the same nonce, so its id identifies the entry. */
   #outcomeOf(key: string, reply: CommandReply): Outcome | undefined {
     if (reply.kind !== 'registered') return this.#outcomes.get(key);
     const idx = reply.sessionId;
@@ -220,14 +221,14 @@ export class Application {
   #isDecided(index: number, applied: Command): boolean {
     const expected = this.#commands[index]!;
     if (!isSameRequest(applied, expected)) return false;
-    // The bytes of every read were compared already: this is about the decoder.
+    // The bytes of every storage read were already compared, so this only tests the decoder.
     if (index % COMPARE_INTERVAL !== 0 || areEntriesEqual(applied, expected)) return true;
     return areBytesEqual(encodeCommand(applied), this.#decided[index]);
   }
 
-  /** The stored reply of the request that was just executed. */
+  /** Checks the stored reply of the request that was just executed. */
   #checkTables({ pid, stateMachine }: ObservedNode, index: number): void {
-    // Looked at later, the table may have moved on.
+    // If the node has applied later entries, its table may have changed since.
     if (stateMachine.appliedIdx !== index + 1) return;
     const command = this.#commands[index]!;
     const expected = this.#replies[index]!;
@@ -244,7 +245,7 @@ export class Application {
     const { stateMachine, pid } = node;
     const found = stateMachine.digest();
     if (found === digest) return;
-    // If the store's parts are equal, the difference is in the tables.
+    // If the keys and values are equal, the difference is in the tables.
     const invariant = hasEqualItems(stateMachine, fold) ? 9 : 7;
     const what = invariant === 9 ? 'tables of sessions and one-shots' : 'data';
     throw new InvariantViolation(
@@ -254,7 +255,7 @@ export class Application {
   }
 }
 
-/** `fold` has applied the same length, or a little more than a node that is looked at later. */
+/** Whether two state machines hold the same keys, values and versions. */
 function hasEqualItems(a: KvStateMachine, b: KvStateMachine): boolean {
   if (a.keyCount !== b.keyCount) return false;
   const { items } = a.scan({
@@ -276,7 +277,7 @@ function isSameRequest(a: Command, b: Command): boolean {
   return a.kind === b.kind && areBytesEqual(a.nonce, b.nonce);
 }
 
-/** The identity of a request, no matter who forwards it and how often. */
+/** Returns a key that identifies a request across retries and relays. */
 function requestKey(command: Command): string | undefined {
   switch (command.kind) {
     case 'configure':

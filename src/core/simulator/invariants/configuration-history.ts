@@ -1,17 +1,17 @@
 /**
- * Who the members were at each place of the one decided log, as its stop signs say.
+ * The configuration at each position of the decided log, derived from its stop signs.
  *
- * Facts of the harness: no node is asked. Of several stop signs that end the same configuration the
- * first one counts (H23).
+ * The simulator computes this itself, without asking any node. If several stop signs end the same
+ * configuration, the first one counts (H23).
  */
 
 import type { Configuration, Membership } from '../../membership.js';
 import { commandStopSigns } from '../../wire/index.js';
 
-/** Who decides an entry, and where the next configuration takes over. */
+/** A configuration, and the index at which the next one takes over. */
 export interface Reign {
   readonly configuration: Configuration;
-  /** Behind its stop sign; Infinity while there is none. */
+  /** The index after the configuration's stop sign, or Infinity if there is none yet. */
   readonly endIdx: number;
 }
 
@@ -25,13 +25,13 @@ export class ConfigurationHistory {
     this.#all = [{ ...first, sinceIdx: 0, lastPid: Math.max(...first.members) }];
   }
 
-  /** The newest one whose beginning is decided. */
+  /** The newest configuration that the decided log has started. */
   get inForce(): Configuration {
     this.#scan();
     return this.#all.at(-1)!;
   }
 
-  /** Undefined: nobody has decided that it begins. */
+  /** Returns undefined if no decided stop sign has started this configuration. */
   withId(configurationId: number): Configuration | undefined {
     this.#scan();
     return this.#all[configurationId - this.#all[0]!.configurationId];

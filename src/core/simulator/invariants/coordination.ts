@@ -16,7 +16,9 @@ import { MAX_CLOCK_DRIFT } from '../base/plan.js';
 import type { Mark } from '../base/marks.js';
 import { InvariantViolation } from './invariant-violation.js';
 
-/** The manual's figures for the quota. They are repeated here so that a change of them is noticed. */
+/**
+ * The manual's figures for the quota. They are repeated here so that a change to them is noticed.
+ */
 const KEY_BYTES = 96;
 const TICKET_BYTES = 256;
 
@@ -99,7 +101,7 @@ export class CoordinationCheck {
     this.#checkUsage(index, usedBefore);
   }
 
-  /** A leader has served since `healthySinceUs`, so every TTL must have run since then. */
+  /** Checks for overdue expiries, given that a leader has served since `healthySinceUs`. */
   checkOverdue(healthySinceUs: number, allowanceMs: number): void {
     const tickets = [...this.#tickets].map(([id, { lease }]) => [`ticket ${id}`, lease] as const);
     for (const [name, { ttlMs, appliedUs }] of [...this.#leases, ...tickets]) {
@@ -109,7 +111,7 @@ export class CoordinationCheck {
     }
   }
 
-  /** A node has answered one request of a watch. */
+  /** Checks a node's response to one poll of a watch against the log. */
   checkChanges(
     pid: number,
     { selector, since }: RequestOf<'watch'>,

@@ -1,10 +1,10 @@
 /**
- * The disk knows (8): what was told durable is really there, read with the real recovery from a copy
- * that has lost everything unsynced.
+ * Checks that data reported as durable really is on disk (invariant 8), by running the real
+ * recovery on a copy of the disk without its unsynced data.
  *
- * Opening a log costs more than all other checks, so it is done every so many durable reports, at
- * every other crash, when a process ends by itself, and at the end. The copy is thrown away; nothing
- * of the run is changed and nothing drawn.
+ * Opening a log costs more than all other checks. It is therefore done only periodically, at every
+ * other crash, when a process exits by itself, and at the end. The copy is discarded, and the audit
+ * neither changes the run nor draws random numbers.
  */
 
 import { reasonOf } from '../../errors.js';
@@ -21,12 +21,12 @@ import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 import type { SnapshotFold } from './snapshot-fold.js';
 
-/** What a log that was opened from a copy holds. */
+/** The contents of a log that was opened from a copy of a disk. */
 export interface AuditedLog {
   readonly state: StoredState;
-  /** From `compactedIdx` on. */
+  /** The entries from `compactedIdx` onwards. */
   readonly entries: readonly Uint8Array[];
-  /** The file of the snapshot that the log names. */
+  /** The contents of the snapshot file that the log refers to. */
   readonly snapshot?: Uint8Array | undefined;
 }
 
@@ -39,7 +39,7 @@ export interface OpenForAuditOptions {
   readonly logOptions?: LogOptionFields | undefined;
 }
 
-/** Opens the log at `path` and reads all of it. Nothing runs afterwards. */
+/** Opens the log at `path` and reads all of it, without starting any background work. */
 export function openForAudit(options: OpenForAuditOptions): AuditedLog {
   const { fileSystem, path } = options;
   const storage = PersistentStorage.openHeld<Uint8Array>(
@@ -59,7 +59,7 @@ export function openForAudit(options: OpenForAuditOptions): AuditedLog {
   };
 }
 
-/** What is submitted during an fdatasync is what an early report would be about. */
+/** A report counts this much if more batches are pending, since only then can it be premature. */
 const BUSY_WEIGHT = 4;
 const CRASHES_PER_AUDIT = 2;
 
@@ -77,17 +77,17 @@ export class DiskAudit {
     this.#options = options;
   }
 
-  /** One of many; they weigh more while more is being written. */
+  /** Counts a durability report towards the next audit. */
   onDurable(node: ObservedNode): void {
     this.#count(node, node.shadow.pendingCount > 0 ? BUSY_WEIGHT : 1);
   }
 
-  /** Before the page cache hides, or the power takes, what was not synced. */
+  /** Counts a crash towards the next audit, which must precede the restart or the power cut. */
   onCrash(node: ObservedNode): void {
     this.#count(node, this.#options.interval / CRASHES_PER_AUDIT);
   }
 
-  /** What the disk holds; undefined if it was damaged on purpose. */
+  /** Checks the disk and returns its log, or undefined if the disk was corrupted on purpose. */
   audit(node: ObservedNode): AuditedLog | undefined {
     if (node.isDamaged) return undefined;
     const log = this.#open(node);

@@ -1,8 +1,9 @@
 /**
- * Durability before send (8): when a message leaves, its sender's disk holds what it says.
+ * Checks that a message is sent only after the state that it reports is durable (invariant 8). This
+ * covers promises (P1), a leader's own ballots (P2), and accepted entries with their round (P3).
  *
- * `shadow.durable` is what the storage has told to be durable; that the disk really holds it is
- * looked at in disk-audit.ts. P1: promises; P2: own ballots; P3: accepted entries with their round.
+ * `shadow.durable` is what the storage has reported as durable. disk-audit.ts checks that the disk
+ * really holds it.
  */
 
 import {
@@ -46,7 +47,7 @@ export function checkDurability(shadow: NodeShadow, body: MessageBody<Uint8Array
     case 'heartbeatRequest':
       if (body.progress !== undefined) mustBeOwn(shadow, body.progress.ballot, 'P2: progress');
       break;
-    // A confirmation says that nothing higher was promised; that needs no disk (Q2).
+    // A confirmation only says that nothing higher was promised, which needs no write (Q2).
     case 'readConfirmation':
     case 'prepareRequest':
     case 'proposalForward':
@@ -66,7 +67,7 @@ function mustBePromised({ pid, durable }: NodeShadow, ballot: Ballot, what: stri
   );
 }
 
-/** The first ballot after a change of members needs no disk: nobody can lead with it twice (M13). */
+/** A configuration's first ballot need not be durable, as no node can lead with it twice (M13). */
 function mustBeOwn(shadow: NodeShadow, ballot: Ballot, what: string): void {
   const isFirst = ballot.n === FIRST_N && ballot.configurationId > 1;
   if (ballot.n > 0 && !isFirst) mustBePromised(shadow, ballot, what);
@@ -84,7 +85,7 @@ function mustBeAccepted(shadow: NodeShadow, n: Ballot, acceptedIdx: number): voi
   );
 }
 
-/** A Promise shows a log; what it shows is on the disk (P1, P3). */
+/** Checks that the log suffix in a Promise is durable (P1, P3). */
 function mustHoldShownLog(shadow: NodeShadow, body: PromiseMessage<Uint8Array>): void {
   mustBeAccepted(shadow, body.acceptedRound, body.acceptedIdx);
   const { acceptedRound, entries } = shadow.durable;
@@ -99,8 +100,8 @@ function mustHoldShownLog(shadow: NodeShadow, body: PromiseMessage<Uint8Array>):
 }
 
 /**
- * Decided entries of a later round may have cut an undecided suffix of this one in the meantime:
- * that was never chosen, so it does no harm that a message still speaks of it.
+ * Whether decided entries of a later round may have replaced this round's undecided suffix. That
+ * suffix was never chosen, so it is harmless if a message still refers to it.
  */
 function wasOverwritten({ durable }: NodeShadow, round: Ballot): boolean {
   return compareBallots(durable.decidedRound, round) > 0;

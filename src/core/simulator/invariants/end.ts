@@ -1,5 +1,5 @@
 /**
- * Ends: why a process ended (13), and what must be true when the run does (10, 11).
+ * The checks on why a process exited (invariant 13), and the checks at the end of a run (10, 11).
  */
 
 import { AssertionError } from '../../assert.js';
@@ -8,7 +8,7 @@ import { OmnikvError, reasonOf } from '../../errors.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 
-/** An exit is expected only for a reason that the product names, never for a bug (13). */
+/** A process may exit only because of an injected fault, never because of a bug (13). */
 export function checkExit(pid: number, error: unknown, isExpected: boolean): void {
   const bug = error === undefined ? undefined : bugIn(error);
   if (bug !== undefined) {
@@ -19,7 +19,9 @@ export function checkExit(pid: number, error: unknown, isExpected: boolean): voi
   throw new InvariantViolation(13, what, { cause: error });
 }
 
-/** Anything in the chain of causes that is no answer of the product. */
+/**
+ * Describes the first error in the chain of causes that is neither an OmnikvError nor a disk error.
+ */
 function bugIn(error: unknown): string | undefined {
   for (let cause: unknown = error; cause !== undefined;) {
     if (cause instanceof AssertionError) return `assertion failed: ${cause.message}`;
@@ -28,14 +30,14 @@ function bugIn(error: unknown): string | undefined {
       continue;
     }
     if (!(cause instanceof Error)) return JSON.stringify(cause);
-    // The disk's own errors carry a code of the operating system.
+    // Disk errors have an errno name as their code.
     const isFromDisk = 'code' in cause && /^E(?!RR_)/.test(String(cause.code));
     return isFromDisk ? undefined : String(cause);
   }
   return undefined;
 }
 
-/** One that was too hard to judge breaks no promise; a mark counts it (10). */
+/** Fails on a non-linearizable history (10). An undecided check only hits a coverage mark. */
 export function checkVerdict(verdict: Verdict): void {
   if (verdict.kind !== 'invalid') return;
   const { window, key } = verdict;
@@ -45,12 +47,14 @@ export function checkVerdict(verdict: Verdict): void {
 
 export interface EndOfLog {
   readonly decided: readonly Uint8Array[];
-  /** Everything below was acknowledged. */
+  /** The index after the last entry that was acknowledged to a client. */
   readonly acknowledgedIdx: number;
   readonly acceptQuorumSize: number;
 }
 
-/** The disks of an accept quorum hold every acknowledged entry (11). `logs`: one for each member. */
+/**
+ * Checks that an accept quorum holds every acknowledged entry (11). `logs` has one log per member.
+ */
 export function checkAcknowledged(
   { decided, acknowledgedIdx, acceptQuorumSize }: EndOfLog,
   logs: readonly (readonly Uint8Array[])[],

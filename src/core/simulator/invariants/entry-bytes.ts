@@ -1,6 +1,5 @@
 /**
- * Equality of log entries, for checks that run after every event: identity first, and bytes only if
- * that fails.
+ * Compares log entries. These checks run after every event, so identity is tried before the bytes.
  */
 
 import { hasEqualBytes, hexOf } from '../../bytes.js';
@@ -9,7 +8,7 @@ export function areBytesEqual(a: Uint8Array | undefined, b: Uint8Array | undefin
   return a === b || (a !== undefined && b !== undefined && hasEqualBytes(a, b));
 }
 
-/** For messages: the first bytes of an entry, and its length. */
+/** Describes an entry by its length and first bytes, for error messages. */
 export function describeEntry(entry: Uint8Array | undefined): string {
   if (entry === undefined) return 'nothing';
   return `${entry.length} bytes 0x${hexOf(entry.subarray(0, 24))}${entry.length > 24 ? '…' : ''}`;

@@ -1,11 +1,11 @@
 /**
- * The invariants by number and name, and the error that says which one was broken.
+ * The numbered invariants, and the error that reports a broken one.
  *
- * A violation is a bug of the product, or of the simulator; it is never a fault of the disk or the
- * network, which the product must survive.
+ * A violation is always a bug in omnikv or in the simulator. Disk and network faults never excuse
+ * one, because omnikv must survive them.
  */
 
-/** What must hold, by number. */
+/** The invariants, by number. */
 export const INVARIANTS = {
   1: 'one value per log position over all nodes ever',
   2: 'what is decided never shrinks and never changes',
@@ -38,9 +38,9 @@ export const INVARIANTS = {
 
 export type InvariantNumber = keyof typeof INVARIANTS;
 
-/** What ended a run; an `InvariantViolation` is one. */
+/** A failure that ends a run, such as an `InvariantViolation`. */
 export interface Violation {
-  /** The promise that was broken. */
+  /** The guarantee that was broken. */
   readonly title: string;
   readonly message: string;
 }
@@ -54,13 +54,13 @@ export class InvariantViolation extends Error {
     this.invariant = invariant;
   }
 
-  /** The promise that was broken. */
+  /** The guarantee that was broken. */
   get title(): string {
     return INVARIANTS[this.invariant];
   }
 }
 
-/** A violation may be wrapped in another error. */
+/** Finds a violation in an error's chain of causes. */
 export function violationIn(error: unknown): InvariantViolation | undefined {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
     if (cause instanceof InvariantViolation) return cause;

@@ -16,9 +16,9 @@
  * | `onReleased`     | a removed node is declared free to go            | 19                |
  * | `atEnd`          | the run is over                                  | 1 2 5–12          |
  *
- * 8*: the disk itself is opened, every so often, and 15 and 16 with it. 2 and 3 are checked by `NodeShadow` at every batch
- * and at every start. A violation that is thrown inside a node may be swallowed there: it is kept,
- * and thrown again by `afterEvent`, `onExit` and `atEnd`.
+ * 8* is a periodic audit of the disk itself, which also checks 15 and 16. `NodeShadow` checks 2 and
+ * 3 at every batch and every start. A node may swallow a violation that is thrown inside it, so the
+ * first one is kept and rethrown by `afterEvent`, `onExit` and `atEnd`.
  */
 
 import type { Verdict } from '../../checker/index.js';
@@ -40,15 +40,15 @@ import type { ObservedNode } from './observed-node.js';
 import { SnapshotFold } from './snapshot-fold.js';
 import { checkMessageSize, checkQueues } from './queue-limits.js';
 
-/** Durable reports of a node between two looks at its disk. */
+/** The number of durability reports of a node between two audits of its disk. */
 const AUDIT_INTERVAL = 400;
 
 export interface InvariantsOptions extends Partial<CoordinationOptions> {
-  /** Who the members are at first. */
+  /** The initial membership. */
   readonly membership: Membership;
-  /** All nodes, also those that are down. */
+  /** Lists all nodes, including those that are down. */
   readonly nodes: () => Iterable<ObservedNode>;
-  /** Opens the copy of a node's disk. Without it no disk is looked at. */
+  /** Opens a copy of a node's disk. Without this option, disks are not audited. */
   readonly openCopy?: OpenCopy | undefined;
   readonly auditInterval?: number | undefined;
 }
@@ -61,7 +61,7 @@ export class Invariants {
   readonly #membership: MembershipCheck;
   readonly #snapshots: SnapshotFold;
   readonly #audit: DiskAudit | undefined;
-  /** The last durable position that was seen of each node. */
+  /** The last observed durable position of each node. */
   readonly #durable = new Map<number, number>();
   #violation: InvariantViolation | undefined;
 
@@ -78,12 +78,12 @@ export class Invariants {
     }
   }
 
-  /** The one decided log, as far as any node has ever known it. */
+  /** The global decided log: the longest prefix that any node has known to be decided. */
   get decided(): readonly Uint8Array[] {
     return this.#agreement.decided;
   }
 
-  /** Who the members are, and were. */
+  /** The current and past configurations. */
   get configurations(): ConfigurationHistory {
     return this.#agreement.configurations;
   }
@@ -143,7 +143,7 @@ export class Invariants {
     });
   }
 
-  /** A segment is gone from the disk for good: what is left must be enough (16). */
+  /** Checks that the disk still holds the whole state after a segment was durably removed (16). */
   onRemoved(node: ObservedNode): void {
     this.#check(() => {
       try {
@@ -156,8 +156,8 @@ export class Invariants {
   }
 
   /**
-   * A client's write was answered. Replies that promise nothing are ignored. `isPassedOn`: by some
-   * other node, which must have applied it (X7).
+   * Checks the response to a write, unless it guarantees nothing. With `isPassedOn`, the request
+   * may have been relayed, so that only another node has applied it (X7).
    */
   onAcknowledged(
     node: ObservedNode,
@@ -168,7 +168,10 @@ export class Invariants {
     this.#check(() => this.#application.onAcknowledged(node, command, reply, isPassedOn));
   }
 
-  /** A linearizable read was asked for when `floorIdx` entries were decided (`decided.length`). */
+  /**
+   * Checks that a linearizable read saw the `floorIdx` entries that were decided before its
+   * request.
+   */
   onReadAnswered(node: ObservedNode, floorIdx: number, appliedIdx: number): void {
     if (appliedIdx >= floorIdx) return;
     this.#check(() => {
@@ -177,17 +180,17 @@ export class Invariants {
     });
   }
 
-  /** The process was killed, or the power is about to be cut; the node may be down already. */
+  /** Called after a kill or just before a power cut. The node may already be down. */
   onCrash(node: ObservedNode): void {
     this.#check(() => this.#audit?.onCrash(node));
   }
 
-  /** Its disk will be gone for good. */
+  /** Checks that the cluster no longer needs the disk of this removed node (19). */
   onReleased(pid: number): void {
     this.#check(() => this.#membership.checkReleased(pid, this.#options.nodes()));
   }
 
-  /** `isExpected`: a fault that the world brought about explains it. */
+  /** `isExpected` is true if an injected fault explains the exit. */
   onExit(node: ObservedNode, error: unknown, isExpected: boolean): void {
     if (error instanceof InvariantViolation) this.#violation ??= error;
     this.#rethrow(node);
@@ -197,7 +200,7 @@ export class Invariants {
     });
   }
 
-  /** After the last event. `verdict`: what the checker says of the clients' history. */
+  /** Runs the final checks. `verdict` is the result of checking the clients' history. */
   atEnd(options: { readonly verdict?: Verdict | undefined } = {}): void {
     for (const node of this.#options.nodes()) {
       this.#rethrow(node);
@@ -215,11 +218,12 @@ export class Invariants {
     const { members, writeQuorumSize: acceptQuorumSize } = this.configurations.inForce;
     const logs: (readonly Uint8Array[])[] = [];
     for (const node of this.#options.nodes()) {
-      // A damaged disk held it once: the quorum was there when the write was acknowledged.
+      // A corrupted disk is not audited, but still counts: it held the write when that was
+      // acknowledged.
       const log = this.#audit?.audit(node);
       if (!members.includes(node.pid)) continue;
       const { entries } = node.shadow.durable;
-      // The snapshot stands for what the log has lost (15).
+      // The snapshot stands in for the compacted entries (15).
       const replaced = entries.slice(0, log?.state.compactedIdx);
       logs.push(log === undefined ? entries : [...replaced, ...log.entries]);
     }
@@ -240,7 +244,7 @@ export class Invariants {
     this.#audit.onDurable(node);
   }
 
-  /** Somebody caught it and made an exit of it. */
+  /** Rethrows a violation that the node may have caught and turned into an exit. */
   #rethrow(node: ObservedNode): void {
     this.#violation ??= node.shadow.violation;
     if (this.#violation !== undefined) throw this.#violation;

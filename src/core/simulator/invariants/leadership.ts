@@ -1,9 +1,10 @@
 /**
- * Leadership (4): a ballot is led by one life of one process, and by the server it names.
+ * Checks that a ballot is led only by the node that it names, and by only one run of that node's
+ * process (invariant 4).
  *
- * A process that sends as a leader, or says that it leads, claims its ballot for ever: a process
- * that was restarted must not use a ballot of the one before. A ballot that was never shown may be
- * used again: its promise was lost with the process (P2).
+ * A process claims a ballot permanently by sending as its leader or by reporting that it leads, so
+ * a restarted process must not reuse it. A ballot that was never exposed may be reused, because its
+ * promise was lost with the process (P2).
  */
 
 import {
@@ -23,10 +24,10 @@ interface Claim {
 
 export class Leadership {
   readonly #owners = new Map<string, string>();
-  /** The last claim of each node: nearly always the next one too. */
+  /** Caches each node's last claim, because the next one is nearly always the same. */
   readonly #lastClaims = new Map<number, Claim>();
 
-  /** What the node takes itself for: without a peer nothing is ever sent. */
+  /** Checks the node's own view of the leader, because a node without peers sends no messages. */
   observe(node: ObservedNode): void {
     const leader = node.consensus.getCurrentLeader();
     if (leader?.pid !== node.pid) return;
@@ -48,7 +49,7 @@ export class Leadership {
         if (body.progress !== undefined) this.#claim(node, body.progress.ballot);
         break;
       case 'heartbeatReply':
-        // Not `leader`: after a restart that is what was promised before it.
+        // Use `ballot`, not `followed`, which after a restart is the ballot promised before it.
         if (body.ballot.n > 0) this.#claim(node, body.ballot);
         break;
       default:

@@ -1,6 +1,7 @@
 /**
- * Changes of the members: who votes in a configuration knows how it began (17), all enter the same one
- * (18), and a removed node is not needed any more when it is declared free to go (19).
+ * Checks membership changes. A node votes in a configuration only after storing the stop sign that
+ * started it (invariant 17), all nodes enter the same configuration (18), and a removed node is
+ * released only when it is no longer needed (19).
  */
 
 import type { Configuration } from '../../membership.js';
@@ -16,7 +17,7 @@ export class MembershipCheck {
   readonly #history: ConfigurationHistory;
   readonly #decided: readonly Uint8Array[];
   readonly #firstId: number;
-  /** The last one that was looked at, by node. */
+  /** The last configuration that was checked for each node. */
   readonly #entered = new Map<number, Configuration>();
 
   constructor(history: ConfigurationHistory, decided: readonly Uint8Array[]) {
@@ -25,7 +26,7 @@ export class MembershipCheck {
     this.#firstId = history.inForce.configurationId;
   }
 
-  /** A leader accepts without a word, so its disk is looked at, too. */
+  /** Checks the node's stored state, because a leader accepts entries without sending a message. */
   observe({ pid, shadow }: ObservedNode): void {
     const { configuration } = shadow.visible;
     if (configuration !== undefined && this.#entered.get(pid) !== configuration) {
@@ -40,7 +41,7 @@ export class MembershipCheck {
     this.#mustHaveEntered(shadow, body.ballot.configurationId, `says ${body.kind}`);
   }
 
-  /** `nodes`: all whose disk still counts. */
+  /** Checks that an accept quorum of the members can do without the removed node `pid`. */
   checkReleased(pid: number, nodes: Iterable<ObservedNode>): void {
     const { members, writeQuorumSize, configurationId } = this.#history.inForce;
     let holders = 0;
@@ -55,7 +56,7 @@ export class MembershipCheck {
     );
   }
 
-  /** What was decided since then is on the disks of a quorum anyway (5). */
+  /** Checks only entries of earlier configurations. Invariant 5 covers the later ones. */
   #holdsEverything({ durable }: NodeShadow): boolean {
     const { sinceIdx } = this.#history.inForce;
     for (let idx = 0; idx < sinceIdx; idx++) {

@@ -1,9 +1,9 @@
 /**
- * What one node's log must be: everything it submitted (`visible`), and what its storage has told
- * it is durable (`durable`). Outlives every process of the node.
+ * A model of one node's storage, which persists across restarts: everything that the node submitted
+ * (`visible`), and the part that the storage has reported as durable (`durable`).
  *
- * Checks 2 and 3 at every batch. At every start it checks what recovery found: all that was told
- * durable, then whole batches in their order, and nothing that was never submitted (2, 3, 11).
+ * It checks invariants 2 and 3 at every batch. At every start it checks that recovery found all
+ * durable batches, followed only by whole submitted batches in order (2, 3, 11).
  */
 
 import { compareBallots } from '../../omnipaxos/model/ballot.js';
@@ -12,7 +12,7 @@ import { areBytesEqual, describeEntry } from './entry-bytes.js';
 import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
 import { describeState, ShadowLog } from './shadow-log.js';
 
-/** What is known to be missing, or there without having been written. */
+/** Describes data that is missing from a log, or that is present without having been written. */
 export interface Loss {
   readonly invariant: InvariantNumber;
   readonly what: string;
@@ -25,21 +25,21 @@ interface Pending {
 
 export class NodeShadow {
   readonly pid: number;
-  /** What reads must show. */
+  /** The state that reads must return. */
   visible: ShadowLog;
-  /** What the storage has told to be durable. */
+  /** The state that the storage has reported as durable. */
   durable: ShadowLog;
-  /** Since `takeChange` was last called. */
+  /** These three fields track the changes since the last call of `takeChange`. */
   #hasChanged = false;
   #changedFromIdx = Infinity;
   #cutAtIdx = Infinity;
-  /** Submitted, and not told durable. */
+  /** The batches that were submitted but not yet reported as durable. */
   #pending: Pending[] = [];
   #durablePosition = 0;
   #lastPosition = 0;
   #violation: InvariantViolation | undefined;
 
-  /** `decided`: the one decided log. Needed where a snapshot of another node is installed. */
+  /** `decided` is the global decided log, which supplies the entries of an installed snapshot. */
   constructor(pid: number, decided: readonly Uint8Array[] = []) {
     this.pid = pid;
     this.visible = new ShadowLog(pid, decided);
@@ -50,19 +50,22 @@ export class NodeShadow {
     return this.#durablePosition;
   }
 
-  /** The first violation that was found here. The code that caught it may have hidden it. */
+  /**
+   * The first violation found here. It is kept because the node may have swallowed the exception.
+   */
   get violation(): InvariantViolation | undefined {
     return this.#violation;
   }
 
-  /** Batches that a crash may leave or lose. */
+  /** The number of batches that a crash may or may not preserve. */
   get pendingCount(): number {
     return this.#pending.length;
   }
 
   /**
-   * A process has opened what the last one left: `entries` begin at `compactedIdx`. Throws an `InvariantViolation` unless that is the
-   * log after some whole batch, at least the last one that was reported durable.
+   * Checks what a new process has recovered; `entries` begin at `compactedIdx`. Throws an
+   * `InvariantViolation` unless it is the state after a whole batch, no older than the last durable
+   * one.
    */
   newLife(state: StoredState, entries: readonly Uint8Array[]): void {
     const found = this.#find(state, entries);
@@ -80,7 +83,7 @@ export class NodeShadow {
     this.#cutAtIdx = Infinity;
   }
 
-  /** What is wrong with a log that was opened from this node's disk; undefined: nothing. */
+  /** Returns what is wrong with a log that was opened from this node's disk, or undefined. */
   lossIn(state: StoredState, entries: readonly Uint8Array[]): Loss | undefined {
     return this.#find(state, entries) === undefined ? this.#explain(state, entries) : undefined;
   }
@@ -113,7 +116,7 @@ export class NodeShadow {
     this.#pending.push({ position, batch });
   }
 
-  /** The storage says that everything up to `position` is durable. */
+  /** Records that the storage reported everything up to `position` as durable. */
   toldDurable(position: number): void {
     if (position === this.#durablePosition) return;
     this.#guard(() => {
@@ -135,7 +138,7 @@ export class NodeShadow {
     this.#durablePosition = position;
   }
 
-  /** What a read of the storage gave must be what was submitted. */
+  /** Checks that a read from the storage returns the entries that were submitted. */
   checkRead(fromIdx: number, entries: readonly Uint8Array[]): void {
     for (let at = 0; at < entries.length; at++) {
       const expected = this.visible.entries[fromIdx + at];
@@ -148,8 +151,9 @@ export class NodeShadow {
   }
 
   /**
-   * What batches, or a start, have changed since the last call: the lowest index whose entry or
-   * round is another, and the lowest cut; Infinity if there is none.
+   * Returns and resets the changes since the last call: the lowest index whose entry or round
+   * changed, and the lowest index at which the log was truncated. Each is Infinity if there is
+   * none.
    */
   takeChange(): { readonly fromIdx: number; readonly cutAtIdx: number } | undefined {
     if (!this.#hasChanged) return undefined;
@@ -160,7 +164,7 @@ export class NodeShadow {
     return change;
   }
 
-  /** The log after the batch that these are the state and the entries of. */
+  /** Returns the durable log, or the log after some pending batch, that matches the arguments. */
   #find(state: StoredState, entries: readonly Uint8Array[]): ShadowLog | undefined {
     if (isSame(this.durable, state, entries)) return this.durable;
     if (this.#pending.length === 0) return undefined;
@@ -172,7 +176,7 @@ export class NodeShadow {
     return undefined;
   }
 
-  /** Which promise a log breaks that is not one of the possible ones. */
+  /** Determines which invariant a log breaks, given that it matches no possible state. */
   #explain(state: StoredState, entries: readonly Uint8Array[]): Loss {
     const { durable } = this;
     const found = `found ${describeState(state)}; durable was ${String(durable)}`;

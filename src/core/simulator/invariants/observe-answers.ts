@@ -1,12 +1,10 @@
-/**
- * Shows the invariants what a client was answered: a promise from then on.
- */
+/** Passes the responses that clients receive to the invariant checks. */
 
 import type { ClientRequest, ServerReplyBody } from '../../wire/index.js';
 import type { Invariants } from './invariants.js';
 import type { ObservedNode } from './observed-node.js';
 
-/** To be called when the request is sent: what is decided by then must show in a read. */
+/** Call this when a node receives the request. A read must reflect everything decided by then. */
 export function observeAnswer(
   invariants: Invariants,
   node: ObservedNode,

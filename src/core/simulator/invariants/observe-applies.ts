@@ -1,6 +1,4 @@
-/**
- * Tells of every entry that a state machine applies, with its answer, and of every state it loads.
- */
+/** Patches a state machine to report each entry that it applies and each snapshot that it loads. */
 
 import type { Command, CommandReply } from '../../kv/operations/command.js';
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';

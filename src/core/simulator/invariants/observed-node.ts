@@ -1,8 +1,7 @@
 /**
- * What the checks need to see of a node.
+ * The view of a node that the invariant checks need.
  *
- * `shadow`, `disk` and `pid` may be asked for at any time; `consensus`, `stateMachine` and `replica`
- * only if `isAlive`.
+ * `consensus`, `stateMachine` and `replica` may be read only if `isAlive` is true.
  */
 
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
@@ -13,14 +12,14 @@ import type { NodeShadow } from './node-shadow.js';
 
 export interface ObservedNode {
   readonly pid: number;
-  /** Counts the starts of its process. */
+  /** How many times the node's process has been started. */
   readonly life: number;
   readonly isAlive: boolean;
-  /** Its disk was damaged at rest, or is lost for good: what is missing there proves nothing. */
+  /** True if the disk was corrupted or lost on purpose, so that missing data is not a violation. */
   readonly isDamaged: boolean;
   readonly shadow: NodeShadow;
   readonly disk: {
-    /** What a power cut would leave that loses everything unsynced. */
+    /** Returns a copy of the disk without any unsynced data. */
     durableCopy(): FileSystem;
   };
   readonly consensus: Pick<OmniPaxos<Uint8Array>, 'getDecidedIdx' | 'getCurrentLeader'>;

@@ -1,8 +1,8 @@
 /**
- * A storage between the protocol and the real one that keeps the node's shadow in step.
+ * A storage wrapper that keeps the node's `NodeShadow` up to date.
  *
- * It adds nothing and delays nothing. The shadow sees every batch, every durable position and every
- * read, and throws an `InvariantViolation` if they do not fit.
+ * It adds no behaviour and no delay. The shadow sees every batch, durable position and read, and
+ * throws an `InvariantViolation` if they are inconsistent.
  */
 
 import type { Membership } from '../../membership.js';
@@ -17,19 +17,19 @@ import { commandStopSigns } from '../../wire/index.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { NodeShadow } from './node-shadow.js';
 
-/** A snapshot that the log names from now on. */
+/** Describes a snapshot that the log has just started to refer to. */
 export interface NamedSnapshot {
-  /** It came from another node, and brought entries that this one had not decided. */
+  /** The snapshot came from another node, and covers entries that this node had not decided. */
   readonly isInstalled: boolean;
-  /** Accepted entries behind it have stayed (X4). */
+  /** The log keeps accepted entries after the snapshot (X4). */
   readonly isBelowEnd: boolean;
-  /** The members have changed in it. */
+  /** The snapshot contains a membership change. */
   readonly hasNextMembers: boolean;
 }
 
 export interface StorageListener {
   readonly onNamed: (snapshot: NamedSnapshot) => void;
-  /** It was the last entry, and undecided. */
+  /** Called when an undecided stop sign at the end of the log is truncated. */
   readonly onStopSignCut: () => void;
 }
 
@@ -38,7 +38,7 @@ export class ObservedStorage implements Storage<Uint8Array> {
   readonly #shadow: NodeShadow;
   readonly #listener: StorageListener | undefined;
 
-  /** The caller has called `shadow.newLife` with what `inner` was opened with. */
+  /** The caller must already have passed the recovered state of `inner` to `shadow.newLife`. */
   constructor(inner: Storage<Uint8Array>, shadow: NodeShadow, listener?: StorageListener) {
     this.#inner = inner;
     this.#shadow = shadow;
@@ -92,7 +92,7 @@ export class ObservedStorage implements Storage<Uint8Array> {
       }
       if (operation.kind !== 'setSnapshot') continue;
       this.#listener?.onNamed({
-        // An own snapshot names the decided length first.
+        // For a node's own snapshot, the batch sets the decided index first.
         isInstalled: batch[0] === operation,
         isBelowEnd: operation.snapshotIdx < entries.length,
         hasNextMembers: batch.some(({ kind }) => kind === 'setConfiguration'),

@@ -1,6 +1,4 @@
-/**
- * Limits (12): what waits, and what one message carries, stays within limits.ts (R1).
- */
+/** Checks that queues and messages stay within the bounds in limits.ts (invariant 12, R1). */
 
 import {
   MAX_CHUNK_BYTES,
@@ -13,7 +11,7 @@ import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 
 export interface Queues {
-  /** Encoded bytes behind the decided length. */
+  /** The encoded size of the entries after the decided index. */
   readonly undecidedBytes: number;
   readonly sessionLimit: number;
 }
@@ -22,13 +20,13 @@ export function checkQueues(node: ObservedNode, queues: Queues): void {
   const { pid, replica, stateMachine, consensus } = node;
   mustFit(pid, 'pending proposals', replica.pendingCount, MAX_WAITING_REQUESTS);
   mustFit(pid, 'sessions', stateMachine.sessionCount, queues.sessionLimit);
-  // R2 binds who proposes; a follower may hold more that is decided elsewhere already.
+  // The limit binds only the leader (R2). A follower may hold more that is already decided.
   if (queues.undecidedBytes <= MAX_UNDECIDED_BYTES) return;
   if (consensus.getCurrentLeader()?.pid !== pid) return;
   mustFit(pid, 'undecided bytes', queues.undecidedBytes, MAX_UNDECIDED_BYTES);
 }
 
-/** One entry may always travel alone. What is undecided goes in one message, however long (L1). */
+/** A single entry may have any size. The undecided suffix is always sent in one message (L1). */
 export function checkMessageSize(pid: number, body: MessageBody<Uint8Array>): void {
   switch (body.kind) {
     case 'promise':

@@ -1,12 +1,12 @@
 /**
- * One copy of a node's persistent state, kept by plain array operations: what a log must be.
+ * A reference model of a node's persistent state, kept in a plain array.
  *
- * Entries that a snapshot has replaced stay here, as the one decided log has them: the disk must
- * still know what they did (15, 16).
+ * Entries that a snapshot has replaced are kept here, as they are in the decided log, because the
+ * disk must still reflect their effects (invariants 15 and 16).
  *
- * Batches are applied whole. What a batch must never do is a violation: a promise or a round that
- * falls (3), a cut below what is decided or a decided length beyond the log (2), or a configuration
- * without the stop sign before it (17).
+ * Batches are applied atomically. It is a violation if a batch lowers a promise or a round (3),
+ * truncates decided entries or decides beyond the end of the log (2), or enters a configuration
+ * before its stop sign is decided (17).
  */
 
 import {
@@ -26,20 +26,20 @@ export class ShadowLog {
   acceptedRound: Ballot = ZERO_BALLOT;
   decidedRound: Ballot = ZERO_BALLOT;
   decidedIdx = 0;
-  /** A snapshot on the disk stands for all entries below; 0: none. */
+  /** The snapshot on disk covers all entries below this index. 0 means that there is none. */
   snapshotIdx = 0;
-  /** The log itself begins here. */
+  /** The index of the first entry that the real log still holds. */
   compactedIdx = 0;
   /** Undefined until the members have changed. */
   configuration: Configuration | undefined;
   #roundBefore: Ballot = ZERO_BALLOT;
   readonly entries: Uint8Array[] = [];
-  /** Encoded bytes of all entries. */
+  /** The encoded size of all entries. */
   totalBytes = 0;
   readonly #pid: number;
   readonly #decided: readonly Uint8Array[];
 
-  /** `decided`: the one decided log, as far as it is known. */
+  /** `decided` is the global decided log, as far as it is known. */
   constructor(pid: number, decided: readonly Uint8Array[] = []) {
     this.#pid = pid;
     this.#decided = decided;
@@ -93,7 +93,7 @@ export class ShadowLog {
           break;
       }
     }
-    // What is decided is in the log (P6).
+    // Every decided entry must be in the log (P6).
     if (this.decidedIdx > this.entries.length) {
       this.#fail(2, `decidedIdx ${this.decidedIdx} is beyond the log of ${this.entries.length}`);
     }
@@ -102,12 +102,15 @@ export class ShadowLog {
     }
   }
 
-  /** The accepted round in which an entry was chosen: whoever ends a configuration accepts in the next at once (M13). */
+  /**
+   * Returns the round in which an entry was chosen. A node that ends a configuration accepts in the
+   * next one at once (M13), so earlier entries use the previous round.
+   */
   roundAt(idx: number): Ballot {
     return idx < (this.configuration?.sinceIdx ?? 0) ? this.#roundBefore : this.acceptedRound;
   }
 
-  /** The small state is the same; says nothing about the entries. */
+  /** Compares the metadata, but not the contents of the entries. */
   hasState(state: StoredState): boolean {
     return (
       state.acceptedIdx === this.entries.length &&
@@ -145,7 +148,7 @@ export class ShadowLog {
     }
   }
 
-  /** What was accepted at and above `snapshotIdx` stays (X4). */
+  /** Accepted entries from `snapshotIdx` onwards are kept (X4). */
   #setSnapshot(snapshotIdx: number, compactedIdx: number): void {
     if (snapshotIdx < this.snapshotIdx || compactedIdx > snapshotIdx) {
       this.#fail(2, `snapshot ${snapshotIdx}, log from ${compactedIdx} on, after ${String(this)}`);

@@ -1,6 +1,7 @@
 /**
- * Snapshots (15): whoever makes one at index S has the same bytes, those of the decided log folded
- * up to S; and read by itself, the file gives that state back.
+ * Checks snapshots (invariant 15). Every snapshot at index S must have the same bytes, namely the
+ * encoded state after applying the decided log up to S, and loading the file must restore that
+ * state.
  */
 
 import { KvStateMachine } from '../../kv/kv-state-machine.js';
@@ -19,7 +20,7 @@ export class SnapshotFold {
   readonly #decided: readonly Uint8Array[];
   #machine = new KvStateMachine();
   #loggedBytes = 0;
-  /** Of the state at each index that was asked for. */
+  /** Caches the digest of the state at each index that was checked. */
   readonly #digests = new Map<number, string>();
   readonly #files = new Map<number, Uint8Array>();
 
@@ -27,7 +28,7 @@ export class SnapshotFold {
     this.#decided = decided;
   }
 
-  /** A node has loaded a state that holds all entries below `snapshotIdx`. */
+  /** Checks the digest of a state that a node has loaded from the snapshot at `snapshotIdx`. */
   checkState(pid: number, snapshotIdx: number, digest: string): void {
     const expected = this.#digestAt(snapshotIdx);
     if (digest === expected) return;
@@ -93,7 +94,7 @@ export class SnapshotFold {
   }
 }
 
-/** Throws unless it is whole. */
+/** Loads a snapshot file into a new state machine. Throws if the file is damaged or incomplete. */
 function read(
   pid: number,
   snapshotIdx: number,

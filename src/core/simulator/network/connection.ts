@@ -1,9 +1,9 @@
 /**
- * One connection: a stream of bytes one way, from who dialled to who accepted.
+ * A one-way byte stream from the node that dialled to the node that accepted.
  *
- * First in, first out, as a socket is: chunks wait in one queue, and the head alone has an event.
- * Only a frame that is sent `apart` may be overtaken, and it never arrives inside another frame, so
- * that the receiver's stream stays a sequence of whole frames. After `end` nothing arrives any more.
+ * It is FIFO, like a socket: chunks wait in one queue, and only the head has a scheduled event.
+ * Only frames sent with `sendApart` can be reordered. They never arrive inside another frame, so
+ * the receiver always sees a sequence of whole frames. Nothing arrives after `end`.
  */
 
 import type { EventQueue } from '../base/event-queue.js';
@@ -19,7 +19,7 @@ export interface ConnectionOptions {
   readonly path: Path;
   readonly queue: EventQueue;
   readonly onChunk: (bytes: Uint8Array) => void;
-  /** All that was kept of the stream has arrived; told only after `endAfterPrefix`. */
+  /** Called after `endAfterPrefix`, once the surviving prefix has been delivered. */
   readonly onStreamEnd: () => void;
 }
 
@@ -32,7 +32,7 @@ export class Connection {
   #waitingBytes = 0;
   #lastArrivalUs = 0;
   #isInsideFrame = false;
-  /** Frames sent apart that came while another frame was half there. */
+  /** Out-of-order frames that wait for a partly delivered frame to finish. */
   #apart: Uint8Array[] = [];
   #state: 'open' | 'draining' | 'ended' = 'open';
 
@@ -46,12 +46,12 @@ export class Connection {
     return this.#state !== 'open';
   }
 
-  /** Sent and not arrived. */
+  /** The number of bytes that were sent and have not arrived. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** `splitAt`: the frame arrives in two chunks, the second after a latency of its own. */
+  /** With `splitAt`, the frame arrives in two chunks, each with its own latency. */
   send(frame: Uint8Array, splitAt?: number): void {
     if (this.#state !== 'open') return;
     if (splitAt === undefined) {
@@ -62,7 +62,7 @@ export class Connection {
     }
   }
 
-  /** Outside the order of the stream; whole, and between two frames. */
+  /** Sends a frame outside the FIFO order. It arrives whole, between two other frames. */
   sendApart(frame: Uint8Array, delayUs: number): void {
     if (this.#state !== 'open') return;
     this.#queue.after(this.path.drawLatencyUs() + delayUs, () => {
@@ -70,7 +70,7 @@ export class Connection {
     });
   }
 
-  /** What is under way is lost. */
+  /** Ends the connection and drops everything in flight. */
   end(): void {
     this.#state = 'ended';
     this.#chunks = [];
@@ -80,8 +80,8 @@ export class Connection {
   }
 
   /**
-   * The sender has died: the kernel still delivers what it had taken, here a prefix of it that may
-   * end inside a frame; then the stream ends.
+   * Models the death of the sender. The kernel still delivers a random prefix of what was sent,
+   * which may end inside a frame, and then the stream ends.
    */
   endAfterPrefix(): void {
     if (this.#state !== 'open') return;
@@ -105,7 +105,7 @@ export class Connection {
     this.#queue.at(timeUs, () => {
       if (this.#state !== 'draining') return;
       if (this.#first < this.#chunks.length) {
-        // Held up by a clog that came meanwhile.
+        // The link was clogged in the meantime, so wait for the remaining chunks.
         this.#endAt(Math.max(this.path.clogUntilUs, this.#queue.nowUs + 1));
         return;
       }
@@ -128,7 +128,7 @@ export class Connection {
     const head = this.#chunks[this.#first];
     if (head === undefined) return;
     this.#queue.at(Math.max(head.arrivalUs, this.path.clogUntilUs), () => {
-      // The queue was emptied, or its head has changed.
+      // Ignore this event if the queue was emptied or its head has changed.
       if (this.#chunks[this.#first] !== head) return;
       if (this.#queue.nowUs < this.path.clogUntilUs) this.#armHead();
       else this.#deliver(head);
@@ -146,7 +146,9 @@ export class Connection {
     if (isFrameEnd) for (const frame of apart) this.#arriveApart(frame);
   }
 
-  /** The head, and now and then what arrives with it: a read gives all that is there. */
+  /**
+   * Removes the head and sometimes further chunks that are due, as a socket read coalesces data.
+   */
   #takeArrived(head: Chunk): readonly Chunk[] {
     const chunks = this.#chunks;
     const parts = [head];

@@ -1,8 +1,8 @@
 /**
- * What becomes of each frame that is sent: lost, doubled, overtaken, split, or the end of its
- * connection. Every fault of the plan that strikes single frames is drawn here and nowhere else.
+ * Decides whether each frame is lost, duplicated, reordered or split, or breaks its connection. All
+ * per-frame faults of the plan are drawn here.
  *
- * A frame is never changed and never half lost.
+ * A frame is never modified or partly dropped.
  */
 
 import { MAX_PEER_SEND_BUFFER_BYTES } from '../../limits.js';
@@ -11,7 +11,7 @@ import type { Prng } from '../base/prng.js';
 import type { Connection } from './connection.js';
 import type { Path } from './path.js';
 
-/** For the trace and the marks. */
+/** A network event, reported for the trace and the coverage marks. */
 export interface NetworkEvent {
   readonly kind:
     | 'connected'
@@ -43,17 +43,17 @@ export class FrameFate {
     this.#onEvent = options.onEvent;
   }
 
-  /** From now on frames may be split, nothing else. */
+  /** Disables the plan's per-frame faults. Frames may still be split. */
   mend(): void {
     this.#isMended = true;
   }
 
-  /** False: the connection must end, with all that is in flight on it. */
+  /** Returns false if the caller must break the connection, losing everything in flight. */
   send(connection: Connection, frame: Uint8Array): boolean {
     const plan = this.#plan;
     const { path } = connection;
     const { prng } = path;
-    // Its end is on the way to the sender, who does not know yet.
+    // The connection has ended, but the sender has not noticed yet.
     if (connection.isEnded) return true;
     if (path.isCut && plan.isCutSilent) {
       this.#tell('swallowed', path);

@@ -1,9 +1,10 @@
 /**
- * One node's end of the link to one peer, in one life of its process: `transport/peer-link.ts`
- * without sockets.
+ * One node's end of its link to one peer, for one run of its process. This models
+ * `transport/peer-link.ts` without sockets.
  *
- * It must tell up and down exactly as the table there says: every loss is followed by `onDown` if
- * up was told, every repair by `onUp`. It dials by itself, with the same back-off.
+ * It must report state changes exactly as the table in that file specifies: `onDown` after every
+ * loss of a link that was reported up, and `onUp` after every repair. It redials with the same
+ * backoff.
  */
 
 import {
@@ -18,13 +19,13 @@ import type { Connection } from './connection.js';
 export interface LinkEndOptions {
   readonly queue: EventQueue;
   readonly prng: Prng;
-  /** Begins to dial; `opened` or `dialFailed` follows, never from inside. */
+  /** Starts dialling. `opened` or `dialFailed` is called later, never synchronously. */
   readonly dial: () => Connection;
-  /** This end has closed a connection that the other end still holds. */
+  /** Called when this end closes a connection that the other end still holds. */
   readonly onClosedHere: (connection: Connection) => void;
   readonly onUp: () => void;
   readonly onDown: () => void;
-  /** False: a lost connection is made again only once the peer has connected. */
+  /** If this returns false, a lost connection is redialled only after the peer has connected. */
   readonly isKept: () => boolean;
 }
 
@@ -49,12 +50,12 @@ export class LinkEnd {
     this.#options = options;
   }
 
-  /** Where frames go; undefined while there is no connection. */
+  /** The connection for outgoing frames, or undefined if none is open. */
   get openOutbound(): Connection | undefined {
     return this.#outbound.kind === 'open' ? this.#outbound.connection : undefined;
   }
 
-  /** Opening ones included. */
+  /** The outgoing connection, even if it is still being dialled. */
   get outboundConnection(): Connection | undefined {
     return 'connection' in this.#outbound ? this.#outbound.connection : undefined;
   }
@@ -63,13 +64,13 @@ export class LinkEnd {
     return this.#inbound;
   }
 
-  /** Dials now, unless a connection is open or on its way. */
+  /** Dials now, unless a connection is open or already being dialled. */
   connect(): void {
     if (this.#isClosed || this.outboundConnection !== undefined) return;
     this.#outbound = { kind: 'dialling', connection: this.#options.dial() };
   }
 
-  /** The peer has connected. */
+  /** Accepts a connection from the peer. */
   accept(connection: Connection): void {
     const older = this.#inbound;
     this.#inbound = connection;
@@ -94,7 +95,7 @@ export class LinkEnd {
     this.#dialLater();
   }
 
-  /** Our connection has ended, open or still opening. */
+  /** Handles the end of the outgoing connection, whether it was open or still being dialled. */
   outboundClosed(connection: Connection): void {
     const outbound = this.#outbound;
     if (outbound.kind !== 'open') {
@@ -108,14 +109,14 @@ export class LinkEnd {
     this.#tellDown();
   }
 
-  /** The peer's connection has ended. */
+  /** Handles the end of the incoming connection. */
   inboundClosed(connection: Connection): void {
     if (this.#inbound !== connection) return;
     this.#inbound = undefined;
     this.#tellDown();
   }
 
-  /** The process has died: nobody here is told anything any more. */
+  /** Called when the process dies. No further callbacks are delivered. */
   close(): void {
     this.#isClosed = true;
     this.#outbound = IDLE;

@@ -1,16 +1,16 @@
 /**
- * Patterns of partial connectivity, as lists of cut directions, and what they leave connected.
+ * Patterns of partial connectivity, each given as a list of cut directions.
  *
- * Pure: a pattern depends on the pids and the randomness given. A pair that is cut both ways appears
- * as two directions. A node reaches another only if both directions between them are left.
+ * The functions are pure: a pattern depends only on the pids and the random stream. A link that is
+ * cut both ways appears twice. Two nodes are connected only if neither direction is cut.
  */
 
 import type { Prng } from '../base/prng.js';
 
-/** One direction: from, to. */
+/** One direction of a link. */
 export type CutLink = readonly [from: number, to: number];
 
-/** Named nodes of a pattern; drawn if left out. */
+/** The nodes with special roles in a pattern. Omitted ones are chosen at random. */
 export interface Roles {
   readonly leader?: number | undefined;
   readonly hub?: number | undefined;
@@ -18,7 +18,7 @@ export interface Roles {
 
 export type PartitionKind = keyof typeof PARTITIONS;
 
-/** All patterns by name, to draw one. */
+/** All patterns by name, so that the nemesis can pick one. */
 export const PARTITIONS = {
   none,
   uniform,
@@ -38,13 +38,13 @@ export function none(): readonly CutLink[] {
   return [];
 }
 
-/** Each node falls on one of two sides, by a coin of its own. */
+/** Assigns each node to one of two sides by a coin toss. */
 export function uniform(pids: readonly number[], prng: Prng): readonly CutLink[] {
   const isLeft = new Map(pids.map((pid) => [pid, prng.chance(0.5)]));
   return cutUnless(pids, (a, b) => isLeft.get(a) === isLeft.get(b));
 }
 
-/** Cuts off the leader, if one is named. */
+/** Isolates the leader if one is given, and otherwise a random node. */
 export function isolateOne(
   pids: readonly number[],
   prng: Prng,
@@ -54,13 +54,16 @@ export function isolateOne(
   return cutUnless(pids, (a, b) => a !== isolated && b !== isolated);
 }
 
-/** A star: every node reaches the hub, and nothing else. */
+/** A star: every node reaches only the hub. */
 export function hub(pids: readonly number[], prng: Prng, roles: Roles = {}): readonly CutLink[] {
   const center = roles.hub ?? prng.pick(pids);
   return cutUnless(pids, (a, b) => a === center || b === center);
 }
 
-/** Each node reaches its neighbours in a random order only; with a leader named, it is an end. */
+/**
+ * A chain in random order, in which each node reaches only its neighbours. A given leader is at one
+ * end.
+ */
 export function chain(
   pids: readonly number[],
   prng: Prng,
@@ -73,8 +76,9 @@ export function chain(
 }
 
 /**
- * The leader is isolated, and of the rest only the hub still sees a quorum. To be the whole case,
- * the hub must have missed entries before: cut `isolateOne` for it first.
+ * The paper's constrained election: the leader is isolated, and only the hub still reaches a
+ * quorum. For the full scenario the hub must also have an outdated log, so isolate it first with
+ * `isolateOne`.
  */
 export function constrained(
   pids: readonly number[],
@@ -88,7 +92,7 @@ export function constrained(
   );
 }
 
-/** As `hub`, but the hub is not the leader: the leader has lost its quorum and still lives. */
+/** Like `hub`, but the hub is not the leader, so the leader is alive without a quorum. */
 export function quorumLoss(
   pids: readonly number[],
   prng: Prng,
@@ -98,13 +102,13 @@ export function quorumLoss(
   return hub(pids, prng, { hub: center });
 }
 
-/** Single directions, each with one probability, drawn first. */
+/** Cuts each direction independently, with a probability that is drawn once. */
 export function asymmetric(pids: readonly number[], prng: Prng): readonly CutLink[] {
   const probability = 0.1 + 0.4 * prng.fraction();
   return directions(pids).filter(() => prng.chance(probability));
 }
 
-/** Two sides of equal size, or one node more on one of them. */
+/** Splits the nodes into two sides whose sizes differ by at most one. */
 export function halves(pids: readonly number[], prng: Prng): readonly CutLink[] {
   const order = prng.shuffle(pids);
   const left = new Set(order.slice(0, order.length >> 1));
@@ -121,7 +125,7 @@ function leaderAndHub(
   return [leader, center];
 }
 
-/** Every direction but those that are kept. */
+/** Cuts every direction for which `isKept` is false. */
 export function cutUnless(
   pids: readonly number[],
   isKept: (a: number, b: number) => boolean,

@@ -1,16 +1,17 @@
 /**
- * One direction between two nodes, whichever connection uses it: cut, clogged, slow.
+ * One direction between two nodes, shared by successive connections. It can be cut, clogged or
+ * slowed.
  *
- * It has a stream of randomness of its own, so that traffic on one link never shifts the faults of
- * another. Every latency is drawn here: a floor and an exponential on top.
+ * Each path has its own random stream, so traffic on one link never shifts the faults of another.
+ * Every latency is drawn here, as a minimum plus an exponential delay.
  */
 
 import type { NetworkPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 
-/** What is bad about one direction for a while, beside what the plan says of all. */
+/** Temporary loss and latency on one path, in addition to the plan's network-wide faults. */
 export interface LinkWeather {
-  /** Of each frame, silently. */
+  /** The probability that a frame is silently dropped. */
   readonly lossProbability: number;
   readonly extraLatencyUs: number;
 }
@@ -20,7 +21,7 @@ export const FAIR: LinkWeather = { lossProbability: 0, extraLatencyUs: 0 };
 export class Path {
   isCut = false;
   weather = FAIR;
-  /** Nothing arrives before; what is under way waits. */
+  /** Nothing arrives before this time. Frames in flight are delayed, not lost. */
   clogUntilUs = 0;
   readonly from: number;
   readonly to: number;
@@ -40,14 +41,14 @@ export class Path {
     this.#plan = options.plan;
   }
 
-  /** When the last of these bytes has left, behind all that was sent before. */
+  /** Reserves bandwidth after all earlier traffic, and returns when the last byte has left. */
   departureUs(nowUs: number, sizeBytes: number): number {
     const startUs = Math.max(nowUs, this.#busyUntilUs);
     this.#busyUntilUs = startUs + (sizeBytes * 1_000_000) / this.#plan.bytesPerSecond;
     return Math.round(this.#busyUntilUs);
   }
 
-  /** Whole microseconds. */
+  /** Draws a one-way latency in whole microseconds. */
   drawLatencyUs(): number {
     const { minLatencyUs, meanLatencyUs } = this.#plan;
     const latencyUs = minLatencyUs + this.prng.exponential(meanLatencyUs);

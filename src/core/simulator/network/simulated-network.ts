@@ -1,12 +1,13 @@
 /**
- * The network of a simulated cluster: connections, one each way, that carry bytes in virtual time.
+ * The network between simulated nodes: one connection per direction, carrying bytes in virtual
+ * time.
  *
- * It moves bytes and understands none; it never changes one (frames guard themselves). A frame is
- * lost or delivered whole, unless its connection ends in the middle of it. Up and down are told as
- * `transport/peer-link.ts` tells them, and only to a node that is up.
+ * It never interprets or modifies bytes (frames have their own checksums). A frame is either lost
+ * or delivered whole, unless its connection ends in the middle of it. Links are reported up and
+ * down as in `transport/peer-link.ts`, and only to running nodes.
  *
- * A cut is of one direction and stays so: it ends the connection that carries this direction, or, if
- * silent, swallows its frames; the answer to a handshake the other way always gets through.
+ * A cut affects one direction only. It closes that direction's connection or, if silent, drops its
+ * frames. The reply to a handshake in the opposite direction always gets through.
  */
 
 import { HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
@@ -19,11 +20,11 @@ import { LinkEnd } from './link-end.js';
 import { FAIR, Path, type LinkWeather } from './path.js';
 
 export interface NetworkHandlers {
-  /** A chunk of the stream of that connection, in order inside it; frames may be split anywhere. */
+  /** Delivers the next chunk of a connection's stream. Frames may be split at any byte. */
   onBytes(to: number, from: number, bytes: Uint8Array, connection: number): void;
-  /** What the handshake at the end of a dial says. */
+  /** Whether the handshake between these two nodes succeeds. */
   isWelcome(at: number, peer: number): boolean;
-  /** The node keeps up a link to this peer; else it has one only while the peer connects. */
+  /** Whether node `at` redials this peer by itself, rather than only when the peer connects. */
   isKept(at: number, peer: number): boolean;
   onUp(at: number, peer: number): void;
   onDown(at: number, peer: number): void;
@@ -47,9 +48,9 @@ export class SimulatedNetwork {
   readonly #queue: EventQueue;
   readonly #fate: FrameFate;
   readonly #paths = new Map<number, Map<number, Path>>();
-  /** The ends at the nodes that are up. */
+  /** The link ends of each running node, by peer. */
   readonly #ends = new Map<number, Map<number, LinkEnd>>();
-  /** Handshakes that a silent cut holds up: they get through when it heals in time. */
+  /** Handshakes that a silent cut is blocking. They complete if it heals before they time out. */
   readonly #heldDials = new Map<Path, Connection>();
   #connectionCount = 0;
 
@@ -61,7 +62,7 @@ export class SimulatedNetwork {
     for (const pid of pids) this.add(pid);
   }
 
-  /** A node that did not exist until now. */
+  /** Adds a new node to the network. */
   add(pid: number): void {
     const others = [...this.#paths.keys()];
     this.#paths.set(pid, new Map());
@@ -72,7 +73,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Dropped if there is no connection. */
+  /** Sends a frame, or drops it if there is no connection. */
   send(from: number, to: number, frame: Uint8Array): void {
     const connection = this.#end(from, to)?.openOutbound;
     if (connection === undefined) return;
@@ -80,7 +81,7 @@ export class SimulatedNetwork {
     if (!isTaken) this.#break(connection);
   }
 
-  /** The process has started: it accepts connections, and dials. */
+  /** Called when a process starts. The node then accepts connections and dials its peers. */
   nodeUp(pid: number): void {
     if (this.#ends.has(pid)) return;
     const ends = new Map<number, LinkEnd>();
@@ -89,14 +90,14 @@ export class SimulatedNetwork {
     this.dialKept(pid);
   }
 
-  /** The node may keep up other links than before. */
+  /** Dials every peer for which `isKept` is true. Call this when that set may have changed. */
   dialKept(pid: number): void {
     for (const [peer, end] of this.#ends.get(pid) ?? []) {
       if (this.#options.handlers.isKept(pid, peer)) end.connect();
     }
   }
 
-  /** The process has died; its peers hear it, after all that its kernel still delivers. */
+  /** Called when a process dies. Its peers notice after the data that its kernel still delivers. */
   nodeDown(pid: number): void {
     const ends = this.#ends.get(pid);
     if (ends === undefined) return;
@@ -134,18 +135,18 @@ export class SimulatedNetwork {
     }
   }
 
-  /** What is under way and what is sent meanwhile waits. */
+  /** Holds back all frames on this path, including those in flight, until `untilUs`. */
   clog(from: number, to: number, untilUs: number): void {
     const path = this.#path(from, to);
     path.clogUntilUs = Math.max(path.clogUntilUs, untilUs);
   }
 
-  /** Until it is set anew; connections stay. */
+  /** Sets the extra loss and latency of a path until the next call. Connections stay open. */
   setWeather(from: number, to: number, weather: LinkWeather): void {
     this.#path(from, to).weather = weather;
   }
 
-  /** Both ends hold the connection that carries this direction; it may be cut silently. */
+  /** Whether both ends hold this direction's connection. It may still be silently cut. */
   isConnected(from: number, to: number): boolean {
     const connection = this.#end(from, to)?.openOutbound;
     return (
@@ -159,7 +160,10 @@ export class SimulatedNetwork {
     return this.#path(from, to).isCut;
   }
 
-  /** No loss, duplication, reordering or break from now on; latency, cuts and clogs stay. */
+  /**
+   * Stops losing, duplicating and reordering frames and breaking connections. Base latency, cuts
+   * and clogs remain.
+   */
   mend(): void {
     this.#fate.mend();
     for (const paths of this.#paths.values())
@@ -245,7 +249,7 @@ export class SimulatedNetwork {
     });
   }
 
-  /** All that is in flight is lost, and each end hears it in its own time. */
+  /** Drops everything in flight. Each end notices after its own delay. */
   #break(connection: Connection): void {
     const { path } = connection;
     connection.end();

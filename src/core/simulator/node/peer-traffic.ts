@@ -1,8 +1,8 @@
 /**
- * Between a node and the network: messages to frames and back, as the server's peer gateway does.
+ * Decodes the bytes that a node receives from its peers, as the server's peer gateway does.
  *
- * One reader for each connection and end: what is left of a broken connection is never glued to the
- * next one.
+ * Each connection has its own frame reader, so the remains of a broken connection are never joined
+ * to the next one.
  */
 
 import { MAX_PEER_FRAME_BYTES } from '../../limits.js';
@@ -22,12 +22,12 @@ export type FromPeer =
   | { readonly kind: 'relay'; readonly relay: ReceivedSideMessage };
 
 export class PeerReceiver {
-  /** By connection. */
+  /** The frame reader of each connection. */
   readonly #readers = new Map<number, FrameReader>();
-  /** The connection that is read now, by sender. */
+  /** The current connection of each sender. */
   readonly #current = new Map<number, number>();
 
-  /** What ends in this chunk. Throws if the stream is damaged. */
+  /** Returns the messages that this chunk completes. Throws if the stream is damaged. */
   receive(from: number, connection: number, bytes: Uint8Array): FromPeer[] {
     const reader = this.#readerOf(from, connection);
     reader.push(bytes);

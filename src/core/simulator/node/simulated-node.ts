@@ -1,9 +1,9 @@
 /**
- * One node of the simulated cluster: what `server` composes for a real process, on simulated ports.
+ * One node of the simulated cluster: the components of a real server, on simulated ports.
  *
- * The disk outlives the process. A life begins with the real recovery on whatever the last one left,
- * and ends by a kill, a power cut or the node's own fail-stop (D17). Between two lives nothing of the
- * first one runs.
+ * The disk outlives the process. Each run of the process (a "life") begins with the real recovery
+ * on whatever the previous one left, and ends with a kill, a power cut or a fail-stop (D17). No
+ * code of an earlier life runs afterwards.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -37,7 +37,7 @@ import { seededRandom, type Prng } from '../base/prng.js';
 const DATA_PATH = '/data';
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
-/** Opens what a power cut would leave of a node's disk. */
+/** Returns a function that opens the log on a copy of a node's disk, for the disk audit. */
 export function copiesOf({ segmentBytes }: ClusterPlan): OpenCopy {
   return ({ pid }, fileSystem) => {
     const identity = { clusterId: CLUSTER_ID, pid };
@@ -45,13 +45,13 @@ export function copiesOf({ segmentBytes }: ClusterPlan): OpenCopy {
   };
 }
 
-/** `lost`: with its disk, for good. */
+/** A `refused` node rejected its damaged data at start. A `lost` node is gone, with its disk. */
 export type NodeState = 'running' | 'stopped' | 'down' | 'refused' | 'lost';
 
 export interface NodeHandlers {
   readonly onMessages: (node: SimulatedNode, messages: readonly Message<Uint8Array>[]) => void;
   readonly onRelay: (node: SimulatedNode, to: number, message: SideMessage) => void;
-  /** After every event that the node handled. */
+  /** Called after every event that the node has handled. */
   readonly afterEvent: (node: SimulatedNode) => void;
   readonly onApplied: (
     node: SimulatedNode,
@@ -64,12 +64,12 @@ export interface NodeHandlers {
   readonly onNamed: (node: SimulatedNode, snapshot: NamedSnapshot) => void;
   readonly onStopSignCut: () => void;
   readonly onRenamed: (path: string) => void;
-  /** A file is gone for good. */
+  /** Called when the removal of a file has become durable. */
   readonly onRemoved: (node: SimulatedNode, path: string) => void;
   readonly onStarted: (node: SimulatedNode) => void;
-  /** Others take part than before. */
+  /** Called when the node enters a new configuration. */
   readonly onMembers: (node: SimulatedNode) => void;
-  /** The process ended by itself, at start or later. */
+  /** Called when the process exits by itself, at start or later. */
   readonly onExit: (node: SimulatedNode, error: unknown) => void;
   readonly onLog: (node: SimulatedNode, event: string, fields: unknown) => void;
   readonly onDiskEvent: (node: SimulatedNode, event: DiskEvent) => void;
@@ -77,11 +77,11 @@ export interface NodeHandlers {
 
 export interface SimulatedNodeOptions {
   readonly pid: number;
-  /** Of a joining node: the members, whom it asks first. */
+  /** The other initial members. For a joining node, these are the nodes that it contacts first. */
   readonly peers: readonly number[];
-  /** It is made for a cluster that runs already. */
+  /** Whether the node is added to a cluster that is already running. */
   readonly isJoining: boolean;
-  /** The one decided log, as far as it is known. */
+  /** The global decided log, as far as it is known. */
   readonly decided: readonly Uint8Array[];
   readonly plan: RunPlan;
   readonly prng: Prng;
@@ -89,7 +89,7 @@ export interface SimulatedNodeOptions {
   readonly handlers: NodeHandlers;
 }
 
-/** What runs while the process lives. */
+/** The components of a running process. */
 interface Running {
   readonly life: Life;
   readonly consensus: OmniPaxos<Uint8Array>;
@@ -102,13 +102,17 @@ export class SimulatedNode implements ObservedNode {
   readonly pid: number;
   readonly disk: SimulatedDisk;
   readonly shadow: NodeShadow;
-  /** Counts the starts of the process. */
+  /** How many times the process has been started. */
   life = 0;
-  /** A disk fault was met in this life: an exit with an I/O error is expected. */
+  /**
+   * True if a disk fault was injected since the last start, so that an I/O error exit is expected.
+   */
   hasMetDiskFault = false;
-  /** The nemesis damaged data at rest, or took it away: refusing to start is expected. */
+  /**
+   * True if the nemesis corrupted or destroyed the disk, so that a failure to start is expected.
+   */
   isDamaged = false;
-  /** What its configuration says from the next start on. */
+  /** The quorum sizes in the node's configuration, which take effect at its next start. */
   flexibleQuorum: FlexibleQuorum | undefined;
   readonly #options: SimulatedNodeOptions;
   readonly #random: Random;
@@ -144,7 +148,9 @@ export class SimulatedNode implements ObservedNode {
     return this.#running.life.isStopped ? 'stopped' : 'running';
   }
 
-  /** It was made for a cluster that ran already; its file says no quorum sizes. */
+  /**
+   * Whether the node joined a running cluster, in which case its configuration has no quorum sizes.
+   */
   get hasJoined(): boolean {
     return this.#options.isJoining;
   }
@@ -161,12 +167,14 @@ export class SimulatedNode implements ObservedNode {
     return this.#alive().replica;
   }
 
-  /** What it runs with, and shows in the handshake; a node that has joined shows nothing. */
+  /**
+   * The membership that the node presents in handshakes. Undefined for a node that joined later.
+   */
   get membership(): Membership | undefined {
     return this.#alive().membership;
   }
 
-  /** With whom it keeps up links: as `server` does. */
+  /** The peers that this node stays connected to, chosen as in the real server. */
   get keptPeers(): readonly number[] {
     const members = this.replica.configuration?.members ?? [];
     return members.includes(this.pid) ? members : [...members, ...this.#options.peers];
@@ -176,13 +184,13 @@ export class SimulatedNode implements ObservedNode {
     return this.#alive().stateMachine;
   }
 
-  /** Hands an event of the world to the process; nothing if none runs. */
+  /** Delivers an event to the process. Does nothing if there is no process. */
   handle(task: (replica: Replica) => void): void {
     const running = this.#running;
     running?.life.run(() => task(running.replica));
   }
 
-  /** A new process on what the disk holds. */
+  /** Starts a new process on the current contents of the disk. */
   start(): void {
     this.life += 1;
     this.hasMetDiskFault = false;
@@ -192,7 +200,7 @@ export class SimulatedNode implements ObservedNode {
       clockRate: plan.cluster.clockRates[pid - 1] ?? 1,
       handle: (event) => {
         event();
-        // It may have been the process's last.
+        // The event may have ended the process.
         if (!life.isDead) handlers.afterEvent(this);
       },
     });
@@ -210,19 +218,19 @@ export class SimulatedNode implements ObservedNode {
     this.#startTicks(life);
   }
 
-  /** SIGKILL: what the process had written stays in the page cache. */
+  /** Simulates SIGKILL. Unsynced writes survive in the page cache. */
   kill(): void {
     this.#end();
     this.disk.processDied();
   }
 
-  /** The process and everything that was not synced. */
+  /** Kills the process and puts all unsynced data at risk. */
   powerCut(): CrashSummary {
     this.#end();
     return this.disk.powerCut();
   }
 
-  /** The process and its disk are gone for good. */
+  /** Kills the process and destroys its disk permanently. */
   lose(): void {
     this.kill();
     this.#isLost = true;
@@ -265,7 +273,7 @@ export class SimulatedNode implements ObservedNode {
         ...configuration,
         leaderPriority: leaderPriorities[pid - 1],
         electionTickTimeout: cluster.electionTickTimeout,
-        // As on a real node: the codec of wire/ has read them.
+        // As on a real node, the codec in wire/ has already validated the messages.
         areMessagesChecked: true,
         isJoining,
         stopSigns: commandStopSigns,
@@ -324,7 +332,7 @@ export class SimulatedNode implements ObservedNode {
         codec: bytesCodec,
         identity: { clusterId: CLUSTER_ID, pid: this.pid },
         tailCacheBytes,
-        // One guard a directory is the kernel's promise (D29): the simulator starts one life at a time.
+        // No directory lock (D29) is needed, because a node runs only one process at a time.
         ports: {
           fileSystem,
           guard: { acquire: () => neverCalled() },
@@ -351,14 +359,14 @@ export class SimulatedNode implements ObservedNode {
     ticks.start();
   }
 
-  /** The process ends at once; what it had written stays in the page cache (D17). */
+  /** Ends the process at once after a fatal error. Its writes stay in the page cache (D17). */
   #failed(life: Life, error: unknown): void {
     if (life.isDead) return;
     this.kill();
     this.#options.handlers.onExit(this, error);
   }
 
-  /** What `omnikv init` did long ago, or `omnikv member add` has just done. */
+  /** Creates the data directory, as `omnikv init` or `omnikv member add` would. */
   #initialise(): void {
     const { pid, peers, isJoining } = this.#options;
     this.disk.withoutFaults(() => {
@@ -382,7 +390,7 @@ export class SimulatedNode implements ObservedNode {
   }
 }
 
-/** The answers of a start on data that cannot be trusted: another configuration helps nothing. */
+/** Whether a start failed permanently, because the node does not trust its data. */
 function isRefusal(error: unknown): boolean {
   if (!(error instanceof OmnikvError)) return false;
   return !['OMNIKV_IO', 'OMNIKV_DISK_FULL', 'OMNIKV_CONFIG_CHANGED'].includes(error.code);
@@ -392,7 +400,7 @@ function neverCalled(): never {
   throw new Error('the simulator closes no storage and takes no guard');
 }
 
-/** Now and then a sync holds the process, as on a quick disk (R8). */
+/** Makes some syncs synchronous at random, as they are on a fast disk (R8). */
 function drawnSyncPace(prng: Prng, quickSyncProbability: number): SyncPace {
   return {
     get isQuick() {
