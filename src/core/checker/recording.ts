@@ -27,7 +27,7 @@ export interface RecordHistoryOptions {
 }
 
 /** Errors that leave it unknown whether the write was executed. */
-const TELL_NOTHING: readonly string[] = ['OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL'];
+const INDEFINITE_ERRORS: readonly string[] = ['OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL'];
 
 /**
  * Starts one recording, and returns a function that adds a client to it. Two recordings cannot be
@@ -118,5 +118,5 @@ function settleOnceWritten(
 }
 
 function isCertain(error: OmnikvError): boolean {
-  return error.exit !== EXIT.unknownOutcome && !TELL_NOTHING.includes(error.code);
+  return error.exit !== EXIT.unknownOutcome && !INDEFINITE_ERRORS.includes(error.code);
 }

@@ -33,7 +33,7 @@ const EXPIRY_ALLOWANCE_MS = 200;
  */
 export const MAX_FETCHES = 4;
 /** How often a rejected membership change is retried. */
-const ASK_AGAIN_MS = 50;
+const RETRY_CHANGE_MS = 50;
 
 /** The probe client guarantees writes, because the random clients may all be readers or idle. */
 const PROBE_ID = 0;
@@ -88,7 +88,7 @@ export function requireProgress(world: World, plan: ClusterPlan, prng: Prng): vo
   world.partition(`all but the core ${core.join(',')} around ${center}`, cuts);
   for (const pid of world.pids) {
     if (core.includes(pid)) bringUp(world, pid);
-    else leaveSomehow(world, pid, prng);
+    else setRandomState(world, pid, prng);
   }
   world.addClient(PROBE_ID, PROBE_PLAN).start();
   const before = mostDecided(world);
@@ -107,7 +107,7 @@ export function requireProgress(world: World, plan: ClusterPlan, prng: Prng): vo
  * snapshot, it must not keep starting over while the others advance.
  */
 export function requireNewMember(world: World): void {
-  makeWhole(world);
+  healCluster(world);
   const pid = world.join();
   world.node(pid).disk.mend();
   world.start(pid);
@@ -120,7 +120,7 @@ export function requireNewMember(world: World): void {
       return;
     }
     askForMember(world, pid);
-    world.run(world.queue.nowUs + ASK_AGAIN_MS * 1_000, hasJoined);
+    world.run(world.queue.nowUs + RETRY_CHANGE_MS * 1_000, hasJoined);
   }
 }
 
@@ -139,7 +139,7 @@ function askForMember(world: World, pid: number): void {
 
 /** Repairs everything, then checks that all healthy members converge and every client call ends. */
 export function requireConvergence(world: World): void {
-  makeWhole(world);
+  healCluster(world);
   for (const client of world.clients.values()) client.stopNew();
   const untilUs = world.queue.nowUs + CONVERGENCE_MS * 1_000;
   if (!world.run(untilUs, () => isIdle(world) && hasConverged(world))) {
@@ -179,7 +179,7 @@ export function checkFetches(world: World): void {
   }
 }
 
-function makeWhole(world: World): void {
+function healCluster(world: World): void {
   world.network.healAll();
   for (const pid of world.pids) bringUp(world, pid);
 }
@@ -218,7 +218,7 @@ function drawCuts({ pids, core, center, prng }: CoreOptions): readonly CutLink[]
   return cuts;
 }
 
-function leaveSomehow(world: World, pid: number, prng: Prng): void {
+function setRandomState(world: World, pid: number, prng: Prng): void {
   const { state } = world.node(pid);
   if (prng.chance(0.5)) bringUp(world, pid);
   else if (state === 'running' && prng.chance(0.5)) world.kill(pid);

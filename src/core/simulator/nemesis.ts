@@ -25,7 +25,7 @@ export interface NemesisOptions {
 }
 
 /** The delay before a node is restarted once the nemesis has ended. */
-const AFTER_STORM_US = 10_000;
+const RESTART_AFTER_END_US = 10_000;
 const LOSSY: LinkWeather = { lossProbability: 0.3, extraLatencyUs: 0 };
 const SLOW: LinkWeather = { lossProbability: 0, extraLatencyUs: 500_000 };
 const PARTITION_KINDS = Object.keys(PARTITIONS) as PartitionKind[];
@@ -99,7 +99,7 @@ export class Nemesis {
   restartLater(pid: number): void {
     if (this.#hasEnded) {
       // A stopped or slow node may see a disk error only after the faults have ended.
-      this.#options.queue.after(AFTER_STORM_US, () => this.#startIfDown(pid));
+      this.#options.queue.after(RESTART_AFTER_END_US, () => this.#startIfDown(pid));
       return;
     }
     const prng = this.#options.prng.split(`restart ${this.#options.queue.nowUs} ${pid}`);

@@ -1,6 +1,6 @@
 /** The checker's model of compareAndSet. Values must be equal in both kind and content. */
 
-import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
+import { ILLEGAL, NEVER, matcherOfActual, type Model, type OperationOf } from './model.js';
 
 export const compareAndSet: Model<OperationOf<'compareAndSet'>> = {
   answers: ['swapped', 'conditionFailed'],
@@ -14,7 +14,7 @@ export const compareAndSet: Model<OperationOf<'compareAndSet'>> = {
       case 'swapped':
         return { apply: (state) => (state === expected ? replacement : ILLEGAL), isBlind: false };
       case 'conditionFailed': {
-        const saw = sightOf(result, values);
+        const saw = matcherOfActual(result, values);
         return {
           apply: (state) => (state !== expected && saw(state) ? state : ILLEGAL),
           isBlind: false,

@@ -50,7 +50,7 @@ export type OperationOf<K extends BasicOperation['kind']> = Extract<
 >;
 
 /** Returns a test for whether a state matches the value that a failed condition reported. */
-export function sightOf(
+export function matcherOfActual(
   { actual }: Extract<BasicResult, { kind: 'conditionFailed' }>,
   values: ValueTable,
 ): (state: State) => boolean {

@@ -4,7 +4,7 @@
  */
 
 import { ABSENT } from '../data/value-table.js';
-import { ILLEGAL, NEVER, sightOf, type Model, type OperationOf } from './model.js';
+import { ILLEGAL, NEVER, matcherOfActual, type Model, type OperationOf } from './model.js';
 
 export const put: Model<OperationOf<'put'>> = {
   answers: ['stored', 'conditionFailed'],
@@ -14,7 +14,7 @@ export const put: Model<OperationOf<'put'>> = {
     const { ifAbsent = false, ifVersion } = operation;
     if (result?.kind === 'conditionFailed') {
       if (!ifAbsent && ifVersion === undefined) return NEVER;
-      const saw = sightOf(result, values);
+      const saw = matcherOfActual(result, values);
       return {
         apply: (state) => (saw(state) && !(ifAbsent && state === ABSENT) ? state : ILLEGAL),
         isBlind: false,

@@ -50,7 +50,7 @@ interface Call {
 /** How late a call may end. The client checks its deadlines every 10 ms. */
 const LATE_MS = 15;
 /** Errors that can only mean a bug in the client or in a node. */
-const OUR_BUGS: readonly ErrorId[] = [
+const BUG_ERRORS: readonly ErrorId[] = [
   'OMNIKV_USAGE',
   'OMNIKV_INVALID_KEY',
   'OMNIKV_INVALID_VALUE',
@@ -156,7 +156,7 @@ export class Caller {
     const { plan } = this.#options;
     for (let cause: unknown = error; cause instanceof Error; cause = cause.cause) {
       const code = errorIdOf(cause);
-      const isBug = code !== undefined && OUR_BUGS.includes(code);
+      const isBug = code !== undefined && BUG_ERRORS.includes(code);
       assert(!isBug, `a ${call.operation.kind} ended with ${error.code}: ${error.message}`);
     }
     if (error instanceof UnknownOutcomeError) {

@@ -48,7 +48,10 @@ export class ClientNetwork {
       const { queue, prng, plan, nodes, onRequest, trace } = this.#options;
       const node = nodes.get(pid)!;
       const connection = new ClientConnection({
-        ...{ queue, client, node, handlers },
+        queue,
+        client,
+        node,
+        handlers,
         // With a limit of one byte, the client meets backpressure after every request.
         highWaterBytes: prng.pick([1, CLIENT_HIGH_WATER_BYTES]),
         drawLatencyUs: () => {

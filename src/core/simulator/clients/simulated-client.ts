@@ -80,7 +80,9 @@ export class SimulatedClient {
     this.#handle = this.#openHandle();
     this.#callers = Array.from({ length: plan.callerCount }, (_, index) => {
       return new Caller({
-        ...{ life, plan, history },
+        life,
+        plan,
+        history,
         handle: () => this.#handle,
         id: id * MAX_CALLERS + index,
         prng: prng.split(`caller ${index}`),

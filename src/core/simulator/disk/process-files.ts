@@ -49,7 +49,7 @@ export class ProcessFiles implements FileSystem {
   readonly #faults: Faults;
   readonly #after: ProcessFilesOptions['after'];
   readonly #process: ProcessEvents;
-  readonly #underWay = new Set<Operation>();
+  readonly #inFlight = new Set<Operation>();
   /** The removed files that a power cut could still bring back. */
   readonly #removed = new Set<string>();
   #isDead = false;
@@ -68,8 +68,8 @@ export class ProcessFiles implements FileSystem {
   /** Marks the process as dead. Calls in flight may partly take effect. */
   die(): void {
     this.#isDead = true;
-    for (const operation of this.#underWay) operation.abandon();
-    this.#underWay.clear();
+    for (const operation of this.#inFlight) operation.abandon();
+    this.#inFlight.clear();
   }
 
   status(path: string): FileStatus | undefined {
@@ -112,7 +112,7 @@ export class ProcessFiles implements FileSystem {
   }
 
   startRemove(path: string, done: Done): void {
-    this.#beAlive();
+    this.#assertAlive();
     const isFailing = this.#faults.isCallFailing('unlink', path);
     const end = (): FileSystemError | undefined => {
       if (isFailing) return diskError('EIO', 'unlink', path);
@@ -126,13 +126,13 @@ export class ProcessFiles implements FileSystem {
   }
 
   syncDirectory(path: string): void {
-    this.#beAlive();
+    this.#assertAlive();
     const error = this.#beginDirectorySync(path)();
     if (error !== undefined) throw error;
   }
 
   startDirectorySync(path: string, done: Done): void {
-    this.#beAlive();
+    this.#assertAlive();
     const end = this.#beginDirectorySync(path);
     const removed = [...this.#removed].filter((file) => file.startsWith(`${path}/`));
     this.#startSync(path, end, (error) => {
@@ -154,7 +154,7 @@ export class ProcessFiles implements FileSystem {
     const { contents } = file;
     let isOpen = true;
     const enter = (action: string): void => {
-      this.#beAlive();
+      this.#assertAlive();
       if (!isOpen) throw diskError('EBADF', action, path);
     };
     const write = (bytes: Uint8Array, position: number): (() => FileSystemError | undefined) => {
@@ -212,7 +212,7 @@ export class ProcessFiles implements FileSystem {
     const fault = this.#faults.writeFault(path, bytes.length);
     return () => {
       const wantedBytes = fault?.prefixBytes ?? bytes.length;
-      const sizeBytes = Math.min(wantedBytes, this.#roomBytes(file, position));
+      const sizeBytes = Math.min(wantedBytes, this.#writableBytes(file, position));
       const part = sizeBytes === bytes.length ? bytes : bytes.subarray(0, sizeBytes);
       this.#volume.write(file, part, position);
       if (fault !== undefined) return diskError(fault.code, 'write', path);
@@ -223,7 +223,7 @@ export class ProcessFiles implements FileSystem {
   }
 
   /** Returns how many bytes can be written at `position` before the disk is full. */
-  #roomBytes({ contents }: FileNode, position: number): number {
+  #writableBytes({ contents }: FileNode, position: number): number {
     const { capacityBytes } = this.#faults;
     if (capacityBytes === Infinity) return Infinity;
     const freeBytes = Math.max(0, Math.floor(capacityBytes - this.#volume.usedBytes));
@@ -275,7 +275,7 @@ export class ProcessFiles implements FileSystem {
         file.isBeingWritten = false;
         const sizeBytes = Math.min(
           this.#faults.prefixBytes(bytes.length),
-          this.#roomBytes(file, position),
+          this.#writableBytes(file, position),
         );
         this.#volume.write(file, bytes.subarray(0, sizeBytes), position);
       },
@@ -300,20 +300,20 @@ export class ProcessFiles implements FileSystem {
   }
 
   #start(operation: Operation, latencyUs: number, done: Done): void {
-    this.#underWay.add(operation);
+    this.#inFlight.add(operation);
     this.#after(latencyUs, () => {
-      if (!this.#underWay.delete(operation)) return;
+      if (!this.#inFlight.delete(operation)) return;
       const error = operation.end();
       this.#process.tell(() => done(error));
     });
   }
 
   #call(action: string, path: string): void {
-    this.#beAlive();
+    this.#assertAlive();
     if (this.#faults.isCallFailing(action, path)) throw diskError('EIO', action, path);
   }
 
-  #beAlive(): void {
+  #assertAlive(): void {
     assert(!this.#isDead, 'a dead process called its file system');
   }
 }

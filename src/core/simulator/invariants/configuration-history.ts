@@ -9,7 +9,7 @@ import type { Configuration, Membership } from '../../membership.js';
 import { commandStopSigns } from '../../wire/index.js';
 
 /** A configuration, and the index at which the next one takes over. */
-export interface Reign {
+export interface ConfigurationSpan {
   readonly configuration: Configuration;
   /** The index after the configuration's stop sign, or Infinity if there is none yet. */
   readonly endIdx: number;
@@ -37,7 +37,7 @@ export class ConfigurationHistory {
     return this.#all[configurationId - this.#all[0]!.configurationId];
   }
 
-  at(idx: number): Reign {
+  at(idx: number): ConfigurationSpan {
     this.#scan();
     const place = this.#all.findLastIndex(({ sinceIdx }) => sinceIdx <= idx);
     return {

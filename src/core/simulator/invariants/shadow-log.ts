@@ -129,7 +129,12 @@ export class ShadowLog {
     const { configuration } = this;
     const acceptedIdx = entries.length;
     return describeState({
-      ...{ promise, acceptedRound, decidedIdx, acceptedIdx, snapshotIdx, compactedIdx },
+      promise,
+      acceptedRound,
+      decidedIdx,
+      acceptedIdx,
+      snapshotIdx,
+      compactedIdx,
       configuration,
     });
   }
