@@ -9,7 +9,9 @@ import { throwForProgram } from '../client/kv/program-error.js';
 import { connect as connectToSockets } from '../compat/client.js';
 import type { Client, SocketOptions } from '../compat/client-types.js';
 
-/** Every option of `connect`. The deprecated `clusterId` and `nodes` select the deprecated `Client`. */
+/**
+ * Every option of `connect`. The deprecated `clusterId` and `nodes` select the deprecated `Client`.
+ */
 export interface ConnectOptions extends DirectoryOptions, Partial<SocketOptions> {}
 
 /**

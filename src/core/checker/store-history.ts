@@ -21,7 +21,9 @@ import type { HistoryRecorder } from './history-recorder.js';
 
 type Response = ResponseTo<Request> | OperationReply;
 
-/** A call whose beginning is in the history. If its outcome is unknown, neither method is called. */
+/**
+ * A call whose beginning is in the history. If its outcome is unknown, neither method is called.
+ */
 export interface RecordedCall {
   answered(response: Response): void;
   /** The call certainly had no effect. */

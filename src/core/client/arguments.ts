@@ -1,6 +1,6 @@
 /**
- * Turns the arguments of a public call into parts of a request. A request is encoded later, and again
- * for every retry, so it must share no mutable memory with the caller.
+ * Turns the arguments of a public call into parts of a request. A request is encoded later, and
+ * again for every retry, so it must share no mutable memory with the caller.
  */
 
 import { SlabCopies } from '../codec/slab-copies.js';

@@ -100,7 +100,9 @@ export interface SendOptions extends CallOptions {
   readonly attemptMs?: number;
   /** Keeps retrying while the cluster is down, instead of failing before the deadline. */
   readonly isPersistent?: boolean;
-  /** A write under a session is not sent until the gate calls `open`. Its deadline runs meanwhile. */
+  /**
+   * A write under a session is not sent until the gate calls `open`. Its deadline runs meanwhile.
+   */
   readonly gate?: (open: () => void) => void;
 }
 

@@ -5,8 +5,8 @@
  * outcome. The replay therefore keeps every state that they could have led to, and postpones each
  * operation until it returns. The cost is linear unless many such operations overlap.
  *
- * A write of unknown outcome and index stands for any one change of the key after its call. That can
- * excuse a wrong response, but never rejects a right one.
+ * A write of unknown outcome and index stands for any one change of the key after its call. That
+ * can excuse a wrong response, but never rejects a right one.
  */
 
 import type { HistoryEntry } from '../data/history.js';
@@ -161,7 +161,7 @@ class KeyReplay {
       const after = this.#apply(candidate, this.#accesses[position]!);
       if (after !== undefined) yield { ...candidate, state: after, position: position + 1 };
     }
-    // Of operations with equal effects, the one that returns first is the best choice.
+    // Among operations with equal effects, only the one that returns first needs to be tried.
     const tried = new Set<string>();
     for (const { id, access, effect } of this.#open) {
       if (effect === undefined || tried.has(effect) || done.includes(id)) continue;

@@ -56,7 +56,7 @@ export class Claim implements Renewable {
   readonly #context: ClaimContext;
   readonly #request: ClaimRequest;
   readonly #handlers: ClaimHandlers;
-  /** The timeout of the wait, then the end of the holder's validity, then the end of the cleanup. */
+  /** One timer for three phases: the wait timeout, the end of validity, and the cleanup timeout. */
   readonly #alarm: Alarm;
   readonly #onFinished: (() => void)[] = [];
   #phase: Phase = 'acquiring';

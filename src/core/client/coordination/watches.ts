@@ -18,8 +18,8 @@ export class Watches {
   readonly #aborts = new AbortWatch<WatchStream>((stream) => stream.stop());
 
   /**
-   * The sender for the handle's other calls. It holds a write back until the watches that were opened
-   * before it have their starting point, so that those watches report it.
+   * The sender for the handle's other calls. It holds a write back until the watches that were
+   * opened before it have their starting point, so that those watches report it.
    */
   readonly sender: Sender;
 

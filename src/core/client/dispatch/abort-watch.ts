@@ -4,8 +4,8 @@ interface Watched<Item> {
 }
 
 /**
- * Reports the items whose signal aborts. A signal gets one listener however many items share it, and
- * loses it with the last item, because a signal may live as long as the process.
+ * Reports the items whose signal aborts. A signal gets one listener however many items share it,
+ * and loses it with the last item, because a signal may live as long as the process.
  */
 export class AbortWatch<Item> {
   readonly #watched = new Map<AbortSignal, Watched<Item>>();

@@ -332,7 +332,10 @@ export class Dispatcher implements LinkOwner {
     group.timer = this.#ports.scheduler.after(group.tickMs, () => this.#tick(group));
   }
 
-  /** `group.timer` stays set meanwhile, so that a call admitted by a callback starts no second timer. */
+  /**
+   * `group.timer` stays set meanwhile, so that a call admitted by a callback starts no second
+   * timer.
+   */
   #tick(group: CallGroup): void {
     try {
       this.#checkCalls(group);

@@ -64,7 +64,9 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The changes of some keys in log order, without gaps or repeats. Leaving the loop ends the watch. */
+/**
+ * The changes of some keys in log order, without gaps or repeats. Leaving the loop ends the watch.
+ */
 export interface Watch<T> extends AsyncIterableIterator<T>, AsyncDisposable {
   /**
    * Resolves when the watch is established: it reports every write that any client starts
@@ -249,8 +251,8 @@ export interface Kv extends Space<KvValue>, AsyncDisposable {
   semaphore(name: string, limit: number, options?: LockOptions): Promise<Lock>;
   /**
    * Runs `run` while this process holds the lock. If the lock is lost, `term.signal` aborts; once
-   * `run` has ended, the process queues again. The call ends when `run` returns or throws by itself,
-   * when `options.signal` aborts, or when the handle is closed.
+   * `run` has ended, the process queues again. The call ends when `run` returns or throws by
+   * itself, when `options.signal` aborts, or when the handle is closed.
    */
   lead(
     name: string,

@@ -1,6 +1,6 @@
 /**
- * The operations of feature level 2: conditions, TTLs, transactions and the quota on a few keys, and
- * transfers between accounts, whose sum must never change.
+ * The operations of feature level 2: conditions, TTLs, transactions and the quota on a few keys,
+ * and transfers between accounts, whose sum must never change.
  */
 
 import type { Value, VersionedValue } from '../../kv/model/value.js';

@@ -1,4 +1,6 @@
-/** Takes locks with the real client, holds them for a while, and sometimes dies without releasing. */
+/**
+ * Takes locks with the real client, holds them for a while, and sometimes dies without releasing.
+ */
 
 import type { Claim } from '../../client/coordination/claim.js';
 import { Claims } from '../../client/coordination/claims.js';

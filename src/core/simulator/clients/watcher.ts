@@ -1,6 +1,6 @@
 /**
- * Watches keys with the real client, reads slowly, and now and then reopens its watch at its cursor.
- * Every event is compared with the decided log.
+ * Watches keys with the real client, reads slowly, and now and then reopens its watch at its
+ * cursor. Every event is compared with the decided log.
  */
 
 import type { WatchEvent, WatchStream } from '../../client/coordination/watch-stream.js';
