@@ -1,20 +1,20 @@
 /**
  * Lint rules. The reasons stand in the messages: a ban without a reason is not obeyed for long.
  *
- * Invariant: the pure rooms see no clock, no randomness, no timer and no node: module, so that the
+ * Invariant: the pure modules see no clock, no randomness, no timer and no node: module, so that the
  * same inputs give the same outputs (rule A1 in docs/internals/rules.md).
  */
 
 import tseslint from 'typescript-eslint';
 
-const pureRooms = ['omnipaxos', 'kv', 'storage', 'replica', 'simulator', 'load', 'checker'].map(
-  (room) => `src/core/${room}/**/*.ts`,
+const pureModules = ['omnipaxos', 'kv', 'storage', 'replica', 'simulator', 'load', 'checker'].map(
+  (name) => `src/core/${name}/**/*.ts`,
 );
-const promiseFreeRooms = ['omnipaxos', 'kv', 'codec', 'wire', 'simulator', 'checker'].map(
-  (room) => `src/core/${room}/**/*.ts`,
+const promiseFreeModules = ['omnipaxos', 'kv', 'codec', 'wire', 'simulator', 'checker'].map(
+  (name) => `src/core/${name}/**/*.ts`,
 );
 
-const A1 = 'Pure room (A1): the same inputs must give the same outputs.';
+const A1 = 'Pure module (A1): the same inputs must give the same outputs.';
 const bannedGlobals = [
   ['Date', `${A1} Take the Clock port.`],
   ['performance', `${A1} Take the Clock port.`],
@@ -24,7 +24,7 @@ const bannedGlobals = [
   ['queueMicrotask', `${A1} Take the Scheduler port.`],
   ['process', `${A1} What the machine says comes in through a port.`],
   ['crypto', `${A1} Take the Random port.`],
-  ['Buffer', 'Pure room: bytes are Uint8Array, and DataView reads them.'],
+  ['Buffer', 'Pure module: bytes are Uint8Array, and DataView reads them.'],
 ].map(([name, message]) => ({ name, message }));
 
 const bannedProperties = [
@@ -148,18 +148,23 @@ export default tseslint.config(
     },
   },
   {
-    files: pureRooms,
+    // These files implement or export the deprecated APIs.
+    files: ['src/core/compat/*.ts', 'src/core/api/*.ts', 'src/core/index.ts'],
+    rules: { '@typescript-eslint/no-deprecated': 'off' },
+  },
+  {
+    files: pureModules,
     rules: {
       'no-restricted-globals': ['error', ...bannedGlobals],
       'no-restricted-properties': ['error', ...bannedProperties],
       'no-restricted-imports': [
         'error',
-        { patterns: [{ group: ['node:*'], message: `${A1} Take a port of platform/ports.ts.` }] },
+        { patterns: [{ group: ['node:*'], message: `${A1} Take a port of platform/ports/.` }] },
       ],
     },
   },
   {
-    files: promiseFreeRooms,
+    files: promiseFreeModules,
     rules: {
       'no-restricted-syntax': ['error', noDefaultExport, noEnum, noInheritance, ...noPromise],
     },
@@ -182,8 +187,9 @@ export default tseslint.config(
     },
   },
   {
-    // oclif finds a command by the default export of its file, and every command is a class of its own.
-    files: ['src/commands/**/*.ts', 'src/cli/**/*.ts'],
+    // oclif needs a subclass as the default export of each command, and the JSON tokenizer is
+    // customised by subclassing.
+    files: ['src/commands/**/*.ts', 'src/cli/**/*.ts', 'src/core/formats/json-parser.ts'],
     rules: { 'no-restricted-syntax': ['error', noEnum] },
   },
   {

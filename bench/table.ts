@@ -26,6 +26,12 @@ import { median } from './report.js';
 
 type Row = readonly [what: string, own: string, other: string, ratio: string];
 
+interface Gap {
+  readonly system: string;
+  readonly signal: string;
+  readonly gapMs: number;
+}
+
 const CUT_SECONDS = 10;
 const PARTITIONS = {
   'quorum-loss': 'Only one follower of five nodes reaches a majority: next write',
@@ -71,7 +77,6 @@ async function figuresOf<T>(script: string, args: string): Promise<T> {
 }
 
 async function failoverRows(count: number): Promise<Row[]> {
-  type Gap = { readonly system: string; readonly signal: string; readonly gapMs: number };
   const gaps = await figuresOf<readonly Gap[]>(
     './failover.js',
     `--repetitions ${count} --pauses 1`,

@@ -7,7 +7,7 @@ import { readRoot, ROOT, sourceFiles } from './sources.js';
 
 /** A rule is a list item: `- **P4 One batch for a new round.** text`. */
 const RULE = /^- \*\*([A-Z]\d+) /gm;
-const CITATION = /(?<![\w\\-])([ACDEHKLMNPQRSTUXZ][1-9]\d?)(?![\w-])/g;
+const CITATION = /(?<![\w\\-])([ABCDEHKLMNOPQRSTUVWXZ][1-9]\d?)(?![\w-])/g;
 const FILE_NAME = /`([a-z\d/.-]+\.(?:ts|js))`/g;
 
 function matches(text: string, pattern: RegExp): string[] {

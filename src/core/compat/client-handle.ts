@@ -112,7 +112,7 @@ export class LegacyHandle implements Legacy.Client {
   async #write(operation: Legacy.Operation, options: SendOptions): Promise<Legacy.OperationReply> {
     const reply = await this.send(deepCopy(operation), options);
     if (reply.kind === 'quotaExceeded') fail(reply, keysOf(operation)[0]!);
-    return reply as Legacy.OperationReply;
+    return reply;
   }
 
   status(pid: number, options: CallOptions = {}): Promise<NodeStatus> {

@@ -66,7 +66,7 @@ export function adviceForDirectory(path: string): readonly string[] | undefined 
     const exporting = `omnikv export --dir ${shellQuote(path)} prints the keys of this cluster`;
     return [exporting, restore(join(path, 'data'))];
   }
-  const isData = ['', ...'123456789'].some((n) => has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`));
+  const isData = ['', ...Array.from('123456789')].some((n) => has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`));
   return isData ? [restore(path)] : undefined;
 }
 
@@ -77,7 +77,7 @@ export class Input implements AsyncIterable<Buffer> {
   readonly sizeBytes: number | undefined;
   readonly #explain: (cause: unknown) => unknown;
   readonly #raw: Readable;
-  #chunks: AsyncIterator<Buffer>;
+  readonly #chunks: AsyncIterator<Buffer>;
   #head: Buffer = Buffer.alloc(0);
   #isCompressed = false;
   #readBytes = 0;

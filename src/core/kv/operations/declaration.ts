@@ -45,7 +45,7 @@ export class OperationTable<O extends { readonly kind: string }> {
   readonly #byCode: (Encoding<O> | undefined)[] = [];
 
   constructor(declarations: Declarations<O>) {
-    this.#byKind = declarations as Readonly<Record<string, Declaration<O>>>;
+    this.#byKind = declarations;
     for (const { encodings } of Object.values(this.#byKind)) {
       for (const encoding of encodings) this.#byCode[encoding.code] = encoding;
     }
