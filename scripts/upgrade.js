@@ -1,8 +1,8 @@
 /**
- * A rolling upgrade under load: a cluster of an earlier commit is restarted node by node with the
- * program as it is here, while clients write and read. Then a node is replaced.
+ * Upgrades a cluster of an earlier commit with a rolling restart, while clients write and read. It then
+ * uses every new operation, and replaces a node.
  *
- * No request may fail, every acknowledged write must be there, and all nodes must hold one state. The
+ * No request may fail, no acknowledged write may be lost, and all nodes must have the same state. The
  * earlier commit is built once and cached; --prepare stops after that step.
  *
  * npm run soak:upgrade -- --from 220eb36 --concurrency 16
@@ -17,9 +17,9 @@ import { createLab, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
 import { realPorts } from './lab/real-ports.js';
 
-/** The last commit before quorum sizes were remembered. */
+/** The first release. Its nodes cannot change their members. */
 const BEFORE = '35b0596';
-/** Exit status where there is nothing to upgrade from. */
+/** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const options = readOptions({ from: BEFORE, concurrency: 16, prepare: false });
 
@@ -38,9 +38,39 @@ async function expectMembersToStay(lab) {
   throw new Error(`member remove beside earlier nodes ended with ${exit}: ${stderr}`);
 }
 
+async function expectOutput(lab, args, pattern) {
+  const stdout = await expectDone(lab, args);
+  if (!pattern.test(stdout)) throw new Error(`omnikv ${args.join(' ')} printed ${stdout}`);
+}
+
+/** An upgraded leader must not write an entry that its followers cannot read (O4). */
+async function expectNewOperationsToWait(lab) {
+  await expectDone(lab, ['restart', '1']);
+  await expectDone(lab, ['leader', 'move', '1']);
+  await expectOutput(lab, ['get', 'old', '--meta'], /kept/);
+  const { stderr } = await lab.run(['put', 'new', '1', '--ttl', '1h']);
+  if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`put --ttl said: ${stderr}`);
+}
+
+async function useNewOperations(lab) {
+  const { version } = await lab.json(['put', 'count', '5']);
+  await expectOutput(lab, ['transaction', 'check old kept; decr count 2; put moved 2'], /3/);
+  await expectOutput(lab, ['mget', 'count', 'moved'], /count\t3\nmoved\t2/);
+  const stale = await lab.run(['del', 'count', '--if-version', String(version)]);
+  if (stale.exit !== 5) throw new Error(`a stale conditional delete ended with ${stale.exit}`);
+  await expectDone(lab, ['quota', '1GiB']);
+  await expectDone(lab, ['expire', 'old', '1h']);
+  await expectOutput(lab, ['lock', 'job', '--', 'echo', 'held'], /held/);
+  await expectDone(lab, ['put', 'brief', '1', '--ttl', '10ms']);
+  while ((await lab.run(['get', 'brief'])).exit === 0) await sleep(10);
+  const watch = ['watch', 'brief', '--since', String(version), '--for', '3s', '--json'];
+  await expectOutput(lab, watch, /"put".*\n.*"isExpired":true/);
+}
+
 async function upgrade(lab, earlier) {
   await expectDone(lab, ['init', '--nodes', '3'], earlier);
   await expectDone(lab, ['start'], earlier);
+  await expectDone(lab, ['put', 'old', 'kept'], earlier);
   const client = connectTo(lab.directory, { maxSessions: options.concurrency });
   const { concurrency } = options;
   const load = new CheckedLoad(client, { concurrency, keyPrefix: 'upgrade-' }, realPorts);
@@ -48,7 +78,9 @@ async function upgrade(lab, earlier) {
     load.start();
     await sleep(1_000);
     if (options.from === BEFORE) await expectMembersToStay(lab);
+    else await expectNewOperationsToWait(lab);
     await expectDone(lab, ['restart', '--rolling']);
+    await useNewOperations(lab);
     await expectDone(lab, ['member', 'replace', '3']);
     await sleep(1_000);
     await load.stop();

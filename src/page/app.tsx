@@ -22,7 +22,7 @@ import { KeyForm } from './key-form.js';
 import { MainCard } from './main-card.js';
 import type { ClusterOverview, ActionRecord, Scene } from './state/scene.js';
 import { isSame, type Selection } from './state/selection.js';
-import type { Server } from './server.js';
+import type { Server } from './state/server.js';
 import { Tour } from './tour-guide.js';
 import { useShortcuts } from './use-shortcuts.js';
 import type { Watched } from './watch.js';

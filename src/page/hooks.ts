@@ -3,7 +3,7 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import type { Notice } from './draw/notice-line.js';
 import type { Field } from './draw/place-nodes.js';
 import type { ActionRecord } from './state/scene.js';
-import type { Server } from './server.js';
+import type { Server } from './state/server.js';
 import { NOTHING_YET, watch, type Watched } from './watch.js';
 
 export function useWatched(server: Server): Watched {

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 
 import { NoticeLine } from './draw/notice-line.js';
 import { KeyBrowser } from './keys/key-browser.js';
-import type { Server } from './server.js';
+import type { Server } from './state/server.js';
 import { Stage, type StageProps } from './stage.js';
 
 export interface MainCardProps extends StageProps {

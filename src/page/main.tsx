@@ -2,7 +2,7 @@ import { render } from 'preact';
 
 import { App, REFUSED } from './app.js';
 import { Header } from './draw/header.js';
-import { Server } from './server.js';
+import { Server } from './state/server.js';
 import { takeToken } from './token.js';
 
 const root = document.getElementById('page')!;

@@ -5,7 +5,7 @@
 
 import { remember } from './history.js';
 import type { ActionRecord, Scene, ScenesAnswer } from './state/scene.js';
-import { ResponseError, type Server } from './server.js';
+import { ResponseError, type Server } from './state/server.js';
 
 export interface Watched {
   /** `refused` means that the server rejects the page's token. */

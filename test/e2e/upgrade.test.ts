@@ -1,6 +1,4 @@
-/**
- * A rolling upgrade under load, from the version before: scripts/upgrade.js, as a test that counts.
- */
+/** Runs scripts/upgrade.js, a rolling upgrade under load, from each release. */
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
@@ -8,11 +6,11 @@ import { ROOT } from '../style/sources.js';
 
 const UNAVAILABLE = 69;
 
-it(
-  'restart --rolling from the version before fails no request',
+it.for(['35b0596', '220eb36'])(
+  'a rolling upgrade from %s fails no request, and enables the new operations',
   { timeout: 900_000 },
-  (context) => {
-    const { status, stdout, stderr } = spawnSync(process.execPath, ['scripts/upgrade.js'], {
+  (release, context) => {
+    const { status, stdout, stderr } = spawnSync(process.execPath, ['scripts/upgrade.js', '--from', release], {
       cwd: ROOT,
       encoding: 'utf8',
     });

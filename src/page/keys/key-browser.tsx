@@ -5,7 +5,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 import { asSentence, timeText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
-import type { Server } from '../server.js';
+import type { Server } from '../state/server.js';
 import { KeyTable, LockTable } from './key-tables.js';
 import { useKeyListing, type PolledListing } from './use-key-listing.js';
 

@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'preact/hooks';
 
 import type { KeyListing, KeyQuery } from '../../core/dashboard/key-listing.js';
-import { ResponseError, type Server } from '../server.js';
+import { ResponseError, type Server } from '../state/server.js';
 
 export interface PolledListing {
   /** The last successful response. It stays while the query changes or later polls fail. */
