@@ -1,15 +1,15 @@
 /**
- * Mutation testing of one room with its own unit tests: `npm run mutate -- ROOM` sets the room.
+ * Mutation testing of one module with its own unit tests: `npm run mutate -- MODULE` sets the module.
  *
  * Not part of `npm test`. What survives is either a missing test or an equal program; docs/internals/verification.md
  * tells which. Assertions are contracts whose texts nobody tests: string mutants say nothing.
  */
 
-const room = process.env.OMNIKV_MUTATE_ROOM ?? 'kv';
+const moduleName = process.env.OMNIKV_MUTATE_MODULE ?? 'kv';
 
 // Options: https://stryker-mutator.io/docs/stryker-js/configuration/
 export default {
-  mutate: [`src/core/${room}/**/*.ts`],
+  mutate: [`src/core/${moduleName}/**/*.ts`],
   testRunner: 'vitest',
   vitest: { configFile: 'vitest.mutation.config.ts', related: false },
   coverageAnalysis: 'perTest',
@@ -24,8 +24,8 @@ export default {
   ignorePatterns: ['dist', '/build', 'reports', 'coverage', 'bench', 'docs/*.png'],
   reporters: ['dots', 'clear-text', 'json', 'html'],
   clearTextReporter: { allowColor: false, logTests: false, reportTests: false },
-  jsonReporter: { fileName: `reports/mutation/${room}.json` },
-  htmlReporter: { fileName: `reports/mutation/${room}.html` },
+  jsonReporter: { fileName: `reports/mutation/${moduleName}.json` },
+  htmlReporter: { fileName: `reports/mutation/${moduleName}.html` },
   disableTypeChecks: false,
   allowConsoleColors: false,
 };

@@ -1,12 +1,12 @@
 /**
- * The tests that mutation testing runs for one room: the room's own, then fifty seeds of the
+ * The tests that mutation testing runs for one module: the module's own, then fifty seeds of the
  * simulator, and nothing of other processes.
  */
 
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { defineConfig } from 'vitest/config';
 
-const room = process.env.OMNIKV_MUTATE_ROOM ?? 'kv';
+const moduleName = process.env.OMNIKV_MUTATE_MODULE ?? 'kv';
 
 /** Seconds for each mutant: what only they would find is left to the seeds, or counts as a survivor. */
 const TOO_SLOW = [
@@ -29,9 +29,9 @@ class SeedsLast extends BaseSequencer {
 
 export default defineConfig({
   test: {
-    include: [`test/${room}/**/*.test.ts`, `test/simulator/${SEEDS}`],
+    include: [`test/${moduleName}/**/*.test.ts`, `test/simulator/${SEEDS}`],
     exclude: TOO_SLOW,
-    // A callback that a mutant loses fails its test soon: no test of a room takes a second.
+    // A callback that a mutant loses fails its test soon: no test of a module takes a second.
     testTimeout: 10_000,
     isolate: false,
     setupFiles: ['test/support/seed-properties.ts'],

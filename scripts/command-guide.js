@@ -124,9 +124,9 @@ function sharedTable() {
   return table(
     [
       [`--dir ${dir.helpValue}`, dir.description],
-      [dir.env, 'a variable of the environment that says the same as --dir'],
+      [dir.env, 'an environment variable with the same meaning as --dir'],
       ['--json', json.description],
-      ['-h, --help', 'what the command takes'],
+      ['-h, --help', 'show the help of the command'],
       ...many,
       ['TIME', '500ms, 5s, 1m, 1h'],
     ].map(([usage, text]) => [`\`${usage}\``, text]),
@@ -137,16 +137,16 @@ function render() {
   const grouped = COMMAND_GROUPS.flatMap((group) => group.commands);
   const parts = [
     '# Commands',
-    `All ${grouped.length} commands of \`omnikv\`, by what you want to do. ` +
+    `All ${grouped.length} commands of \`omnikv\`, grouped by task. ` +
       'A test runs every example. ' +
-      'The words are explained in the [glossary](glossary.md), and by `omnikv explain WORD`.',
+      'The terms are explained in the [glossary](glossary.md), and by `omnikv explain WORD`.',
     contents(),
-    '## What they share',
+    '## Common options',
     sharedTable(),
-    'What stands in [brackets] may be left out, … means one or more, and a value in parentheses ' +
-      'at the end is the default. An answer goes to standard output, all else to standard error. ' +
-      'The exit status is 0 when the command did what it says; each error names its id, and ' +
-      '`omnikv explain` knows them all.',
+    'Arguments in [brackets] are optional, … means one or more, and a value in parentheses ' +
+      'at the end is the default. Results go to standard output, and everything else to standard error. ' +
+      'The exit status is 0 on success. Every error has an id, which ' +
+      '`omnikv explain` describes.',
     ...COMMAND_GROUPS.flatMap((group) => [
       `## ${group.title}`,
       group.about,

@@ -57,7 +57,7 @@ it('refuses a file that is cut at any place, or has any byte changed that means 
 
 it('refuses what is no backup, and what has more behind its end', () => {
   const foreign = read(Buffer.from('[cluster]\n'.repeat(50)));
-  expect(String(foreign)).toMatch(/is no file of omnikv backup/);
+  expect(String(foreign)).toMatch(/is neither an omnikv backup/);
   const whole = writeBackup(file, countingEntries(3));
   expect(String(read(Buffer.concat([whole, whole])))).toMatch(/bytes follow the end/);
 });

@@ -86,7 +86,7 @@ it('tells where the old data is if it fails after having moved them', async () =
   const abort = AbortSignal.abort();
   const options = { ...OPTIONS, mode: 'replace', directory } as const;
   const failed = restoreCluster({ ...options, source, signal: abort });
-  await expect(failed).rejects.toThrow(/made nothing; the old data is in .*data\.old-/);
+  await expect(failed).rejects.toThrow(/created nothing; the old data is in .*data\.old-/);
   await expect(restoreCluster({ ...options, source: { ...source, parts } })).rejects.toThrow(
     'the disk fails',
   );

@@ -125,7 +125,7 @@ describe('omnikv backup', () => {
     const ended = new Promise((resolve) => child.on('close', resolve));
     await until(() => leftovers().length === 1, 'the file is begun');
     child.kill('SIGINT');
-    expect([await ended, stderr]).toEqual([130, expect.stringContaining('has made nothing')]);
+    expect([await ended, stderr]).toEqual([130, expect.stringContaining('has created nothing')]);
     expect(leftovers()).toEqual([]);
     await cluster.ok('resume');
     await cluster.ok('crash', '1,2');

@@ -10,10 +10,14 @@ it.for(['35b0596', '220eb36'])(
   'a rolling upgrade from %s fails no request, and enables the new operations',
   { timeout: 900_000 },
   (release, context) => {
-    const { status, stdout, stderr } = spawnSync(process.execPath, ['scripts/upgrade.js', '--from', release], {
-      cwd: ROOT,
-      encoding: 'utf8',
-    });
+    const { status, stdout, stderr } = spawnSync(
+      process.execPath,
+      ['scripts/upgrade.js', '--from', release],
+      {
+        cwd: ROOT,
+        encoding: 'utf8',
+      },
+    );
     process.stdout.write(stdout + stderr);
     // Neither passed nor failed: nothing was tried.
     if (status === UNAVAILABLE) context.skip(stderr.trim());

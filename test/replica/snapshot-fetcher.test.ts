@@ -262,7 +262,7 @@ describe('an offer', () => {
     expect(snapshots.fetched).toBeUndefined();
   });
 
-  it('is not taken from the leader, also by a node that joins and follows nobody', () => {
+  it('is not taken from the leader, also by a node that joins and follows no leader', () => {
     const asked = new Set<number>();
     begin(SNAPSHOT_LAYOUT, (to) => asked.add(to));
     expect([...asked]).toEqual([2]);

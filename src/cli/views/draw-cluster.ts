@@ -96,7 +96,7 @@ function stateOf(node: NodeOverview): string {
   if (!isAnswering) return 'does not answer';
   if (isPreparing) return 'takes over';
   if (isLeader) return node.isQuorumConnected ? 'leader' : 'was leader';
-  if (follows === undefined) return 'follows nobody';
+  if (follows === undefined) return 'follows no leader';
   const through = relaysThrough === undefined ? '' : ` through ${relaysThrough}`;
   return `follows ${follows}${through}`;
 }

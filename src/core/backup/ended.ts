@@ -17,9 +17,13 @@ export function ended(call: (done: (error: Error | undefined) => void) => void):
 
 export function stopIfAborted(signal: AbortSignal | undefined, command: string): void {
   if (signal?.aborted !== true) return;
-  throw new OmnikvError('OMNIKV_INTERRUPTED', `${command} was interrupted, and has made nothing`, {
-    suggestions: [`The same omnikv ${command} again begins anew.`],
-  });
+  throw new OmnikvError(
+    'OMNIKV_INTERRUPTED',
+    `${command} was interrupted, and has created nothing`,
+    {
+      suggestions: [`Run the same omnikv ${command} again to start over.`],
+    },
+  );
 }
 
 /** Yields to the event loop between steps of long work, so that Ctrl-C can be handled. */

@@ -56,7 +56,7 @@ function notWhole(path: string, position: number, isShort: boolean): OmnikvError
   if (position === 0) {
     return new OmnikvError(
       'OMNIKV_CORRUPT_DATA',
-      `${path} is no file of omnikv backup, and no snapshot`,
+      `${path} is neither an omnikv backup nor a snapshot`,
       {
         suggestions: [
           'Name a backup; omnikv import FILE reads exports and JSON, CSV and .env files.',

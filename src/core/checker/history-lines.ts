@@ -141,7 +141,7 @@ export class HistoryParser {
     this.#wholeCount += 1;
     this.#begin(-this.#wholeCount, fields);
     if ('return' in fields) this.#end(-this.#wholeCount, fields);
-    else if ('result' in fields) refuse('a result needs a "return": when was it told?');
+    else if ('result' in fields) refuse('a result needs a "return", the time at which it arrived');
   }
 
   #readBeginning(fields: JsonFields): void {

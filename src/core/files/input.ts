@@ -66,7 +66,9 @@ export function adviceForDirectory(path: string): readonly string[] | undefined 
     const exporting = `omnikv export --dir ${shellQuote(path)} prints the keys of this cluster`;
     return [exporting, restore(join(path, 'data'))];
   }
-  const isData = ['', ...Array.from('123456789')].some((n) => has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`));
+  const isData = ['', ...Array.from('123456789')].some((n) =>
+    has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`),
+  );
   return isData ? [restore(path)] : undefined;
 }
 

@@ -12,7 +12,9 @@ const ADVICE = 'omnikv export writes every key and value in a form that import r
 /** A file of numbers alone reads the same as TSV, and is left to that reader. */
 export function isScanOutput(lines: readonly string[]): boolean {
   const values = lines.map((line) => SCAN_LINE.exec(line)?.[2]);
-  const isScan = values.every((text) => text !== undefined && (!text.startsWith('"') || isJson(text)));
+  const isScan = values.every(
+    (text) => text !== undefined && (!text.startsWith('"') || isJson(text)),
+  );
   return isScan && values.some((text) => /^\D/.test(text ?? ''));
 }
 

@@ -79,7 +79,7 @@ export function requireSettledMembers(world: World): void {
   if (world.run(untilUs, () => world.needed.isSettled)) return;
   const { configurationId, members } = world.inForce;
   const names = `configuration ${configurationId} of ${members.join(', ')}`;
-  fail(world, `nobody leads ${names}, ${CONVERGENCE_MS} ms after everything was repaired`);
+  fail(world, `no node leads ${names}, ${CONVERGENCE_MS} ms after everything was repaired`);
 }
 
 export function requireProgress(world: World, plan: ClusterPlan, prng: Prng): void {

@@ -286,7 +286,7 @@ const AWAIT_ALL = 'await every call before cluster.close()';
 /** Splits a string into the arguments that the CLI command would receive. */
 function wordsOf(call: string, text: unknown, example: string): readonly string[] {
   if (typeof text === 'string') return text.split(/\s+/);
-  return refuse(`${call} takes a text, not ${nameOf(text)}`, `cluster.${call}(${example})`);
+  return refuse(`${call} takes a string, not ${nameOf(text)}`, `cluster.${call}(${example})`);
 }
 
 function durationOf(call: string, forMs: unknown): number | undefined {

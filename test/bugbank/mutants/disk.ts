@@ -115,7 +115,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/core/storage/recovery/tail-rewrite.ts',
         find: `  bytes.set(kept);`,
-        replace: `  bytes.set(new Uint8Array(kept.buffer, kept.byteOffset).subarray(0, sizeBytes));`,
+        replace: `  bytes.set(new Uint8Array(kept.buffer, kept.byteOffset).subarray(0, bytes.length));`,
       },
     ],
     async kill(load) {

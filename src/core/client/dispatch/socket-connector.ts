@@ -56,7 +56,7 @@ function tooOld(pid: number, body: ClientRequestBody): Violation {
     return { code: 'OMNIKV_UPGRADE_PENDING', message };
   }
   const code = body.kind === 'handOver' ? 'OMNIKV_NOT_HANDED_OVER' : 'OMNIKV_PROTOCOL';
-  return { code, message: `node ${pid} is of a version without ${body.kind}` };
+  return { code, message: `node ${pid} runs a version that does not support ${body.kind}` };
 }
 
 function neverOpened(

@@ -185,7 +185,7 @@ export class Agreement {
     if (decidedIdx <= this.decided.length) return;
     throw new InvariantViolation(
       5,
-      `node ${node.pid} says that ${decidedIdx} are decided, nobody knows more than ` +
+      `node ${node.pid} says that ${decidedIdx} are decided, but no node knows more than ` +
         `${this.decided.length}`,
     );
   }
