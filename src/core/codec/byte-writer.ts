@@ -11,6 +11,8 @@ import { utf8ByteLength } from '../text.js';
 import { writeUtf8 } from './utf8.js';
 
 const MAX_UINT_BYTES = 8;
+/** Up to this length a loop is faster than `TextEncoder`, and the length takes one byte. */
+const SHORT_TEXT = 64;
 
 const wide = new DataView(new ArrayBuffer(8));
 const wideBytes = new Uint8Array(wide.buffer);
@@ -108,12 +110,29 @@ export class ByteWriter {
 
   /** Writes the byte length, followed by UTF-8. The caller must reject lone surrogates first. */
   text(text: string): void {
+    if (text.length <= SHORT_TEXT && this.#tryAscii(text)) return;
     const sizeBytes = utf8ByteLength(text);
     assert(sizeBytes >= 0, 'ByteWriter: text with a lone surrogate');
     this.uint(sizeBytes);
     this.#reserve(sizeBytes);
     writeUtf8(text, sizeBytes, this.#buffer, this.#size);
     this.#size += sizeBytes;
+  }
+
+  /** Writes a short string in one pass, which covers most keys. Returns false if it is not ASCII. */
+  #tryAscii(text: string): boolean {
+    const { length } = text;
+    this.#reserve(1 + length);
+    const buffer = this.#buffer;
+    const from = this.#size + 1;
+    for (let i = 0; i < length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit >= 0x80) return false;
+      buffer[from + i] = unit;
+    }
+    buffer[from - 1] = length;
+    this.#size = from + length;
+    return true;
   }
 
   #reserve(count: number): void {

@@ -105,8 +105,9 @@ export class SessionTable {
   executed(session: Session, reply: CommandReply, index: number): void {
     assert(index > session.lastCommittedIdx, 'a session is committed in log order');
     session.lastSequence += 1;
-    this.#replyBytes += replyMemoryBytes(reply) - replyMemoryBytes(session.lastReply);
-    this.#storedBytes += replySizeBytes(reply) - replySizeBytes(session.lastReply);
+    // Usually no stored reply has a size, and the old reply then need not be fetched from memory.
+    if (this.#replyBytes + this.#storedBytes > 0) this.#count(session.lastReply, -1);
+    if (reply.kind !== 'executed' || reply.reply.kind !== 'stored') this.#count(reply, 1);
     session.lastReply = reply;
     session.lastCommittedIdx = index;
   }
@@ -128,8 +129,7 @@ export class SessionTable {
   /** Adds sessions from a snapshot, in order of id. The table takes ownership of the objects. */
   load(sessions: readonly Session[]): void {
     for (const session of sessions) {
-      this.#replyBytes += replyMemoryBytes(session.lastReply);
-      this.#storedBytes += replySizeBytes(session.lastReply);
+      this.#count(session.lastReply, 1);
       this.#byId.set(session.id, session);
       this.#byNonce.set(session.nonce, session);
     }
@@ -161,9 +161,13 @@ export class SessionTable {
     }
   }
 
+  #count(reply: CommandReply | undefined, sign: 1 | -1): void {
+    this.#replyBytes += sign * replyMemoryBytes(reply);
+    this.#storedBytes += sign * replySizeBytes(reply);
+  }
+
   #remove(session: Session): void {
-    this.#replyBytes -= replyMemoryBytes(session.lastReply);
-    this.#storedBytes -= replySizeBytes(session.lastReply);
+    this.#count(session.lastReply, -1);
     this.#byId.delete(session.id);
     this.#byNonce.delete(session.nonce);
     // The list of candidates may still refer to the session.

@@ -206,6 +206,8 @@ export const operationReply = union<OperationReply>(
   'operation reply',
 );
 
+const EXECUTED = 3;
+
 const commandReply = union<CommandReply>(
   {
     configured: bare('configured', 1),
@@ -215,8 +217,7 @@ const commandReply = union<CommandReply>(
       read: (reader) => ({ kind: 'registered', sessionId: reader.uint() }),
     },
     executed: {
-      code: 3,
-      write: (writer, { reply }) => operationReply.write(writer, reply),
+      code: EXECUTED,
       read: (reader) => ({ kind: 'executed', reply: operationReply.read(reader) }),
     },
     stale: bare('stale', 4),
@@ -228,7 +229,11 @@ const commandReply = union<CommandReply>(
 );
 
 export function writeCommandReply(writer: ByteWriter, reply: CommandReply): void {
-  commandReply.write(writer, reply);
+  // Every write gets this reply, so it is written without a lookup in the table.
+  if (reply.kind === 'executed') {
+    writer.u8(EXECUTED);
+    operationReply.write(writer, reply.reply);
+  } else commandReply.write(writer, reply);
 }
 
 export function readCommandReply(reader: ByteReader): CommandReply {
