@@ -4,7 +4,7 @@ export { openNewSnapshot } from './new-snapshot.js';
 export { nodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
 export { readSnapshot } from './read-snapshot.js';
-export { restoreCluster } from './restore-cluster.js';
+export { restoreCluster, type RestoreReport } from './restore-cluster.js';
 export { sortRecords } from './sort-records.js';
 export { backupSource } from './state-source.js';
 export { takeBackup } from './take-backup.js';

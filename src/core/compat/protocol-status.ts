@@ -19,7 +19,6 @@ export interface OmniPaxosStatus extends current.OmniPaxosStatus {
   })[];
 }
 
-/* eslint-disable @typescript-eslint/no-deprecated -- This function writes the deprecated fields. */
 export function withOldStatusFields(status: current.OmniPaxosStatus): OmniPaxosStatus {
   return {
     ...status,
