@@ -61,7 +61,7 @@ let lastZeros = ONE;
 
 /**
  * Returns x^(8 · count), the factor by which appending `count` zero bytes multiplies a CRC. The
- * last result is cached, because the messages of one event loop turn share the same tail.
+ * last result is cached, because the messages of one event loop turn often end in the same bytes.
  */
 function zeroBytes(count: number): number {
   if (count === lastCount) return lastZeros;

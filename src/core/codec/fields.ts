@@ -39,7 +39,7 @@ export const bool: Field<boolean> = {
 
 export const pid = uintUpTo(MAX_PID, 'pid');
 
-/** Writes a message that consists of its code alone. */
+/** Writes the body of a message that has no fields after the code that identifies its kind. */
 export function noFields(): void {
   // There is nothing to write.
 }

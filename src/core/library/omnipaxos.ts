@@ -149,7 +149,9 @@ export class OmniPaxos<T> extends Protocol<T> {
  */
 export class OmniPaxosConfig extends ProtocolConfig {
   /**
-   * Reads a TOML file of either layout. A relative path is resolved against the working directory.
+   * Reads a TOML file in the flat layout of omnipaxos 0.1 or the nested one of 0.2, which has
+   * `[cluster_config]` and `[server_config]`. A relative path is resolved against the working
+   * directory.
    */
   static override withToml(path: string): OmniPaxosConfig;
   /** @deprecated Omit `fileSystem`, or pass the options to the constructor. */

@@ -183,8 +183,8 @@ export class Configurations<T> {
   }
 
   /**
-   * Enters the next configuration if the current one has ended. Called when the log ends in a stop
-   * sign, and after a snapshot is installed.
+   * Enters the next configuration if the current one has ended. Called at startup, when the log
+   * ends in a stop sign, and after a snapshot is installed.
    */
   follow(): void {
     while (this.#isOver) {
@@ -240,7 +240,10 @@ export class Configurations<T> {
     return id !== this.members.configurationId;
   }
 
-  /** Sends new members the entries decided since their last request, as writes wait for them. */
+  /**
+   * Sends new members the entries decided since their last request, because the new configuration
+   * may need their votes to decide anything.
+   */
   #bringLearnersUp(): void {
     for (const pid of this.members.peers) {
       const learner = this.#learners.get(pid);

@@ -359,7 +359,7 @@ export class OmniPaxos<T> {
 
   /**
    * Returns the leader and the peers that can forward requests to it, best first. Undefined if this
-   * server leads or knows of no leader.
+   * server leads with a quorum, or knows of no other leader.
    */
   routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
     return this.#part.routesToLeader;

@@ -18,7 +18,10 @@ export function systemKind(platform: string = process.platform): SystemKind {
   return platform === 'linux' && process.env.OMNIKV_PLATFORM !== FORCED ? 'linux' : 'portable';
 }
 
-/** Throws `OMNIKV_UNSUPPORTED_PLATFORM`. */
+/**
+ * Throws `OMNIKV_UNSUPPORTED_PLATFORM` on Windows, and `OMNIKV_USAGE` if OMNIKV_PLATFORM has an
+ * unknown value.
+ */
 export function requireSystem(platform?: string): void {
   if (systemKind(platform) === 'unsupported') throw unsupportedSystem();
   const forced = process.env.OMNIKV_PLATFORM;

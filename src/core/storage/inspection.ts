@@ -79,9 +79,9 @@ export interface InspectionOptions {
 }
 
 /**
- * Yields the contents of the log, holding one segment in memory at a time. If a running node trims
- * the next segment, this continues with the oldest remaining one. Throws OMNIKV_DATA_MISSING or
- * OMNIKV_UNSUPPORTED_FORMAT.
+ * Yields the contents of the log, holding one segment in memory at a time. If a running node
+ * removes the next segment after a snapshot, this continues with the oldest remaining one. Throws
+ * OMNIKV_DATA_MISSING or OMNIKV_UNSUPPORTED_FORMAT.
  */
 export function* inspectLog(options: InspectionOptions): Generator<InspectedItem, void> {
   const { fileSystem } = options;
@@ -244,7 +244,7 @@ export interface LogVerification {
   /** The number of entries in the log, up to the first problem. */
   readonly entryCount: number;
   readonly lastLsn: number;
-  /** Whether the last record is the Mark of a clean shutdown. */
+  /** Whether the log ends with the record that a clean shutdown writes. */
   readonly isCleanlyClosed: boolean;
   readonly state: StoredState;
 }

@@ -137,7 +137,7 @@ export class MemoryStorage<T> implements Storage<T> {
 
   startFlush(done: (outcome: FlushOutcome) => void): void {
     const position = this.#position;
-    // The Storage interface requires callbacks to be asynchronous and in order.
+    // Defer the callback, as a flush to disk usually does. Callbacks still run in order.
     void Promise.resolve().then(() => {
       done({ kind: 'durable', position });
     });

@@ -35,7 +35,10 @@ import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.js
 export interface OpenedData {
   readonly path: string;
   readonly identity: DirectoryIdentity;
-  /** Whether IDENTITY already has the snapshot flag, so that no later write must wait to set it. */
+  /**
+   * Whether the IDENTITY file already has the flag that makes versions without snapshot support
+   * reject the data. If so, no later write must wait to set it.
+   */
   readonly areSnapshotsRequired: boolean;
   readonly logOptions: LogOptions;
   readonly logFiles: LogFiles;

@@ -1,5 +1,6 @@
 /**
- * Snapshots that a library user saves as one byte array. The file is that array and a trailer:
+ * Snapshots that a library user saves as one byte array. The file is that array and a trailer.
+ * Encoding, in order, with `|` between fields:
  *
  *     bytes | `OMNIKVOS` | version u32 | CRC-32 of all preceding bytes u32
  *

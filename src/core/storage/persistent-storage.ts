@@ -165,8 +165,8 @@ export class PersistentStorage<T> implements Storage<T> {
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
-      // Only the current segment needs this, as sealed ones are always synced (D16). The sync uses
-      // its own handle, because the writer may seal and close the segment meanwhile.
+      // Only the current segment needs this, as older ones are always synced (D16). The sync uses
+      // its own handle, because the writer may close this segment and start the next meanwhile.
       syncLog: sync === 'never' ? syncing(fileSystem, () => this.#writer.path) : undefined,
       covered: () => this.#covered(),
     });
@@ -407,13 +407,14 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   /**
-   * Returns what the current state allows to be removed. That state may not be durable yet, so the
-   * trimmer first waits until a later record confirms that `position` was synced (D33).
+   * Returns what the current state allows to be removed. That state may not be durable yet, so no
+   * file is removed until a later record confirms that `position` was synced (D33).
    */
   #covered(): Trim {
     const { snapshotIdx, compactedIdx, acceptedIdx } = this.#state;
     const seq = compactedIdx < acceptedIdx ? this.#log.segmentOf(compactedIdx) : undefined;
-    // Keep the current segment even if it has no entries: its State record is still needed (D7).
+    // Keep the current segment even if it has no entries: its first record holds the promise and
+    // the rest of the protocol state (D7).
     const firstSeq = Math.min(seq ?? Infinity, this.#writer.seq);
     return { position: this.#position, firstSeq, snapshotIdx };
   }

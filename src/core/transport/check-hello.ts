@@ -1,5 +1,6 @@
 /**
- * Decides whether to accept a connection (N6). The first matching row applies:
+ * Decides whether to accept a connection, from the hello frame that opens its handshake (N6). The
+ * first matching condition on the left gives the result on the right:
  *
  *     no protocol version in common     unsupportedVersion
  *     another cluster                   wrongCluster
@@ -9,8 +10,9 @@
  *     a client, and this node is full   tooManyConnections
  *     otherwise                         accepted, with the highest common version
  *
- * After a membership change, peers need a higher minimum version (M6). Any node of the cluster may
- * connect, even if it is not a member. The dialling node checks the membership in the reply (M12).
+ * After a membership change, peers need a protocol version that can decode a stop sign (M6). Any
+ * node of the cluster may connect, even if it is not a member. The dialling node checks the
+ * membership in the reply (M12).
  */
 
 import { hasEqualBytes } from '../bytes.js';

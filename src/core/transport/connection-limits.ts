@@ -19,7 +19,7 @@ import {
 export interface ConnectionLimits {
   /** The limit on all accepted connections that are still open. */
   readonly connections: number;
-  /** The limit on connections that have not sent their hello yet (N6). */
+  /** The limit on connections that have not sent their handshake frame yet (N6). */
   readonly handshakes: number;
   readonly clients: number;
 }

@@ -1,9 +1,10 @@
 /**
  * Connects to a node and performs the handshake. Both peers and clients use this.
  *
- * The dialler validates the reply just as the server validates the hello (N6), because a socket
- * file may lead to another cluster or another node. The kernel still accepts connections for a
- * server that is suspended by a signal (N4), so only a timely reply counts as success.
+ * The dialler sends a hello frame that names the cluster and both ends. It validates the reply just
+ * as the server validates the hello (N6), because a socket file may lead to another cluster or
+ * another node. The kernel still accepts connections for a server that is suspended by a signal
+ * (N4), so only a timely reply counts as success.
  */
 
 import { createConnection } from 'node:net';

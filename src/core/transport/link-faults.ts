@@ -1,7 +1,7 @@
 /**
  * The faults that are currently injected into a node's links. A node applies faults to the frames
- * that it sends. If either direction of a link is cut, no new connection is opened, because a
- * handshake needs both.
+ * that it sends. If either direction of a link is cut (drops every frame), no new connection is
+ * opened, because a handshake needs both.
  *
  * All faults are replaced together, and an unchanged fault keeps its delayed frames. A fault with a
  * duration expires automatically.

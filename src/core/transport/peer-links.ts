@@ -5,8 +5,9 @@
  * Each link has its own bounded buffer, so a slow or broken peer never delays another (R3).
  * Delivery is FIFO within a connection, and any buffered frame may be lost when it breaks (N9).
  *
- * Injected faults apply in `send()` and `queue()`, which all outgoing frames pass through. Each
- * node applies them to what it sends, so the two ends of a link cover both directions.
+ * Faults that are injected for testing, such as delay or loss, apply in `send()` and `queue()`,
+ * which all outgoing frames pass through. Each node applies them to what it sends, so the two ends
+ * of a link cover both directions.
  *
  * `keepWith()` names the nodes to stay connected to. Any other node of the cluster may connect, and
  * this node dials it back for as long as it stays connected.
@@ -24,9 +25,15 @@ import { LogThrottle } from './log-throttle.js';
 import { PeerLink } from './peer-link.js';
 
 export interface PeerLinksHandlers {
-  /** Delivers a body for `decodePeerMessage`. Both the handshake and the body name `from` (N6). */
+  /**
+   * Delivers a body for `decodePeerMessage`. The sender in the body has been checked to be `from`,
+   * the pid that the peer gave in its handshake (N6).
+   */
   onFrame(from: Pid, body: Uint8Array): void;
-  /** Delivers a body for `decodeRelay` (X7). */
+  /**
+   * Delivers a body for `decodeRelay`: a client request that a peer forwards, a request for a
+   * snapshot chunk, or the response to either (X7).
+   */
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
   /**
    * The peer is reachable, but earlier frames may be lost. Maps to the protocol's `reconnected()`.

@@ -1,9 +1,9 @@
 /**
  * Binds a Unix socket to a path, and removes a stale socket file first (N1 to N3).
  *
- * The caller must hold the data directory guard from before `listenAt` until after the server has
- * closed. Without the guard, unlinking would be unsafe: two servers could listen on one path, and
- * closing the older one would delete the newer one's file.
+ * The caller must hold the lock on the node's data directory from before `listenAt` until after the
+ * server has closed. Without the lock, unlinking would be unsafe: two servers could listen on one
+ * path, and closing the older one would delete the newer one's file.
  *
  *     found at the path                   action
  *     nothing                             listen

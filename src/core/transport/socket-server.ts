@@ -1,14 +1,15 @@
 /**
  * The listening socket of a node. It accepts connections, performs the handshake, and passes peers
- * to `PeerLinks` and clients to the gateway.
+ * to `PeerLinks` and clients to `onClient`.
  *
- * Until its hello is accepted, a connection may use at most 4 KiB and two seconds (N6). Malformed
- * input closes that connection, is counted, and is logged at most once a minute (N5). No input can
- * crash the process. Connections are limited so that the log always has file descriptors (R9). If
- * descriptors run out anyway, the node briefly stops accepting (R7).
+ * Until its hello (the first frame of the handshake) is accepted, a connection may use at most 4
+ * KiB and two seconds (N6). Malformed input closes that connection, is counted, and is logged at
+ * most once a minute (N5). No input can crash the process. Connections are limited so that the
+ * storage always has file descriptors (R9). If descriptors run out anyway, the node briefly stops
+ * accepting (R7).
  *
- * The caller must hold the data directory guard from before `listen()` until `close()` has resolved
- * (N3).
+ * The caller must hold the lock on the node's data directory from before `listen()` until `close()`
+ * has resolved (N3).
  */
 
 import type { Server, Socket } from 'node:net';
@@ -157,7 +158,7 @@ export class SocketServer {
     this.#isStopping = true;
   }
 
-  /** Closes all connections and removes the socket file. Release the guard only afterwards (N3). */
+  /** Closes all connections and removes the socket file. Release the lock only afterwards (N3). */
   async close(): Promise<void> {
     this.#isStopping = true;
     await this.#moving;

@@ -27,7 +27,7 @@ export interface PromisedLog {
 /**
  * Returns the suffix of a follower's log that the candidate lacks. The suffix starts where the two
  * logs are last known to agree, if that fits in one message. Otherwise it starts at the follower's
- * decidedIdx, and the candidate fetches the earlier entries by decided transfer.
+ * decidedIdx, and the candidate fetches the earlier, decided entries with separate requests.
  */
 export function promiseSuffix<T>(log: ReplicatedLog<T>, prepare: Prepare): LogSlice<T> {
   if (compareLogs(log, prepare) <= 0) return { firstIdx: log.acceptedIdx, entries: [] };

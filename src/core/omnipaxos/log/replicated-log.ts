@@ -67,7 +67,7 @@ export class ReplicatedLog<T> {
   #durablePosition: StoragePosition;
   #ownBallotPosition: StoragePosition = 0;
   #fetchedPosition: StoragePosition = 0;
-  /** The bytes that decided transfers have added since `fetchedPosition`. */
+  /** The bytes of decided entries fetched from other servers since `fetchedPosition`. */
   #fetchedBytes = 0;
   readonly #accepted: AcceptedLog;
   readonly #stopSigns: StopSigns<T>;
@@ -149,7 +149,7 @@ export class ReplicatedLog<T> {
   }
   /**
    * The position that requests for more decided entries wait for. Fewer than MAX_INFLIGHT_BYTES
-   * were fetched after it, which keeps a transfer from outrunning the disk (X12).
+   * were fetched after it, which keeps a server that is catching up from outrunning its disk (X12).
    */
   get fetchedPosition(): StoragePosition {
     return this.#fetchedPosition;
@@ -159,8 +159,9 @@ export class ReplicatedLog<T> {
     return this.#accepted.durable;
   }
   /**
-   * The round that accompanies a decided transfer. It is never just the promise, which may be the
-   * ballot of a failed candidate (X1).
+   * The ballot that is sent with decided entries to a server that lacks them. It is at least the
+   * ballot in which they were decided. It is never just the promise, which may be the ballot of a
+   * failed candidate (X1).
    */
   get decidedRound(): Ballot {
     // Do not spread the first ballot of a configuration until something is decided in it. Its
@@ -198,7 +199,10 @@ export class ReplicatedLog<T> {
     const ours = this.#configuration;
     return ours === undefined || stopSign.ends === ours.configurationId ? stopSign : undefined;
   }
-  /** A cheap check that runs after every input. Unlike `stopSign`, it includes obsolete ones. */
+  /**
+   * A cheap check that runs after every input. Unlike `stopSign`, it includes a stop sign whose
+   * configuration has already ended.
+   */
   get endsInStopSign(): boolean {
     return this.#lastStopSign !== undefined;
   }

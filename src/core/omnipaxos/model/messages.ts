@@ -181,8 +181,8 @@ export interface HeartbeatRequest {
   readonly kind: 'heartbeatRequest';
   readonly heartbeatRound: number;
   /**
-   * The sender's decided index. It is only a hint: it may trigger a decided transfer, but never
-   * advances the receiver's own decided index.
+   * The sender's decided index. It is only a hint: it may make the receiver request the decided
+   * entries that it lacks, but never advances the receiver's own decided index.
    */
   readonly decidedIdx: LogIndex;
   readonly progress: LeaderProgress | undefined;

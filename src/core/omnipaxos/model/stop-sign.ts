@@ -2,8 +2,8 @@
  * A stop sign is the log entry that ends a configuration and names the next one.
  *
  * It is stored like any other entry, so truncating the log also removes an undecided stop sign
- * (A6). It takes effect only while the configuration that it ends is current. An obsolete stop sign
- * that a later leader adopts does nothing (H23).
+ * (A6). It takes effect only while the configuration that it ends is current. If a leader of a
+ * later configuration adopts it with the log, it does nothing (H23).
  */
 
 import type { Configuration } from '../../membership.js';

@@ -13,7 +13,10 @@ export type Wait =
   | 'allWritten'
   /** The promise of this server's latest own ballot, because the message may reveal that ballot. */
   | 'ownBallot'
-  /** All but the last few MiB of fetched entries, because the message requests more (X12). */
+  /**
+   * All but the last few MiB of the decided entries that were fetched from other servers, because
+   * the message requests more (X12).
+   */
   | 'mostFetched'
   /** No write, because the message claims nothing that a power failure could undo. */
   | 'nothing';
@@ -35,7 +38,7 @@ export const WAITS_FOR: Readonly<Record<MessageBody<unknown>['kind'], Wait>> = {
   readRequest: 'ownBallot',
   heartbeatRequest: 'ownBallot',
   heartbeatReply: 'ownBallot',
-  // The decided round in these messages may be the sender's own ballot.
+  // These messages carry a ballot (`decidedRound`), which may be the sender's own ballot.
   decidedEntries: 'ownBallot',
   snapshotOffer: 'ownBallot',
 

@@ -4,8 +4,9 @@
  * A lagging server uses this to catch up before an AcceptSync, or when it has no link to the
  * leader. A server that needs compacted entries is offered a snapshot instead (P9).
  *
- * The message carries the source's decided round rather than its promise. Sending the promise could
- * spread a failed candidate's ballot through the cluster and depose a healthy leader (X1).
+ * The message carries the sender's decided round, which is a ballot at least as high as the one
+ * that decided the entries, rather than its promise. Sending the promise could spread a failed
+ * candidate's ballot through the cluster and depose a healthy leader (X1).
  */
 
 import type { LogIndex, Pid } from '../model/ballot.js';

@@ -31,7 +31,10 @@ type Question = 'whereToStart' | 'whoLeads' | 'whatIsDecided';
 
 export class Follower<T> {
   readonly #context: ProtocolContext<T>;
-  /** The last Prepare that was answered. It is stale if a transfer has raised the promise since. */
+  /**
+   * The last Prepare that was answered. It is stale if the promise has since been raised by the
+   * ballot that came with fetched decided entries.
+   */
   #prepare: Prepare | undefined;
   /** True after a restart with a stored promise, until this server hears from a leader. */
   #isRecovering: boolean;
@@ -40,7 +43,7 @@ export class Follower<T> {
   #tick = 0;
   /** When each kind of request was last sent. Each kind is rate-limited independently. */
   readonly #askedAtTick = new Map<Question, number>();
-  /** The accepted index at the time of the last `whereToStart` request. */
+  /** The accepted index at the time of the last request for synchronisation (`ask`). */
   #askedAtIdx: LogIndex | undefined;
   /** The heartbeat round in which the last Promise was sent. */
   #promisedInRound = 0;
@@ -158,8 +161,9 @@ export class Follower<T> {
   }
 
   /**
-   * Handles a peer's decided index. Without a ballot it proves nothing about this log, so it only
-   * starts a decided transfer, and only after an election timeout without progress.
+   * Handles a peer's decided index. Without a ballot it proves nothing about this log, so this
+   * server only requests the missing decided entries from that peer, and only after an election
+   * timeout without progress.
    */
   handleDecidedHint(from: Pid, decidedIdx: LogIndex): void {
     const { log, electionTickTimeout } = this.#context;
@@ -172,7 +176,10 @@ export class Follower<T> {
     }
   }
 
-  /** Called when a decided transfer ends. A server that awaits AcceptSync promises again (L4). */
+  /**
+   * Called when the missing decided entries have all been fetched from a peer. A server that awaits
+   * AcceptSync promises again (L4).
+   */
   handleTransferEnd(): void {
     if (this.#context.log.isSynced) this.#hasGap = false;
     else this.ask();

@@ -3,8 +3,8 @@
  *
  * A heartbeat round lasts one election timeout. A server is *happy* if it hears from a happy
  * leader, or if it leads and hears from a quorum. An unhappy server takes over only if a quorum has
- * replied and every reply is unhappy too. In the paper's chained scenario, where a server loses
- * only its link to the leader, the leader therefore does not change.
+ * replied and every reply is unhappy too. In the OmniPaxos paper's chained scenario, where a server
+ * loses only its link to the leader, the leader therefore does not change.
  *
  * BLE affects only liveness; Sequence Paxos guarantees safety. A server never adopts a ballot that
  * it has only heard about from a third party. A connection that closes, or opens for the first
@@ -174,8 +174,8 @@ export class LeaderElection {
   }
 
   /**
-   * Counts a decided transfer as an answer for `hasAnsweredSince`. A peer that has moved to another
-   * configuration sends those instead of heartbeat replies.
+   * Counts decided entries or a snapshot offer from the peer as an answer for `hasAnsweredSince`. A
+   * peer that has moved to another configuration sends those instead of heartbeat replies.
    */
   noteAnswer(pid: Pid): void {
     this.#answeredRounds.set(pid, this.#round);

@@ -1,7 +1,8 @@
 /**
  * Handles the linearizable reads that are requested from one server.
  *
- * The server confirms reads while it leads, and rejects them otherwise (Q1). Every read gets
+ * The server confirms reads while it leads, and rejects them otherwise (Q1). It confirms them in
+ * rounds, each of which asks the peers whether their promise is still its ballot. Every read gets
  * exactly one outcome, which is queued here until the application collects it.
  */
 
@@ -47,8 +48,8 @@ export class LeaderReads<T> {
   }
 
   /**
-   * Starts one round for all new reads. The leader must be ready, because until then its decided
-   * index may be stale (Q4).
+   * Starts one round for all new reads. An accept quorum must already hold the log that the leader
+   * adopted, because until then its decided index may be stale (Q4).
    */
   startRound(): void {
     const round = this.#rounds.startRound(this.#context.log.decidedIdx);

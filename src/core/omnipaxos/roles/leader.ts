@@ -62,11 +62,11 @@ export class Leader<T> {
     acceptedRound: ZERO_BALLOT,
     length: 0,
   };
-  /** The decided transfer that the Prepare phase is waiting for, if any. */
+  /** The fetch of missing decided entries from a peer, if the Prepare phase is waiting for one. */
   #fetch: Fetch | undefined;
   /** The ticks spent fetching in this Prepare phase, summed over all sources. */
   #fetchAgeTicks = 0;
-  /** Becomes true during the Accept phase, and then stays true. */
+  /** Becomes true once an accept quorum holds the adopted log, and then stays true. */
   #isReady = false;
   /** The length of the log including the stop sign, if this leader has proposed one. */
   #stopSignEndIdx: LogIndex | undefined;
@@ -148,7 +148,8 @@ export class Leader<T> {
   handleAccepted(from: Pid, ballot: Ballot, acceptedIdx: LogIndex): void {
     if (this.#phase !== 'accept' || !ballotsEqual(ballot, this.ballot)) return;
     assert(acceptedIdx <= this.#context.log.acceptedIdx, 'a follower has only what it was sent');
-    // Update the window even if the index is not new, as it may acknowledge resent entries (R3).
+    // Update the flow control window even if the index is not new, as it may acknowledge resent
+    // entries (R3).
     this.#replication.accepted(from, acceptedIdx);
     if (acceptedIdx <= (this.#acceptedIdxs.get(from) ?? -1)) return;
     this.#acceptedIdxs.set(from, acceptedIdx);
@@ -274,7 +275,8 @@ export class Leader<T> {
 
   /**
    * Starts a leadership transfer, which is abandoned after one election timeout (E8). This server
-   * keeps leading until it promises a higher ballot. Returns false if the peer is not synchronised.
+   * keeps leading until it promises a higher ballot. Returns false if this leader is not ready or
+   * the peer is not synchronised.
    */
   handOver(pid: Pid): boolean {
     if (!this.#isReady || this.#lost.has(pid) || !this.#acceptedIdxs.has(pid)) return false;

@@ -53,7 +53,7 @@ export class Outbox<T> {
 
   /**
    * Drops a held DecidedRequest before another is queued. Retries would otherwise pile up while the
-   * disk stalls, and each would fetch the same chunk (X12).
+   * disk stalls, and each would fetch the same decided entries (X12).
    */
   #dropWaitingRequest(to: Pid): void {
     const { durablePosition } = this.#options.log;

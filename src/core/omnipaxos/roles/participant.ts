@@ -71,7 +71,8 @@ export class Participant<T> {
 
   /**
    * Starts leading a new configuration without an election, which is how the previous leader or its
-   * successor continues (M11). With `isFirst`, it also skips waiting for promises (M13).
+   * successor continues (M11). With `isFirst`, it uses the configuration's lowest ballot, below
+   * which nothing can have been accepted, and so does not wait for promises (M13).
    */
   lead({ isFirst }: { readonly isFirst: boolean }): void {
     const { election, log } = this.#context;
@@ -141,8 +142,8 @@ export class Participant<T> {
   }
 
   /**
-   * The peers that can forward a request to the leader (X7). Undefined if this server leads or
-   * knows of no leader.
+   * The peers that can forward a request to the leader (X7). Undefined if this server leads with a
+   * quorum, or knows of no other leader.
    */
   get routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
     const { election, log } = this.#context;
@@ -204,7 +205,7 @@ export class Participant<T> {
     this.proposals.tick();
   }
 
-  /** See `OmniPaxos.quietTicks`. */
+  /** The number of upcoming ticks that produce no message or event unless another input arrives. */
   get quietTicks(): number {
     const { election, log, resendMessageTickTimeout } = this.#context;
     const isFlushing = log.lastPosition > log.durablePosition;

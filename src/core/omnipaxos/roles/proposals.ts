@@ -80,8 +80,8 @@ export class Proposals<T> {
   }
 
   /**
-   * See `OmniPaxos.appendNow`. Buffered proposals are appended first, regardless of flow control
-   * and batch size.
+   * Appends the entries to this leader's own log during the call, or returns false if it cannot.
+   * Buffered proposals are appended first, regardless of flow control and batch size.
    */
   appendNow({ entries, sizes }: MeasuredEntries<T>): boolean {
     const { leadership } = this.#destination();

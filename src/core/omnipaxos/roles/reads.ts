@@ -7,8 +7,9 @@
  * arrived. Heartbeats never count as confirmations. If the leader loses its ballot, every waiting
  * read fails.
  *
- * Invariant: decidedIdx is recorded only once the leader is ready (Q4). Before that, it may lag
- * behind writes that an earlier leader acknowledged.
+ * Invariant: decidedIdx is recorded only once the leader is ready, that is, once an accept quorum
+ * holds the log that it adopted in the Prepare phase (Q4). Before that, it may lag behind writes
+ * that an earlier leader acknowledged.
  */
 
 import type { LogIndex, Pid } from '../model/ballot.js';

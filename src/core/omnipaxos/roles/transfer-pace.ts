@@ -1,5 +1,6 @@
 /**
- * Adapts the chunk size of decided transfers to each receiver's link (X11).
+ * Adapts the size of the chunks in which decided entries are sent to a lagging server, to suit that
+ * server's link (X11).
  *
  * Only one chunk is in flight at a time. With small chunks, a server could receive less per round
  * trip than clients write, and never catch up. With large chunks, heartbeats would be delayed on a
@@ -17,7 +18,7 @@ interface SentChunk {
 
 export class TransferPace {
   readonly #targetTicks: number;
-  /** The last chunk sent to each server, if it was full. */
+  /** The last chunk sent to each server, if it was full (cut short by its size limit). */
   readonly #sent = new Map<Pid, SentChunk>();
   #ticks = 0;
 

@@ -21,7 +21,8 @@ type Done = (error: Error | undefined) => void;
 /** The most bytes that one system call writes. */
 const STAGE_BYTES = 1_048_576;
 /**
- * Allows one extra block, because a fill may start in the middle of a block that is already zero.
+ * The size of the region of zeros for preallocating a file. It has one extra block, because such a
+ * write may start in the middle of a block that is already zero.
  */
 const ZERO_BYTES = FILL_BYTES + BLOCK_BYTES;
 

@@ -6,7 +6,8 @@
  * paths to a directory give the same name and a second process fails immediately.
  *
  * Abstract sockets are local to a network namespace. The holder therefore also acquires the
- * file-based guard (D36), which excludes a process in another container.
+ * file-based guard, a second lock in the form of a socket file in the directory (D36), which
+ * excludes a process in another container.
  */
 
 import { createServer, type Server } from 'node:net';

@@ -1,6 +1,7 @@
 /**
- * Asks the kernel which processes hold the abstract guards of data directories (D29). This works
- * even if the files that normally identify a node's process are gone.
+ * Asks the kernel which processes hold the guards of data directories. A guard is the abstract Unix
+ * socket that a process binds to lock a directory (D29). This works even if the files that normally
+ * identify a node's process are gone.
  *
  * `/proc/net/unix` lists all guards, and `/proc/PID/fd` those of one process. Like the guards
  * themselves, this is limited to one network namespace.

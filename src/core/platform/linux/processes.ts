@@ -83,7 +83,8 @@ function readBootId(): string {
 }
 
 /**
- * If either side could not read its boot id, the pid and the start time alone identify a process.
+ * If the boot id is unknown, now or when the identity was recorded, the pid and the start time
+ * alone identify a process.
  */
 function isOfThisBoot({ bootId }: ProcessIdentity): boolean {
   const ours = readBootId();

@@ -17,8 +17,9 @@ const LOWEST_PRIORITY_NICE = 19;
 const PERMANENT_ERRORS = new Set(['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EROFS', 'EINVAL']);
 
 /**
- * Lowers or restores the priority of the process's session. Returns false if the caller should
- * retry soon, because the kernel allows one such change per 100 ms across all users.
+ * Lowers or restores the priority of the process's session, if the process leads that session.
+ * Returns false if the caller should retry soon, because the kernel allows one such change per 100
+ * ms across all users.
  */
 export function setLowPriority(osPid: number, isLowPriority: boolean): boolean {
   try {

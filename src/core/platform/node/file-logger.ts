@@ -63,7 +63,7 @@ export class FileLogger implements Logger {
     if (text.length === 0) return;
     const ways = [
       () => fs.appendFileSync(this.#path, text, { mode: 0o600 }),
-      // Fall back to the open descriptor, as the process may be exiting because it ran out of them.
+      // Fall back to the open descriptor, as the process may be exiting for lack of descriptors.
       () => fs.writeSync(this.#descriptor, text),
     ];
     for (const write of ways) {
@@ -119,7 +119,8 @@ export class FileLogger implements Logger {
 
   /** Opens the path again. If that fails, the old file stays in use. */
   #openAnew(done: () => void): void {
-    // Do not create parent directories, which would bring back a cluster that was deleted.
+    // Recreate only the file's own directory. A recursive mkdir would also bring back the directory
+    // of a cluster that was deleted.
     fs.mkdir(dirname(this.#path), { mode: 0o700 }, () => {
       fs.open(this.#path, 'a', 0o600, (error, descriptor) => {
         if (error === null) {

@@ -11,7 +11,10 @@ import type { Clock, SyncPace } from '../ports/index.js';
 
 export class MeasuredSyncPace implements SyncPace {
   readonly #clock: Clock;
-  /** The number of fast syncs minus the number of slow ones, from 0 to QUICK_SYNC_LEAD. */
+  /**
+   * The number of fast syncs minus the number of slow ones, from 0 to QUICK_SYNC_LEAD. A slow sync
+   * at the maximum resets it to 0.
+   */
   #lead = 0;
   #beganAtMs = 0;
 

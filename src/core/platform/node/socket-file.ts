@@ -3,7 +3,7 @@
  *
  * The umask is process-wide, so it is changed only for the duration of one synchronous call (N1).
  * This adapter does not decide whether a file may be removed. The transport does, because it knows
- * that the directory guard is held (N3).
+ * that this process holds the lock on the node's data directory (N3).
  */
 
 import { lstatSync, statSync, unlinkSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** Finds the processes that hold the data directories in `parent`, from their guard files (D36). */
+/**
+ * Finds the processes that hold the data directories in `parent`, from their guards: the socket
+ * files with which a process locks a directory (D36).
+ */
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';

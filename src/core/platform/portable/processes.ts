@@ -51,7 +51,8 @@ export class PortableProcesses implements ProcessTable {
   }
 
   /**
-   * Builds an identity from a pid and a start time in Unix seconds, as stored in a guard's name.
+   * Builds an identity from a pid and a start time in Unix seconds, as stored in the name of the
+   * socket file that locks a data directory.
    */
   named(process: Pick<ProcessIdentity, 'osPid' | 'startTime'>): ProcessIdentity {
     return { osPid: process.osPid, startTime: process.startTime, bootId: BOOT_ID };
@@ -141,7 +142,7 @@ export function parseRows(text: string): readonly ProcessRow[] {
 /**
  * Recognises a node by its command line. `ps` joins arguments with spaces and mangles non-ASCII
  * characters, so paths are unreliable. A node therefore identifies its working directory with
- * `--place`, and `--dir` is only a fallback.
+ * `--place <dev>:<inode>`, and `--dir` is only a fallback.
  */
 function nodeIn({ osPid, startTime, state, command }: ProcessRow): NodeCommand | undefined {
   const pid = / --node (\d+)(?= |$)/.exec(command)?.[1];

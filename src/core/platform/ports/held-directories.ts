@@ -1,6 +1,7 @@
 /**
- * Tells which processes hold which data directories, based on their guards (D29, D36). The answer
- * is correct even if the files that normally identify a node's process are gone.
+ * Tells which processes hold which data directories, based on the sockets that lock those
+ * directories (D29, D36). The answer is correct even if the files that normally identify a node's
+ * process are gone.
  */
 
 export interface HeldDirectories {

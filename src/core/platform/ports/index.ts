@@ -183,7 +183,10 @@ export interface DirectoryGuard {
   acquire(directoryIdentity: string, directory?: string): Promise<HeldGuard>;
 }
 
-/** Matches the names of guard sockets (D36). They hold no data and must not be copied. */
+/**
+ * Matches the names of the socket files with which a `DirectoryGuard` locks a directory (D36). They
+ * hold no data and must not be copied.
+ */
 export const GUARD_FILE = /^(?:t|g-[0-9a-z]+-[0-9a-z]+-[0-9a-z]+)-[0-9a-f]{8}$/;
 
 export interface HeldGuard {

@@ -126,8 +126,9 @@ function drawIdentity(given: StorageIdentity | undefined, random: Random): Direc
 }
 
 /**
- * Encodes a segment header and an empty State record (D7). A new log needs this first segment,
- * because a log without segments is treated as lost.
+ * Encodes a segment header and the State record, which begins every segment and here holds the
+ * empty protocol state (D7). A new log needs this first segment, because a log without segments is
+ * treated as lost.
  */
 function encodeFirstSegment(identity: DirectoryIdentity): Uint8Array {
   const draft = stateDraft(EMPTY_STATE);

@@ -32,8 +32,8 @@ export interface StoredMembership {
   readonly readQuorumSize?: number;
   readonly writeQuorumSize?: number;
   /**
-   * True if the server joined a running cluster. It then began as a learner, and `peers` are the
-   * servers that it contacts first (M7).
+   * True if the server joined a running cluster. It then began as a non-voting learner, and `peers`
+   * are the servers that it contacts first (M7).
    */
   readonly isJoining?: boolean;
 }

@@ -54,7 +54,11 @@ const STATE_BYTES = 3 * BALLOT_BYTES + 3 * 8 + 8;
 /** The size of the `snapshotIdx` field, which begins the optional part of a State body. */
 const STATE_SNAPSHOT_BYTES = 8;
 
-/* ballot: 0 configurationId u64 | 8 n u64 | 16 priority u64 | 24 pid u32 | 28 zero u32 */
+/*
+ * Encoding of a ballot. Each field is its byte offset, name and type, and `|` separates fields:
+ *
+ * 0 configurationId u64 | 8 n u64 | 16 priority u64 | 24 pid u32 | 28 zero u32
+ */
 function writeBallot(bytes: Uint8Array, offset: number, ballot: Ballot): void {
   writeU64(bytes, offset, ballot.configurationId);
   writeU64(bytes, offset + 8, ballot.n);
@@ -112,12 +116,15 @@ function operationBytes(operation: EncodedOperation): number {
 }
 
 /*
- * body:      operationCount u32 | operation …
- * operation: kind u8, zero 3 | append:  count u32, fromIdx u64, then count × (length u32, bytes)
- *                            | ballots: ballot 32
- *                            | decided: idx u64
- *                            | snapshot: snapshotIdx u64, compactedIdx u64
- *                            | configuration: see configuration-codec.ts
+ * Encoding of a Batch body, in order, with `|` between fields:
+ *
+ * body:      operationCount u32 | the operations
+ * operation: kind u8 | 3 zero bytes | the fields of that kind, which are one of:
+ *   appendOnPrefix:   count u32 | fromIdx u64 | count × (length u32 | bytes)
+ *   setPromise, setAcceptedRound, setDecidedRound: a ballot of 32 bytes
+ *   setDecidedIdx:    idx u64
+ *   setSnapshot:      snapshotIdx u64 | compactedIdx u64
+ *   setConfiguration: see configuration-codec.ts
  */
 export function batchBodyBytes(operations: readonly EncodedOperation[]): number {
   return operations.reduce((bytes, operation) => bytes + operationBytes(operation), COUNT_BYTES);
@@ -289,9 +296,12 @@ export function entryAt(bytes: Uint8Array, offset: number, buffer = bytes.buffer
 }
 
 /*
- * state body: 0 promise 32 | 32 acceptedRound 32 | 64 decidedRound 32 | 96 decidedIdx u64
- *           104 acceptedIdx u64 | 112 compactedIdx u64 | 120 size of what follows u64 (0: nothing)
- *           128 snapshotIdx u64 | 136 the configuration, if there is one
+ * Encoding of a State body, whose part from offset 128 on is optional. Each field is its byte
+ * offset, its name and its type or size in bytes, and `|` separates fields:
+ *
+ *   0 promise 32 | 32 acceptedRound 32 | 64 decidedRound 32 | 96 decidedIdx u64
+ * 104 acceptedIdx u64 | 112 compactedIdx u64 | 120 size of the optional part u64 (0 if absent)
+ * 128 snapshotIdx u64 | 136 the configuration, if there is one
  */
 export function stateDraft(state: StoredState): RecordDraft {
   // Omit the optional part if there is no snapshot and the members never changed, so that older

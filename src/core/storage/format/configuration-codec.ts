@@ -1,8 +1,10 @@
 /**
- * The bytes of a configuration, in a Batch record and in the State record.
+ * Encodes a configuration (the members and quorum sizes) for the records of the log.
  *
- * configuration: 0 configurationId u64 | 8 sinceIdx u64 | 16 lastPid u32 | 20 readQuorumSize u32
- *              | 24 writeQuorumSize u32 | 28 count u32 | 32 count × pid u32
+ * Each field is its byte offset, name and type, and `|` separates fields:
+ *
+ *  0 configurationId u64 | 8 sinceIdx u64 | 16 lastPid u32 | 20 readQuorumSize u32
+ * 24 writeQuorumSize u32 | 28 member count u32 | 32 count × pid u32
  */
 
 import type { Configuration } from '../../membership.js';

@@ -54,12 +54,18 @@ export function dirIdHash(identity: DirectoryIdentity): Uint8Array {
   return dirId.slice(0, 8).map((byte, i) => byte ^ dirId[8 + i]!);
 }
 
-/** The seed of every header checksum, so that no record of another directory parses here (D8). */
+/**
+ * The checksum seed of every record header, so that no record of another directory parses here
+ * (D8).
+ */
 export function recordSeed(identity: DirectoryIdentity): number {
   return crc32(dirIdHash(identity));
 }
 
 /*
+ * Encoding of the IDENTITY file. Each field is its byte offset, its name and its type or size in
+ * bytes, and `|` separates fields:
+ *
  *  0 magic 8 | 8 version u16 | 10 size u16 | 12 flags u32 | 16 clusterId 16 | 32 nodeId u32
  * 36 zero u32 | 40 dirId 16 | 56 zero 68 | 124 crc u32 (of the 124 bytes before it)
  */

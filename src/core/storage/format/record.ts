@@ -47,6 +47,9 @@ export interface StoredRecordHeader extends RecordHeader {
 }
 
 /*
+ * Encoding of a record header. Each field is its byte offset, its name and its type or size in
+ * bytes, and `|` separates fields:
+ *
  *  0 length u32 | 4 type u8 | 5 flags u8 | 6 zero u16 | 8 lsn u64 | 16 syncedLsn u64
  * 24 firstIdx u64 | 32 count u32 | 36 bodyCrc u32 | 40 prevHeaderCrc u32 | 44 headerCrc u32
  */

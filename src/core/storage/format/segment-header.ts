@@ -2,8 +2,9 @@
  * The name and the 80-byte header of a segment file. The header is synced before the first record
  * is written.
  *
- * Its checksum is not seeded, so that a segment from another directory is reported as such and not
- * as damage (D2). Reserved bytes are zero, and an unknown version or flag is rejected (D4).
+ * Unlike that of a record, the header's checksum is not seeded with the directory's id, so that a
+ * segment from another directory is reported as such and not as damage (D2). Reserved bytes are
+ * zero, and an unknown version or flag is rejected (D4).
  */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
@@ -61,6 +62,9 @@ export function parseSegmentFileName(file: string): SegmentName | undefined {
 }
 
 /*
+ * Encoding of the header. Each field is its byte offset, its name and its type or size in bytes,
+ * and `|` separates fields:
+ *
  *  0 magic 8 | 8 version u16 | 10 headerSize u16 | 12 flags u32 | 16 clusterId 16
  * 32 dirIdHash u64 | 40 nodeId u32 | 44 chain u32 | 48 segmentSeq u64 | 56 firstLsn u64
  * 64 firstIdx u64 | 72 zero u32 | 76 crc u32 (of the 76 bytes before it)

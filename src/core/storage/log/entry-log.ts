@@ -22,7 +22,10 @@ export interface EntryLogOptions<T> {
   readonly codec: EntryCodec<T>;
   readonly reader: SegmentReader;
   readonly tailBudgetBytes: number;
-  /** The offset up to which a segment may be read: all of a sealed one, else its durable part. */
+  /**
+   * The offset up to which a segment may be read: the durable part of the segment that is being
+   * written, or all of an older one.
+   */
   readonly durableEndOf: (seq: number) => number;
 }
 
@@ -120,7 +123,8 @@ export class EntryLog<T> {
   }
 
   /**
-   * Adds up to `count` entries to the page, stopping when it is full. Returns how many it added.
+   * Adds up to `count` entries to the result (`page`), stopping at its size limit. Returns how many
+   * it added.
    */
   #readExtent(extent: number, ordinal: number, count: number, page: Page<T>): number {
     const block = this.#tail.block(extent);

@@ -9,7 +9,7 @@
  *
  * A durable batch becomes "proven" once a later record on disk says that it was synced (D10).
  * Recovery needs that proof to tell damage from a torn write. Under load the next flush provides
- * it; an idle log writes a Mark record instead.
+ * it; an idle log instead writes a Mark, which is a record without data.
  */
 
 import { MARK_DELAY_MS } from '../../limits.js';

@@ -2,9 +2,10 @@
  * Caches the end of the log in memory: all entries that are not written yet, and the most recent
  * records up to a budget.
  *
- * There is one block for each of the last extents of the entry index, in the same order. A block
- * that is not durable is never evicted, because it cannot be read from a segment yet. The block of
- * a record is a view of the write buffer, so caching it needs no copy.
+ * An extent is the run of entries that one append added, and extents are numbered in log order. The
+ * cache has one block for each of the last extents. A block that is not durable is never evicted,
+ * because it cannot be read from a segment yet. The block of a record is a view of the write
+ * buffer, so caching it needs no copy.
  */
 
 /** Entries that were submitted but are not yet encoded in a record. */

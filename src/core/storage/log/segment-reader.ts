@@ -1,8 +1,9 @@
 /**
  * Reads records from segment files, with read-ahead.
  *
- * Damaged data must never reach the protocol, so every read verifies both checksums again and
- * throws OMNIKV_CORRUPT_DATA on a mismatch. Bytes that are not durable yet are never read.
+ * Damaged data must never reach the protocol, so every read verifies the checksums of the record's
+ * header and body again and throws OMNIKV_CORRUPT_DATA on a mismatch. Bytes that are not durable
+ * yet are never read.
  */
 
 import type { FileHandle, FileSystem } from '../../platform/ports/index.js';

@@ -1,10 +1,15 @@
 /**
  * The only writer of the log. One write is in flight at a time (D14), and a write completes only
- * when it is durable (D15).
+ * when it is durable, unless `sync` is `never` (D15).
  *
- * The writer numbers, chains and places records, and switches segments in a crash-safe order (D16).
- * It never retries, because after a failed fsync the kernel may have dropped the dirty pages, and a
- * second fsync could report success. The caller must stop for good on any error (D17).
+ * Each segment file begins with a State record, which holds the protocol state. A Batch record
+ * holds one atomic batch of operations, and a Mark is a record without data that confirms earlier
+ * syncs. A draft is a record that has no sequence number or location yet.
+ *
+ * The writer numbers records, links each to the previous one by its checksum, and switches segments
+ * in a crash-safe order (D16). It never retries, because after a failed fsync the kernel may have
+ * dropped the dirty pages, and a second fsync could report success. The caller must stop for good
+ * on any error (D17).
  */
 
 import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.js';
@@ -105,7 +110,7 @@ export class SegmentWriter {
   }
 
   /**
-   * Writes all drafts in one write. They must fit the segment. On a fast disk the write is
+   * Writes all drafts in one write. They must fit the segment. On a fast disk a small write is
    * synchronous, and `done` is called before this method returns (R8).
    */
   append(drafts: readonly RecordDraft[], done: Done): void {

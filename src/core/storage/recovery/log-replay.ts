@@ -2,8 +2,9 @@
  * Applies scanned records in physical order, and rejects a log that contradicts itself (D23).
  *
  * Recovery and inspection share this code. Checksums prove only that the bytes are undamaged.
- * Replay checks that they are consistent: each State record matches the replayed state, entries are
- * contiguous, decided <= accepted, and promise >= accepted round.
+ * Replay checks that they are consistent: each State record (the protocol state, which begins a
+ * segment) matches the replayed state, entries are contiguous, decided <= accepted, and promise >=
+ * accepted round.
  */
 
 import { reasonOf } from '../../errors.js';
@@ -78,7 +79,7 @@ export class LogReplay {
     return replayed;
   }
 
-  /** Checks the state after the last record (D23). */
+  /** Checks the state after the last record of a segment (D23). */
   checkState(file: string, offset: number): void {
     const { promise, acceptedRound } = this.#state;
     const { compactedIdx, snapshotIdx, decidedIdx, acceptedIdx } = this.#state;

@@ -17,7 +17,10 @@ import {
 import { decide, type RecoveryCase, type RecoveryDecision } from './recovery-table.js';
 import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
 
-/** The lsn and chain checksum that the next record must have. */
+/**
+ * The log sequence number that the next record must have, and the checksum of the previous record's
+ * header, which it must repeat.
+ */
 export interface ScanPosition {
   readonly nextLsn: number;
   readonly prevHeaderCrc: number;

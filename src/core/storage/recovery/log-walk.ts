@@ -1,9 +1,9 @@
 /**
  * Reads a log segment by segment, and checks that each one continues the previous one (D6).
  *
- * Earlier segments may have been trimmed, so the State record of the oldest remaining one supplies
- * the initial state (D7, D33). Recovery and inspection share this code, so they reject the same
- * logs.
+ * Every segment begins with a State record, which holds the protocol state. Earlier segments may
+ * have been trimmed (removed after a snapshot), so the oldest remaining one supplies the initial
+ * state (D7, D33). Recovery and inspection share this code, so they reject the same logs.
  */
 
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';

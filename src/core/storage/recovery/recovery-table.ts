@@ -4,7 +4,8 @@
  * An invalid record is either torn or corrupt. A torn record comes from a crash during a write that
  * was never acknowledged, so it is safe to truncate. A corrupt record had been synced and may have
  * been acknowledged, so the log is rejected and never repaired. When in doubt, the answer is
- * corrupt. Exactly one row matches each case, which a test checks by enumeration.
+ * corrupt. In the table, '-' matches any value. Exactly one row matches each case, which a test
+ * checks by enumeration.
  */
 
 /** What the scan found where the next record should begin. */
@@ -15,7 +16,9 @@ export interface RecoveryCase {
   /** The state of the body, or `none` if the header is not valid. */
   readonly body: 'ok' | 'bad' | 'none';
   /**
-   * Whether the lsn and the chain continue the log (D6, D9), or `none` if the record is invalid.
+   * Whether the record continues the log: it has the next log sequence number (lsn), and the
+   * checksum of the previous record's header (the chain) (D6, D9). This is `none` if the record is
+   * invalid.
    */
   readonly order: 'ok' | 'broken' | 'none';
   /** Whether a later valid header says that this record had been synced (D10, D21). */

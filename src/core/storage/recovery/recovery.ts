@@ -48,8 +48,8 @@ export interface RecoveredLog {
 }
 
 /**
- * Lists the segments in order. The oldest ones may have been trimmed, but the rest must have no gap
- * (D6). Throws OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
+ * Lists the segments in order. The oldest ones may have been trimmed (removed after a snapshot),
+ * but the rest must have no gap (D6). Throws OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
  */
 export function listSegments(fileSystem: FileSystem, path: string): readonly SegmentName[] {
   const logPath = logPathOf(path);

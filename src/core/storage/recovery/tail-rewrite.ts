@@ -3,8 +3,9 @@
  *
  * After a failed fsync, the page cache may show bytes that are not on the disk, and another fsync
  * would not write them. A copy that was synced and then renamed over the old file can be trusted.
- * The copy holds the valid prefix, a Mark that proves that it was synced (D10), and zeros, so that
- * no stale byte can later parse as a record (D22). A crash before the rename leaves the old file.
+ * The copy holds the valid prefix, a Mark (a record without data) that proves that the prefix was
+ * synced (D10), and zeros, so that no stale byte can later parse as a record (D22). A crash before
+ * the rename leaves the old file.
  */
 
 import type { StoredState } from '../../omnipaxos/model/storage-port.js';
@@ -46,7 +47,8 @@ export interface RewrittenTail {
 export function rewriteTail(fileSystem: FileSystem, rewrite: TailRewrite): RewrittenTail {
   const { file, kept, position, state, seed } = rewrite;
   const drafts: RecordDraft[] = [];
-  // A crash right after a segment switch leaves a segment without its State record (D7).
+  // A crash right after a segment switch leaves a segment without its first record, which holds the
+  // protocol state (D7).
   if (kept.length === SEGMENT_HEADER_BYTES) drafts.push(stateDraft(state));
   // This Mark also supersedes a clean-shutdown Mark. Otherwise recovery would treat a torn write
   // after this restart as corruption.

@@ -1,5 +1,6 @@
 /**
- * Removes the files that a snapshot has made obsolete: older snapshots first, then segments (D33).
+ * Removes the files that a snapshot has made obsolete: older snapshots first, then log segments
+ * (D33). One such removal is a trim.
  *
  * Segments are removed oldest first, with a directory sync after each, so a crash never leaves a
  * gap. Nothing is removed until a later record proves that the records which allow it were synced.

@@ -56,7 +56,7 @@ export class SnapshotFiles {
       file: `${this.#directory}/${name}`,
       // The name is unique, because the file of an abandoned writer may still exist.
       temporary: `${this.#directory}/${name}.${count}.tmp`,
-      // A transfer may have finished this file too late for the log to refer to it.
+      // The file may exist already, if a download from a peer finished too late to be installed.
       isReplacing: !isNamed && this.#finished.delete(snapshotIdx),
       isNamed,
       isLatest: () => this.#writerCount === count,

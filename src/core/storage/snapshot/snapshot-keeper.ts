@@ -26,7 +26,10 @@ export interface SnapshotKeeperOptions extends Pick<
   /** The index of the snapshot that the log refers to, or 0 if there is none. */
   readonly snapshotIdx: LogIndex;
   readonly identity: DirectoryIdentity;
-  /** Whether IDENTITY already has the flag that requires snapshot support (D4). */
+  /**
+   * Whether the data directory's IDENTITY file already has the snapshot flag, which makes versions
+   * without snapshot support reject the data (D4).
+   */
   readonly areSnapshotsRequired: boolean;
   readonly reserve: DiskReserve;
   /** Returns what the current state of the log allows to be removed. */

@@ -34,7 +34,10 @@ export interface SnapshotStore {
    */
   removeCovered(): void;
 
-  /** Sets the expected size of the next snapshot, which the disk reserve then includes (D35). */
+  /**
+   * Sets the expected size of the next snapshot, so that this much more disk space is kept free
+   * (D35).
+   */
   reserve(sizeBytes: number): void;
 
   /** Whether `sizeBytes` plus the space kept for the log were free at the last check. */

@@ -107,10 +107,11 @@ export class FileSnapshotWriter implements SnapshotWriter {
     const written = this.#opened();
     yield (done) => written.sync(done);
     // Check for abandonment after every disk call. By then a newer writer may use the same name, or
-    // a trim may have removed this file.
+    // the cleanup of old snapshots may have removed this file.
     if (this.#isGivenUp()) return;
     this.#closeOrThrow();
-    // Remove the old file in the background. Renaming over a large file would block for as long.
+    // Remove the old file asynchronously first. A rename over a large file would block the event
+    // loop while that file is freed.
     if (isReplacing) yield removing(fileSystem, file);
     if (this.#isGivenUp()) return;
     fileSystem.rename(temporary, file);
