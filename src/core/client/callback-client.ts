@@ -1,9 +1,10 @@
 /**
  * The callback-based core of the client.
  *
- * `Client` wraps it in promises, and the simulator runs the same code on virtual time. It creates
- * an exchange and a deadline for each call. dispatch/dispatcher.ts sends the call to nodes, and
- * dispatch/outcome.ts classifies failures. Each call invokes exactly one callback of its `Settle`.
+ * `Client` wraps it in promises, and the simulator runs the same code on virtual time. For each
+ * call it creates a deadline and an exchange, which builds the requests and interprets the
+ * responses. dispatch/dispatcher.ts sends the call to nodes, and dispatch/outcome.ts classifies
+ * failures. Each call invokes exactly one callback of its `Settle`.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -30,7 +31,10 @@ import { parseRequestId } from './exchanges/request-id.js';
 import { SessionExchange } from './exchanges/session-exchange.js';
 import { SessionPool } from './exchanges/session-pool.js';
 
-/** Enough sessions to renew the maximum number of tickets in one round, and to send releases. */
+/**
+ * Enough sessions to renew the maximum number of tickets (holders and waiters of locks) in one
+ * round, and to send releases.
+ */
 const MAX_URGENT_SESSIONS = 80;
 const ANY_ROUTE: CallRoute = {};
 const URGENT_ROUTE: CallRoute = { lane: 'urgent' };

@@ -101,7 +101,8 @@ export interface SendOptions extends CallOptions {
   /** Keeps retrying while the cluster is down, instead of failing before the deadline. */
   readonly isPersistent?: boolean;
   /**
-   * A write under a session is not sent until the gate calls `open`. Its deadline runs meanwhile.
+   * Delays a write under a session: this function is called with `open`, and the write is not sent
+   * until it calls `open`. Its deadline runs meanwhile.
    */
   readonly gate?: (open: () => void) => void;
 }

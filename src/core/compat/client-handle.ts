@@ -1,4 +1,4 @@
-/** The methods of the first client API, each as one request. */
+/** The methods of the deprecated `Client` API, each as one request. */
 
 import { types } from 'node:util';
 

@@ -1,6 +1,6 @@
 /**
- * The types of the first client API. The unions are frozen, so that an exhaustive `switch` keeps
- * compiling.
+ * The types of the deprecated `Client` API, which `Kv` replaces. The unions are frozen, so that an
+ * exhaustive `switch` keeps compiling.
  */
 
 import type * as Dispatch from '../client/dispatch/connector.js';

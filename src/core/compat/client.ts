@@ -1,4 +1,4 @@
-/** The functions of the first client API. */
+/** The functions of the deprecated `Client` API, which `Kv` replaces. */
 
 import { startRecording } from '../checker/recording.js';
 import {

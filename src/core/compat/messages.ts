@@ -1,9 +1,9 @@
 /**
- * The field names that messages had in release 35b0596.
+ * The field names that OmniPaxos messages had in the release at commit 35b0596.
  *
- * Programs of that release serialise messages themselves, and their servers read the old names. The
- * library therefore sends both spellings and accepts either. omnikv's own nodes use the protocol
- * directly and never run this code.
+ * Programs of that release serialise messages themselves, and their servers read the old names.
+ * omnikv's public OmniPaxos library therefore sends both spellings and accepts either. omnikv's own
+ * nodes use the protocol directly and never run this code.
  */
 
 import type { Ballot } from '../omnipaxos/model/ballot.js';

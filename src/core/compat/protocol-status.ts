@@ -1,4 +1,7 @@
-/** The field names that `OmniPaxos.status()` had in release 35b0596, beside the current ones. */
+/**
+ * The field names that `OmniPaxos.status()` had in the release at commit 35b0596, beside the
+ * current ones.
+ */
 
 import type { Ballot, Pid } from '../omnipaxos/model/ballot.js';
 import type * as current from '../omnipaxos/omnipaxos.js';

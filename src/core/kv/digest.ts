@@ -89,7 +89,8 @@ export class Digest {
       case 'overflow':
         return;
       default: {
-        // Newer replies are hashed by their encoding. The cases above must keep their old digests.
+        // All other replies are hashed by their encoding. The cases above must hash as they do on
+        // older nodes.
         const writer = new ByteWriter(new Uint8Array(64));
         operationReply.write(writer, reply);
         this.bytes(writer.finish());

@@ -1,5 +1,7 @@
 /**
  * A point-in-time view of the whole state, which is read in parts while the store keeps changing.
+ * The rows are the numbered slots that hold the keys and values, and the tickets are the holders
+ * and waiters of locks.
  *
  * Everything is frozen in one call. If the sessions were copied later than the rows, they would
  * hold replies to requests whose effects the rows lack, and those writes would be lost.
@@ -20,7 +22,7 @@ export interface StateHead {
   readonly kind: 'head';
   readonly sessionLimit: number;
   readonly oneShotLimit: number;
-  /** See `OneShotTable.evictedIdx`. */
+  /** The highest log index of a request whose idempotency key was evicted, or -1. */
   readonly evictedIdx: number;
   readonly rowCount: number;
   readonly firstFreeRow: number;
@@ -28,15 +30,18 @@ export interface StateHead {
    * The configuration from the last effective stop sign; undefined if the members never changed.
    */
   readonly configuration: Configuration | undefined;
-  /** Absent at feature level 1, whose snapshots must stay readable by older nodes (O10). */
+  /**
+   * Absent at feature level 1, the log's original format, whose snapshots must stay readable by
+   * older nodes (O10).
+   */
   readonly coordination?: Coordination | undefined;
 }
 
 export interface Coordination {
   readonly level: number;
-  /** The log time. */
+  /** The log time: the replicated clock by which keys and locks expire. */
   readonly nowMs: number;
-  /** The Unix time of the last clock entry; 0 if there was none. */
+  /** The Unix time of the last entry that advanced the log time; 0 if there was none. */
   readonly wallMs: number;
   readonly quotaBytes: number | undefined;
 }

@@ -3,7 +3,13 @@
  *
  * It depends on the log alone: the same entries produce the same replies and state on every node,
  * regardless of clocks, batching or restarts. `appliedIdx` is exclusive, like all indices. Entry 0
- * sets the table limits. Only this class decides whether a command is new, stale or expired (C2).
+ * sets the capacities of the two tables that detect retries: one for sessions, and one for requests
+ * with an idempotency key ("one-shots"). Only this class decides whether a command is new, stale or
+ * expired (C2).
+ *
+ * Time advances only through clock entries, which the leader appends. The feature level is a number
+ * in the log that says which operations and formats all nodes support. A ticket is one client's
+ * place in a lock's queue, as a holder or a waiter.
  */
 
 import { assert, unreachable } from '../assert.js';
@@ -32,7 +38,10 @@ interface Tables {
   readonly oneShots: OneShotTable;
 }
 
-/** The approximate size of a free row in a snapshot, from feature level 2 on. */
+/**
+ * The approximate size of a free row (the slot of a deleted key) in a snapshot, from feature level
+ * 2 on.
+ */
 const SPARSE_ROW_BYTES = 3;
 const CONFIGURED: CommandReply = { kind: 'configured' };
 
@@ -169,7 +178,10 @@ export class KvStateMachine {
     return this.#store.expiryOf(key);
   }
 
-  /** A ticket whose id is not below `appliedIdx` counts as gone, although it may be yet to come. */
+  /**
+   * A ticket's id is the index of the entry that creates it. If that entry is not applied yet, the
+   * ticket is reported as gone.
+   */
   stateOfTicket(id: number): TicketState {
     return this.#locks.stateOf(id);
   }
@@ -303,7 +315,7 @@ export class KvStateMachine {
     return { level, nowMs, wallMs: this.#wallMs, quotaBytes };
   }
 
-  /** Drops all keys and locks. */
+  /** Drops all keys and locks, and takes the level, time and quota from `coordination`. */
   #reset(coordination: Coordination | undefined): void {
     this.#store = new Store(this.#hashSeed);
     this.#store.observer = this.#observer;

@@ -1,9 +1,10 @@
 /**
- * The locks and semaphores: for each name, a queue of tickets in order of arrival.
+ * The locks and semaphores: for each name, a queue of tickets in order of arrival. A ticket is one
+ * client's place in that queue, as a holder or a waiter.
  *
  * Invariants: at most `limit` tickets of a name hold it; a ticket waits only while `limit` tickets
- * hold it; tickets begin to hold in the order of their ids; and a fence is the index of the entry
- * at which its ticket began to hold (B1).
+ * hold it; tickets begin to hold in the order of their ids; and a fence (fencing token) is the
+ * index of the entry at which its ticket began to hold (B1).
  */
 
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
@@ -17,7 +18,10 @@ import { ExpiryQueue } from './table/expiry-queue.js';
 interface LiveTicket extends Ticket {
   expiry: Expiry;
   fence: number | undefined;
-  /** The ticket's item in the expiry queue. Slots differ between nodes, so must affect nothing. */
+  /**
+   * The number that identifies the ticket in the expiry queue. It differs between nodes, so no
+   * replicated result may depend on it.
+   */
   readonly slot: number;
 }
 

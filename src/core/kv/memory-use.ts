@@ -1,32 +1,35 @@
 /**
  * Estimates the memory that a state needs. The estimate depends on the state alone, not on garbage
  * or on shared objects, so it also holds for a follower and for a node that loads a snapshot.
+ *
+ * A row is the numbered slot of the store that holds one key and its value.
  */
 
 import type { Locks } from './locks.js';
 import type { Store } from './store.js';
 
 /**
- * A row's record, its slot in the hash table, its place in the key order and the space to sort it.
+ * A row's fixed-size record, its slot in the hash table, its place in the key order and the space
+ * to sort it.
  */
 export const ROW_MEMORY_BYTES = 80;
 /** A row's expiry, and its place in the heap of deadlines, which grows by doubling. */
 const EXPIRY_MEMORY_BYTES = 40;
-/** A slot can be an eighth larger than its value. */
+/** The space that is allocated for a string or binary value can be an eighth larger than it. */
 const SLOT_OVERHEAD = 1.125;
 
 export interface MemoryUse {
   /** The part on the JavaScript heap: long keys, large strings and stored replies. */
   readonly heapBytes: number;
   readonly totalBytes: number;
-  /** The part of both that the stored replies of sessions take. */
+  /** The part of `heapBytes` and of `totalBytes` that the stored replies of sessions take. */
   readonly replyBytes: number;
 }
 
 export function estimateMemory(store: Store, locks: Locks, replyBytes: number): MemoryUse {
   const { values, keyHeapBytes, rowCount } = store.rows;
   const keyCount = store.size;
-  // A ticket is a few objects and two strings.
+  // A ticket (a holder or waiter of a lock) is a few objects and two strings.
   const lockBytes = 2 * locks.usedBytes;
   const expiryBytes = store.expiries.size * EXPIRY_MEMORY_BYTES;
   // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free

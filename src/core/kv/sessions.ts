@@ -1,6 +1,7 @@
 /**
  * The session table, which executes each (session, sequence) at most once while the session exists
- * (K1, C2).
+ * (K1, C2). A client registers a session, and then numbers its writes in sequence, so that a retry
+ * can be recognised.
  *
  * The table is replicated state, so every rule here depends on the log alone (C3). A session's id
  * is the log index of its registration. When the table is full, it evicts the session whose last
@@ -14,7 +15,9 @@ import { replySizeBytes, type CommandReply } from './operations/replies.js';
 
 export interface Session {
   readonly id: number;
-  /** The nonce of the registration, as returned by `nonceKey`. */
+  /**
+   * The random id (nonce) that the client sent with the registration, as returned by `nonceKey`.
+   */
   readonly nonce: string;
   /** The sequence number of the last executed request, or 0 before the first. */
   lastSequence: number;
@@ -37,7 +40,10 @@ export class SessionTable {
   readonly #byId = new Map<number, Session>();
   readonly #byNonce = new Map<string, Session>();
   #replyBytes = 0;
-  /** The sum of `replySizeBytes`. Unlike the memory estimate, it is part of the format. */
+  /**
+   * The sum of `replySizeBytes`. Unlike the memory estimate `#replyBytes`, it decides evictions, so
+   * it must be equal on all nodes.
+   */
   #storedBytes = 0;
   /**
    * Candidates for eviction, the oldest last, each with its `lastCommittedIdx` when it was listed.
@@ -80,8 +86,8 @@ export class SessionTable {
   }
 
   /**
-   * Decides what to do with a request. Only apply may call this, because before that the state may
-   * lack earlier entries of the session (C2).
+   * Decides what to do with a request. Call this only while applying the request's log entry,
+   * because before that the state may lack earlier entries of the session (C2).
    *
    * | session | sequence    | result           |
    * |---------|-------------|------------------|
@@ -105,7 +111,8 @@ export class SessionTable {
   executed(session: Session, reply: CommandReply, index: number): void {
     assert(index > session.lastCommittedIdx, 'a session is committed in log order');
     session.lastSequence += 1;
-    // Usually no stored reply has a size, and the old reply then need not be fetched from memory.
+    // Usually no stored reply contains a value, so both sums are 0, and the old reply then need not
+    // be fetched from memory.
     if (this.#replyBytes + this.#storedBytes > 0) this.#count(session.lastReply, -1);
     if (reply.kind !== 'executed' || reply.reply.kind !== 'stored') this.#count(reply, 1);
     session.lastReply = reply;
@@ -144,9 +151,9 @@ export class SessionTable {
   }
 
   /**
-   * An entry belongs to one session at most, so all nodes agree on the oldest (C3). A session that
-   * was used or registered after the candidates were listed is newer than all of them, so one sort
-   * serves many evictions.
+   * Evicts the oldest session. A log entry belongs to one session at most, so all nodes agree on
+   * the oldest (C3). A session that was used or registered after the candidates were listed is
+   * newer than all of them, so one sort serves many evictions.
    */
   #evict(): void {
     for (;;) {

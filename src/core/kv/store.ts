@@ -1,5 +1,6 @@
 /**
- * The keys, with their values, versions and expiries.
+ * The keys, with their values, versions and expiries. Each key is stored in a numbered slot, called
+ * its row.
  *
  * A version is the log index of the entry that last wrote the value. The store copies the bytes
  * that it is given, and never changes a value that it has returned.
@@ -92,7 +93,10 @@ export class Store implements KeySpace {
     return true;
   }
 
-  /** Applies a clock entry: starts new TTLs, and removes the first keys that are due (V5). */
+  /**
+   * Applies a clock entry, which advances the replicated time to `nowMs`: starts new TTLs, and
+   * removes the first keys that are due (V5).
+   */
   advance(nowMs: number, index: number): void {
     this.expiries.start(nowMs);
     for (let count = 0; count < MAX_EXPIRED_PER_ENTRY; count++) {

@@ -88,7 +88,10 @@ export class Applier {
   }
 }
 
-/** A clock entry ends its group, because it is small but may remove hundreds of keys. */
+/**
+ * A clock entry, which advances the replicated time, ends its group, because it is small but may
+ * expire hundreds of keys.
+ */
 function endOfGroup(entries: readonly Uint8Array[], from: number): number {
   const to = Math.min(from + GROUP_SIZE, entries.length);
   for (let at = from; at < to; at++) if (isClockEntry(entries[at]!)) return at + 1;

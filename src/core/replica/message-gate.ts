@@ -12,9 +12,12 @@ export interface MessageGateOptions {
   readonly consensus: Pick<Consensus, 'status' | 'getAcceptedIdx'>;
   readonly proposer: Pick<Proposer, 'proposeLimits'>;
   readonly diskRoom: () => DiskRoom;
-  /** See `Snapshotter.leavesSpaceForLog`. */
+  /** Returns false if more log would take the disk space that a snapshot in progress needs. */
   readonly snapshotLeavesSpace: () => boolean;
-  /** Returns false if the node is about to stop, and so must not accept a hand-over (E8). */
+  /**
+   * Returns false if the node is about to stop, and so must not accept a hand-over of the
+   * leadership (E8).
+   */
   readonly mayLead: () => boolean;
 }
 
@@ -29,7 +32,8 @@ export class MessageGate {
     const { body } = message;
     switch (body.kind) {
       case 'proposalForward': {
-        // The entry that sets the table limits must precede any forwarded entry (C3).
+        // The entry that sets the capacities of the deduplication tables must precede any forwarded
+        // entry (C3).
         const { role, phase } = this.#options.consensus.status();
         if (role !== 'leader' || phase !== 'accept') return false;
         this.#options.proposer.proposeLimits();
@@ -41,7 +45,7 @@ export class MessageGate {
       case 'acceptDecide':
       case 'decidedEntries':
         // A follower without disk space drops entries, so it looks like a slow peer and the quorum
-        // continues without it. Only the leader tells deletes from other writes (D19).
+        // continues without it. Only the leader makes an exception for deletes (D19).
         return body.entries.length === 0 || this.#hasSpaceForLog;
       default:
         return true;

@@ -18,8 +18,9 @@ const EVENT_NAMES: Readonly<Record<BallotEvent['kind'], string>> = {
 };
 
 /**
- * Transfers are logged at most this often. A learner gets entries a hundred times a second, and
- * those lines would push all others out of the size-limited log.
+ * A `decidedTransfer` event (a peer sent decided entries to this node) is logged at most this
+ * often. A node that is not a member yet gets a hundred of them a second, and those lines would
+ * push all others out of the size-limited log.
  */
 const TRANSFER_LINE_MS = 1_000;
 

@@ -24,7 +24,7 @@ export interface ReplicaHandlers {
    * Called before each input is handled, so that a sleeping host can first deliver skipped ticks.
    */
   readonly onInput?: () => void;
-  /** Called after the last response of a turn, which is the time to flush sockets. */
+  /** Called after the last response of an event loop turn, which is the time to flush sockets. */
   readonly onTurnEnd: () => void;
   /** Called once on a fatal error. The process must then exit (D17). */
   readonly onFatal: (error: unknown) => void;
@@ -55,11 +55,14 @@ export interface ReplicaOptions {
   /** Returns false while a snapshot chunk would delay heartbeats to the peer. Default: true. */
   readonly canSendChunkTo?: (pid: number) => boolean;
   /**
-   * The protocol version of a connected peer. Default: every peer is current, and the level is
-   * raised on first need.
+   * The protocol version of a connected peer. Default: every peer is current, and the log's feature
+   * level (its format version) is raised when an operation first needs it.
    */
   readonly versionOf?: (pid: number) => number;
-  /** The Unix time, which clock entries record for restores. Default: 0. */
+  /**
+   * The Unix time, which the leader records in the log for use by a restore from backup. Default:
+   * 0.
+   */
   readonly wallMs?: () => number;
   /** The interval at which the host calls `tick`. Default: `TICK_MS`. */
   readonly tickMs?: number;
@@ -67,6 +70,9 @@ export interface ReplicaOptions {
   readonly historySizes?: HistorySizes;
   /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */
   readonly snapshots?: SnapshotSettings | undefined;
-  /** The limits that this node puts in the first entry of a new log, if it is the first leader. */
+  /**
+   * The capacities of the deduplication tables, which this node puts in the first entry of a new
+   * log, if it is the first leader.
+   */
   readonly tableLimits?: TableLimits;
 }

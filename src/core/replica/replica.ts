@@ -73,9 +73,12 @@ export class Replica {
   readonly #connected = new Set<number>();
   #isTurnScheduled = false;
   #isFlushing = false;
-  /** Whether the node is at rest and all keys are sorted. */
+  /** Whether the node has been idle for a while (`isAtRest`) and all keys are sorted for scans. */
   #isSorted = false;
-  /** Whether the node is handing over before it stops. It must not become leader again (S1). */
+  /**
+   * Whether the node is handing over its leadership before it stops. It must not become leader
+   * again (S1).
+   */
   #isLeaving = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
   #ticksSinceCheck = 0;
@@ -305,8 +308,9 @@ export class Replica {
       if (held.length > 0) this.#options.handlers.onMessages(held);
       this.#idleTicks = this.appliedIdx === this.#idleAtIdx ? this.#idleTicks + 1 : 0;
       this.#idleAtIdx = this.appliedIdx;
-      // Sort the keys at rest, so that the first scan of a large store need not wait. A learner is
-      // excluded, because it only looks idle between transfers.
+      // Sort the keys at rest, so that the first scan of a large store need not wait. A learner (a
+      // node that is not a member yet) is excluded, because it only looks idle between the batches
+      // of entries that it fetches.
       const maySort = this.isAtRest && this.isMember;
       this.#isSorted = maySort && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
       this.#snapshots?.onTick(this.#diskRoom() === 'enough');
@@ -407,7 +411,10 @@ export class Replica {
     return this.#snapshots?.isLoading === true;
   }
 
-  /** Rejects long polls on a node that gets no new entries, as it would report no changes (W7). */
+  /**
+   * Rejects long polls (watches and lock waiters) on a node that gets no new entries, as it would
+   * report no changes (W7).
+   */
   #longPollRefusal(): Refusal | undefined {
     if (this.#leaderlessTicks < MAX_LEADERLESS_TICKS && this.isMember && !this.#isLoading)
       return undefined;
@@ -576,7 +583,8 @@ export class Replica {
     this.#snapshots?.handleEvent(event);
     switch (event.kind) {
       case 'leaderKnown':
-        // The entry that sets the table limits must be the first of a new log (C3).
+        // The entry that sets the capacities of the deduplication tables must be the first of a new
+        // log (C3).
         if (event.ballot.pid === this.#options.pid) this.#proposer.proposeLimits();
         this.#repeatPending();
         break;

@@ -1,5 +1,6 @@
 /**
- * Receives clients' requests and sends the responses, with one socket write per client and turn.
+ * Receives clients' requests and sends the responses, with one socket write per client and event
+ * loop turn.
  *
  * Reads and writes go to the replica; requests such as ping and status are answered here. Every
  * request gets exactly one response, which the connection relies on to count requests in flight.

@@ -16,8 +16,9 @@ const YOUNG_HEAP_BYTES = 24 * MiB;
 const BASE_HEAP_BYTES = 32 * MiB;
 const BASE_PROCESS_BYTES = 128 * MiB;
 /**
- * A large node uses this share less the headroom below, which is more than half. Garbage and the
- * old values that a snapshot retains do not need the other half.
+ * The state normally gets half of the usable memory. With much memory it gets this share minus
+ * LARGE_HEADROOM_BYTES instead, because garbage and the old values that a snapshot retains do not
+ * need a whole half.
  */
 const LARGE_SHARE = 0.8;
 const LARGE_HEADROOM_BYTES = 256 * MiB;

@@ -1,8 +1,8 @@
 /**
  * Converts between protocol messages and the frames on peer links.
  *
- * The messages of one turn are sent with one write per peer. A frame that cannot be decoded closes
- * its connection, and never reaches the replica (N5).
+ * The messages of one event loop turn are sent with one write per peer. A frame that cannot be
+ * decoded closes its connection, and never reaches the replica (N5).
  */
 
 import type { Message } from '../omnipaxos/model/messages.js';
@@ -68,7 +68,8 @@ const RELAY_SHARE_BYTES = MAX_PEER_SEND_BUFFER_BYTES / 4;
 
 /** Queues a relay or snapshot message, to be written with the rest of this turn's output (X7). */
 export function sendRelay(links: Links, to: number, message: SideMessage): void {
-  // Drop what an older peer would close the connection over (N5). A timeout then tries another.
+  // Drop what an older peer would close the connection over (N5). After a timeout, the request goes
+  // to another peer.
   if (message.kind === 'chunkRequest' && links.versionOf(to) < SNAPSHOT_VERSION) return;
   if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
     return;

@@ -1,5 +1,6 @@
 /**
- * Writes a node's files in `run/`: its run file (S5) and the report of a fatal error.
+ * Writes a node's files in `run/`: its run file, through which CLI commands find its process (S5),
+ * and the report of a fatal error.
  *
  * Each file is replaced atomically by a rename. None is synced, as none has to survive a power cut.
  * The run file is valid only while the node holds its data directory.

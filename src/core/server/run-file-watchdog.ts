@@ -1,13 +1,14 @@
 /**
- * Restores the files through which commands find the node (S12).
+ * Restores the files through which CLI commands find the node (S12).
  *
  * Files in `run/` can vanish while a node runs: a user removes them, a job cleans /tmp, or a login
- * ends. Twice a second the watchdog recreates what is missing: the run file, the socket, and the
- * file that names the socket directory. If a command has moved the sockets, it follows that file.
+ * ends. Twice a second the watchdog recreates what is missing: the run file (which identifies the
+ * node's process), the socket, and the file that names the socket directory. If a command has moved
+ * the sockets, it follows that file.
  *
  * Data cannot be recreated. If the data directory is gone or was replaced, the node exits, because
- * it would otherwise acknowledge writes that are lost. A node with a relative layout is not
- * affected when the whole cluster directory moves.
+ * it would otherwise acknowledge writes that are lost. A node that uses paths relative to the
+ * cluster directory is not affected when the whole cluster directory moves.
  */
 
 import { stat } from 'node:fs/promises';

@@ -2,9 +2,9 @@
  * The composition root, which builds one node from its parts and shuts it down.
  *
  * The order matters. Startup goes from the data directory and its lock to membership, protocol,
- * socket and run file, so nothing is sent before the data is validated. Shutdown closes the
- * sockets, removes the run file, closes the storage and releases the lock last (D20), so that a
- * stopping node never overlaps with its replacement (N3).
+ * socket and run file (through which CLI commands find the process), so nothing is sent before the
+ * data is validated. Shutdown closes the sockets, removes the run file, closes the storage and
+ * releases the lock last (D20), so that a stopping node never overlaps with its replacement (N3).
  */
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
@@ -78,7 +78,7 @@ export class ServerNode {
   /** Whether this node was added to a running cluster, as opposed to being an initial member. */
   readonly #hasJoined: boolean;
   readonly #recovered: RecoveredStatus | null;
-  /** The feature level for which the links were last checked. */
+  /** The feature level (the version of the log's format) for which the links were last checked. */
   #level = this.#stateMachine.level;
   #isStopping = false;
   #isContinued = false;
@@ -343,8 +343,8 @@ export class ServerNode {
   }
 
   /**
-   * Connects to all members. A learner may know only old ones, so it also dials its configured
-   * peers.
+   * Connects to all members. A learner (a node that is not a member yet) may know only old ones, so
+   * it also dials its configured peers.
    */
   #updateLinks(): void {
     const { pid, peers } = this.#options.config.omniPaxos;

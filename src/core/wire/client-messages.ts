@@ -28,7 +28,7 @@ export interface ScanRange {
 
 export type { ClientCommand };
 
-/** Each kind has a row in requests.ts. */
+/** The table in requests.ts defines how each kind is encoded and routed. */
 export type ClientRequestBody =
   | { readonly kind: 'execute'; readonly command: ClientCommand }
   | { readonly kind: 'get'; readonly key: string; readonly consistency: Consistency }
@@ -53,7 +53,9 @@ export type ClientRequestBody =
       readonly since: number;
       readonly waitMs: number;
     }
-  /** Waits up to `waitMs` until the ticket holds its lock or is gone. */
+  /**
+   * Waits up to `waitMs` until the ticket (a place in a lock's queue) holds its lock or is gone.
+   */
   | { readonly kind: 'ticket'; readonly ticket: number; readonly waitMs: number }
   /**
    * Transfers leadership (E8). If `to` is 0, the leader picks the node that can take over soonest.
@@ -65,7 +67,10 @@ export type ClientRequestBody =
   | { readonly kind: 'reloadFaults' }
   /** Requests a snapshot that includes every write acknowledged so far. */
   | { readonly kind: 'snapshot' }
-  /** Makes the node compute a digest once it has applied `atIdx` entries. `status` reports it. */
+  /**
+   * Makes the node compute a digest of its state once it has applied `atIdx` entries. `status`
+   * reports it.
+   */
   | { readonly kind: 'digest'; readonly atIdx: number }
   /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);

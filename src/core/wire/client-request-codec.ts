@@ -1,6 +1,8 @@
 /**
  * Encodes and decodes frames of client requests. A frame holds one or more requests in a row.
  *
+ * Encoding, with `|` between consecutive fields:
+ *
  *     request: id | deadline in ms | (8, if it may be relayed) | code | fields
  *
  * requests.ts defines the code and the fields of each kind. The bytes of a command are canonical
@@ -19,7 +21,7 @@ import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
 import { isHandledBy, REQUESTS, type RequestFor, type RequestSpec } from './requests.js';
 
-/** Precedes the code if the request may be relayed (X7). */
+/** Precedes the code if the node may relay the request to the leader (X7). */
 const RELAYABLE = 8;
 const TYPICAL_REQUEST_BYTES = 112;
 
@@ -44,7 +46,7 @@ export interface ReceivedRequest<
   readonly commandBytes: Uint8Array | undefined;
 }
 
-/** A request that the replica serves. The gateway serves all others. */
+/** A request that the replica serves. The server's gateway answers all others, such as `ping`. */
 export type ReplicaRequest = ReceivedRequest<RequestFor<'proposer' | 'reader' | 'longPolls'>>;
 
 export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRequest {

@@ -1,5 +1,6 @@
 /**
  * The frame format, which delimits messages in a byte stream (N5). All numbers are little-endian.
+ * The diagram shows each field with its byte offset above it and its type below it:
  *
  *     0        2         3      4          8            12        12+length   16+length
  *     | magic  | version | kind |  length  | headerCrc  |  body   |  bodyCrc  |

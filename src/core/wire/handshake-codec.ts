@@ -2,6 +2,8 @@
  * The handshake: the first frame in each direction, which identifies both ends and negotiates the
  * protocol version (N6).
  *
+ * Encoding, with `|` between consecutive fields:
+ *
  *     hello: lowest version | highest version | cluster id (16 bytes) | from | to | role |
  *            configuration id
  *     reply: 1 accepted | version | cluster id | pid | applied index | leader (0 if unknown) |
@@ -46,7 +48,10 @@ export const MEMBERS_VERSION = 6;
 export const DIGEST_VERSION = 7;
 export const COORDINATION_VERSION = 8;
 
-/** The first protocol version whose nodes can apply the entries of a feature level. */
+/**
+ * The first protocol version whose nodes can apply the entries of a feature level, which is the
+ * version of the log's format.
+ */
 export function versionOfLevel(level: number): number {
   return level > BASE_LEVEL ? COORDINATION_VERSION : PROTOCOL_VERSIONS.lowest;
 }

@@ -1,6 +1,6 @@
 /**
- * A fault that is injected into one direction of a link. Commands store faults in `run/links.json`,
- * the sending node applies them, and `status` shows them.
+ * A fault that is injected into one direction of a link. CLI commands store faults in
+ * `run/links.json`, the sending node applies them, and `status` shows them.
  *
  * A cut drops frames silently: the connection stays open and reports no error.
  */

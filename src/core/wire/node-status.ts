@@ -71,8 +71,8 @@ export interface NodeStatus {
   /** The event loop delay during the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
   /**
-   * A fingerprint of the state at `appliedIdx`, reported only for small states. It is equal on all
-   * nodes with the same applied index, whatever their version.
+   * A hash of the state at `appliedIdx`, reported only for small states. It is equal on all nodes
+   * with the same applied index, whatever their version.
    */
   readonly digest?: string;
   /** The digests of recent snapshots. Older nodes omit this field. */

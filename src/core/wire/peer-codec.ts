@@ -2,6 +2,8 @@
  * Encodes and decodes the protocol messages between nodes. Any input decodes to a message or a
  * typed error (N10).
  *
+ * Encoding, with `|` between consecutive fields:
+ *
  *     message: from | kind | to | configuration id | the fields of the kind
  *     ballot:  configuration id | n | priority | pid
  *     entries: count, then per entry: entry kind (0 normal) | length | bytes
@@ -148,7 +150,10 @@ const FIELDS_BYTES = 96;
 const ENTRY_OVERHEAD_BYTES = 4;
 /** An entry takes at least a kind and a length. */
 const MIN_ENTRY_BYTES = 2;
-/** Below this size, one checksum over everything is quicker than joining two. */
+/**
+ * Below this size, one checksum over everything is quicker than combining the cached checksum of
+ * the entries with that of the rest.
+ */
 const MIN_TAIL_BYTES = 1_024;
 
 /**

@@ -1,6 +1,9 @@
 /**
  * Encodes and decodes the peer messages that are not part of OmniPaxos: client requests that a node
- * relays, their responses (X7), and snapshot chunks (X9).
+ * relays, their responses (X7), and snapshot chunks (X9). A node relays a request to the leader for
+ * a client that cannot reach it.
+ *
+ * Encoding, with `|` between consecutive fields:
  *
  *     relayed request: hops left (0 or 1) | a request as a client sends it
  *     relayed reply:   a response as a server sends it

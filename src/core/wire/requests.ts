@@ -1,8 +1,8 @@
 /**
  * The table of request kinds: how each is encoded, routed, relayed and dispatched.
  *
- * To add a kind, add its body to `ClientRequestBody`. The compiler then asks for its row here, and
- * for its implementation in the component that the row names as `handler`.
+ * To add a kind, add its body to `ClientRequestBody`. The compiler then asks for its entry here,
+ * and for its implementation in the component that the entry names as `handler`.
  */
 
 import { assert } from '../assert.js';
@@ -59,7 +59,10 @@ export type RequestOf<Kind extends RequestKind> = Extract<ClientRequestBody, { k
 export type Handler = 'proposer' | 'reader' | 'longPolls' | 'gateway';
 
 export type RequestSpec<Body> = {
-  /** The byte that identifies the kind on the wire. 8 is reserved for the relay marker. */
+  /**
+   * The byte that identifies the kind on the wire. 8 is reserved: it precedes the code of a request
+   * that may be relayed.
+   */
   readonly code: number;
   /** The first protocol version with this kind. An older node would close the connection. */
   readonly sinceVersion: number;

@@ -1,6 +1,8 @@
 /**
  * Encodes and decodes frames of responses. A frame holds one or more responses in a row.
  *
+ * Encoding, with `|` between consecutive fields:
+ *
  *     reply: id | code | fields
  *
  * A response always fits in a frame. A scan result that is too large is truncated and sets

@@ -2,6 +2,9 @@
  * The snapshot format: a sequence of chunks, each of which has its own checksums and can be decoded
  * independently.
  *
+ * In the layout below, `|` separates consecutive fields. The numbers under `chunk` are byte
+ * offsets, and those under `body` are the values of `kind`:
+ *
  *     chunk  0 body size u32 | 4 kind u8, zero 3 | 8 snapshotIdx u64 | 16 number u32
  *           20 layout u16, zero 2 | 24 body checksum u32 | 28 checksum of bytes 0 to 27 u32
  *           32 body, zero-padded to a multiple of 8
@@ -19,7 +22,9 @@
  *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
  *
  * A one-shot is a request with an idempotency key (its nonce), whose reply is kept to detect
- * retries.
+ * retries. A row is a numbered slot of the store, with a fixed-size record for one key. A ticket is
+ * one client's place in a lock's queue, as a holder or a waiter. The feature level is a number in
+ * the log that says which operations and formats all nodes support.
  *
  * Nodes with the same log write the same bytes. The digest is the checksum of the body checksums,
  * in order, so two snapshots with the same index and digest are interchangeable. `layout`

@@ -1,5 +1,9 @@
 /**
  * A compact encoding for rows that are mostly free, so that deleting keys shrinks snapshots (D43).
+ * A row is a numbered slot of the store, with a fixed-size record for one key. The rows of deleted
+ * keys are free, and form a linked list.
+ *
+ * Encoding, with `|` between consecutive fields:
  *
  *     row count | for each row: 0, its record and its expiry, or else its link to the next free row
  *

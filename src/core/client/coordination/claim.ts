@@ -1,4 +1,8 @@
-/** One caller's claim on a lock, from the first `acquire` until its ticket is released. */
+/**
+ * One caller's claim on a lock, from the first `acquire` until its ticket is released. The ticket
+ * is the caller's place in the lock's queue on the cluster, as a holder or a waiter. It expires
+ * unless it is renewed within its TTL.
+ */
 
 import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
 import { MAX_TICKETS } from '../../kv/model/format-constants.js';

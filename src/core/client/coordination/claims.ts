@@ -1,4 +1,8 @@
-/** The locks of one handle. Like `CallbackClient`, it uses callbacks and injected time only. */
+/**
+ * The locks of one client handle. A claim is one caller's attempt to get and hold a lock, and its
+ * ticket is its place in the lock's queue on the cluster. Like `CallbackClient`, it uses callbacks
+ * and injected time only.
+ */
 
 import { OmnikvError } from '../../errors.js';
 import type { Sender } from '../client.js';

@@ -28,7 +28,8 @@ export class ReadIndex {
   readonly #ports: ClientPorts;
   #sent: Batch | undefined;
   /**
-   * Readers that arrived after `#sent` left. They need a new request, or could get a stale index.
+   * Callers of `read` that arrived after the request of `#sent` was sent. They need a new request,
+   * or could get a stale index.
    */
   #queued: Batch | undefined;
   #sentAtMs = -Infinity;

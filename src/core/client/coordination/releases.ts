@@ -1,4 +1,7 @@
-/** Releases tickets: at once if few releases are in flight, and otherwise in batches. */
+/**
+ * Releases tickets (a client's places in the queues of locks): at once if few releases are in
+ * flight, and otherwise in batches.
+ */
 
 import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
 import type { Sender } from '../client.js';

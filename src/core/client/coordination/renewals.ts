@@ -1,4 +1,8 @@
-/** Keeps all tickets of a handle alive, with one log entry for every 1,024 of them (B3). */
+/**
+ * Keeps all tickets of a handle alive, with one log entry for every 1,024 of them (B3). A ticket is
+ * one client's place in a lock's queue, as a holder or a waiter. It expires unless it is renewed
+ * within its TTL.
+ */
 
 import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
 import type { TicketState } from '../../kv/model/ticket.js';

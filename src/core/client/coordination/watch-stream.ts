@@ -1,9 +1,11 @@
 /**
- * One watch, as a sequence of long polls. Each poll continues at the cursor of the last (W1, W3).
+ * One watch, as a sequence of long polls. Each poll continues at the cursor that the last one
+ * returned, which is the next log index to report (W1, W3).
  *
- * A watch with `isFromState` alternates pages of the state with changes. Invariant: the events so
- * far describe the keys up to `#boundary` exactly as they were at `#cursor`. Each page is read at
- * some index. Before it is delivered, the keys of earlier pages are brought up to that index.
+ * A watch with `isFromState` first reports the existing keys. It alternates pages of the state with
+ * changes. Invariant: the events so far describe the keys up to `#boundary` exactly as they were at
+ * `#cursor`. Each page is read at some index. Before it is delivered, the keys of earlier pages are
+ * brought up to that index.
  */
 
 import { compareKeys } from '../../codec/utf8.js';

@@ -1,8 +1,9 @@
 /**
- * A pending call: its exchange, its deadline and its routing state.
+ * A pending call: its exchange (which builds the requests and interprets the responses), its
+ * deadline and its routing state.
  *
- * Invariant: a call is in exactly one state. It waits for a session, is at a link (queued or sent),
- * or waits until `wakeAtMs` to be retried.
+ * Invariant: a call is in exactly one state. It waits for a session, is at a link (queued or sent
+ * on the connection to one node), or waits until `wakeAtMs` to be retried.
  */
 
 import type { Exchange } from '../exchanges/exchange.js';
@@ -24,7 +25,7 @@ export interface CallRoute {
 export interface CallLimits {
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
-  /** See `SendOptions`. */
+  /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number | undefined;
   readonly isPersistent?: boolean | undefined;
 }

@@ -2,10 +2,11 @@
  * Sends calls to nodes until they settle: chooses a node, follows redirects, retries, and enforces
  * deadlines.
  *
- * Retrying is always safe here, because an exchange resends the same (session, sequence), the same
- * nonce, or a read. outcome.ts decides which error the caller gets. There is no promise or timer
- * per call: all calls share one timer, which runs only while calls are pending. Long polls share a
- * second, slower timer.
+ * Each call has an exchange, which builds its requests and interprets the responses. Retrying is
+ * always safe here, because an exchange resends the same (session, sequence), the same nonce, or a
+ * read. outcome.ts decides which error the caller gets. There is no promise or timer per call: all
+ * calls share one timer, which runs only while calls are pending. Long polls (watches and lock
+ * waiters, which a node holds for seconds) share a second, slower timer.
  */
 
 import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
@@ -164,8 +165,8 @@ export class Dispatcher implements LinkOwner {
     if (this.#routing.leader === 0) this.#routing.learnLeader(hello.leader, this.nowMs());
     if (hello.leader === link.pid) return;
     for (const call of link.takeUnsent()) {
-      // The node is not the leader and would only redirect the call. Pinned calls stay on this
-      // link.
+      // The node is not the leader and would only redirect the call. Calls that name their first
+      // node, or that any node can answer, stay on this link.
       if (call.exchange.isForLeader && call.route.first === undefined) this.send(call);
       else link.submit(call, this.nowMs());
     }

@@ -15,8 +15,8 @@ const CAPACITY = MAX_CLIENT_INFLIGHT_REQUESTS;
 export class InFlightCalls {
   readonly #slots: (Call | undefined)[] = new Array<Call | undefined>(CAPACITY).fill(undefined);
   /**
-   * Long polls are kept apart: they stay for seconds, and a node's in-flight limit excludes them
-   * (W4).
+   * Long polls (watches and lock waiters) are kept apart: they stay for seconds, and a node's
+   * in-flight limit excludes them (W4).
    */
   readonly #longPolls = new Map<number, Call>();
   #count = 0;

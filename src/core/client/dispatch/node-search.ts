@@ -4,8 +4,9 @@ import type { Refusal } from './outcome.js';
 const GRACE_MS = 2_000;
 
 /**
- * Searches for a node that can serve a long poll that another node has rejected. Nodes differ in
- * how much history they keep (W5) and, during an upgrade, in their version.
+ * Searches for a node that can serve a long poll (a watch or a lock waiter) that another node has
+ * rejected. Nodes differ in how many past changes they keep (W5) and, during an upgrade, in their
+ * version.
  */
 export class NodeSearch {
   readonly #rejecting = new Set<number>();

@@ -1,9 +1,9 @@
 /**
  * Classifies the outcome of a call: success, failure (certainly without effect) or unknown (C4).
  *
- * A rejection means only that *this* attempt was not proposed. The exchange knows whether an
- * earlier attempt may have been. Such a call is "in doubt", and a rejection never fails it: it ends
- * with a response, or with an unknown outcome.
+ * A rejection means only that *this* attempt was not proposed. The call's protocol state (its
+ * `Exchange`) knows whether an earlier attempt may have been. Such a call is "in doubt", and a
+ * rejection never fails it: it ends with a response, or with an unknown outcome.
  */
 
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';

@@ -1,6 +1,7 @@
 /**
  * A "one-shot" write has an idempotency key (a nonce) instead of a session, and needs only one log
- * entry (K6, C4).
+ * entry (K6, C4). This class is its exchange, which builds the requests of the call and interprets
+ * the responses.
  *
  * The command also carries a floor: an applied index from before its first attempt, which lets the
  * cluster tell whether it would still remember the nonce (K7). The first attempt fixes both, so a

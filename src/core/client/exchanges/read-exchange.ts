@@ -1,4 +1,7 @@
-/** The exchange for a query. A query changes no data, so it can be retried any number of times. */
+/**
+ * The exchange for a query: it builds the request of one call and interprets the response. A query
+ * changes no data, so it can be retried any number of times.
+ */
 
 import type { OmnikvError } from '../../errors.js';
 import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';

@@ -1,6 +1,10 @@
 /**
- * The exchange for a write under a session. It waits for a free session, and returns the session to
- * the pool when it ends.
+ * An exchange is the protocol state of one client call: it builds each request and interprets the
+ * response.
+ *
+ * This exchange sends a write under a session, which numbers its writes so that the cluster
+ * executes each at most once. It waits for a free session, and returns the session to the pool when
+ * it ends.
  */
 
 import type { OmnikvError } from '../../errors.js';

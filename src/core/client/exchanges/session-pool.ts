@@ -1,6 +1,7 @@
 /**
- * The sessions of one handle. Each session has at most one request in flight, and further calls
- * wait in a queue (K8).
+ * The sessions of one client handle. A session numbers its writes, so that the cluster executes
+ * each at most once. Each session has at most one request in flight, and further calls wait in a
+ * queue (K8).
  *
  * The most recently used session is reused first, so that a quiet client keeps few sessions alive.
  * An unusable session is dropped, and a new one is created on demand.

@@ -1,5 +1,6 @@
 /**
- * The state machine of one client session (K1, C2–C4).
+ * The state machine of one client session (K1, C2–C4). A session numbers its writes in sequence, so
+ * that the cluster executes each at most once.
  *
  * It is pure: the owner does the I/O and reports the result of each attempt. A session has one
  * request at a time, and one attempt of that request at a time. It resends the same (session,

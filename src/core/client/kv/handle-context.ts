@@ -2,7 +2,7 @@ import type { Client } from '../client.js';
 import type { Watches } from '../coordination/watches.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 
-/** The state that the spaces and locks of one handle share. */
+/** The state that the key spaces (views of a prefix) and locks of one `Kv` handle share. */
 export interface HandleContext {
   readonly client: Client;
   readonly ports: ClientPorts;

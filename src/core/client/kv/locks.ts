@@ -44,7 +44,7 @@ export class HeldLock implements Lock {
     await this.release();
   }
 
-  /** Tells the holder to stop. The ticket is still renewed. */
+  /** Tells the holder to stop. Its ticket (its place in the lock's queue) is still renewed. */
   abort(reason: unknown): void {
     this.#controller.abort(reason);
   }
@@ -108,7 +108,10 @@ export class Locks {
     this.#claims.close(done);
   }
 
-  /** Runs one term and releases it. Returns true if `run` finished without being told to stop. */
+  /**
+   * Calls `run` for one term (a period of holding the lock), and then releases the lock. Returns
+   * true if `run` finished without being told to stop.
+   */
   async #serve(
     term: HeldLock,
     run: (term: Lock) => unknown,

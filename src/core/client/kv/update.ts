@@ -15,7 +15,10 @@ const MIN_RETRY_MS = 50;
 
 type Found = readonly (ValueWithTtl | undefined)[];
 
-/** Errors of `plan` pass through unchanged, because they come from the program. */
+/**
+ * `plan` turns the values that were read into writes. Its errors pass through unchanged, because
+ * they come from the program.
+ */
 export async function update(
   { client, ports, ...defaults }: HandleContext,
   keys: readonly string[],

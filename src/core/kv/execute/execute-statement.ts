@@ -1,4 +1,7 @@
-/** The effect of each operation on keys. A statement that fails changes nothing. */
+/**
+ * Executes a statement: an operation on keys, sent alone or as part of a transaction. A statement
+ * that fails changes nothing.
+ */
 
 import { isMet, type Condition } from '../model/condition.js';
 import { isEqualValue, isU64, type Value } from '../model/value.js';

@@ -6,8 +6,8 @@ import { executeStatement } from './execute-statement.js';
 import type { Overlay } from './overlay.js';
 
 /**
- * Runs a transaction on an overlay. The caller commits the overlay only if the reply is
- * `committed`.
+ * Runs a transaction on an overlay, which buffers its changes on top of the store. The caller
+ * commits the overlay only if the reply is `committed`.
  */
 export function executeTransaction(
   overlay: Overlay,

@@ -1,7 +1,10 @@
 import type { Expiry, TtlChange } from '../model/expiry.js';
 import type { Value, VersionedValue } from '../model/value.js';
 
-/** The keys as a statement sees them: the store itself, or a transaction's overlay on it. */
+/**
+ * The keys as an operation sees them: the store itself, or an overlay that adds a transaction's
+ * uncommitted changes to it.
+ */
 export interface KeySpace {
   get(key: string): VersionedValue | undefined;
   expiryOf(key: string): Expiry;

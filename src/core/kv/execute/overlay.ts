@@ -14,7 +14,10 @@ interface Change {
 
 export class Overlay implements KeySpace {
   readonly #base: KeySpace;
-  /** A Map keeps the order of first change, which determines row numbers and digests (O12). */
+  /**
+   * A Map keeps the order of first change, which determines the slots ("rows") that new keys get in
+   * the store, and so the digests of snapshots (O12).
+   */
   readonly #changes = new Map<string, Change>();
 
   constructor(base: KeySpace) {
@@ -76,7 +79,10 @@ export class Overlay implements KeySpace {
   }
 }
 
-/** What one key counts under the quota; the store tracks the sum. Numbers fit the overhead. */
+/**
+ * What one key counts under the quota; the store tracks the sum. A numeric value is included in
+ * KEY_OVERHEAD_BYTES.
+ */
 function usageOf(key: string, { value }: VersionedValue): number {
   const valueBytes = value.kind === 'u64' ? 0 : valueSizeBytes(value);
   return KEY_OVERHEAD_BYTES + utf8SizeBytes(key)! + valueBytes;

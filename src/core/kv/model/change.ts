@@ -1,6 +1,9 @@
 /**
  * A change of one key, as a watch reports it.
  *
+ * The encoding of a change in a response, with `|` between consecutive fields. The second field is
+ * one byte for the kind, and only a put has the last field:
+ *
  *     change: index | 1 put, 2 delete, 3 expiry | key | the value of a put
  */
 
@@ -29,7 +32,7 @@ export const CHANGE_CODE = { put: 1, delete: 2, expiry: 3 } as const;
 
 const changeKind = oneOf(CHANGE_CODE, 'change kind');
 
-/** Decodes the changes of one response, which uses the same encoding as a node's history. */
+/** Decodes the changes in one response to a watch, which follow each other without a count. */
 export function decodeChanges(bytes: Uint8Array): Decoded<readonly KeyChange[]> {
   return decodeAll(bytes, (reader) => {
     const changes: KeyChange[] = [];

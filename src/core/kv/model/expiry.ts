@@ -1,9 +1,10 @@
 /**
- * When a key or a ticket expires.
+ * When a key or a ticket (a holder or waiter of a lock) expires.
  *
- * Deadlines are in log time: milliseconds that start at 0 and advance only with clock entries, so
- * that every replica removes a key at the same index (V1). A TTL starts with the first clock entry
- * after the write (V2), because the log time at the write itself may be hours old.
+ * Deadlines are in log time: milliseconds that start at 0 and advance only with clock entries,
+ * which the leader appends to the log. Every replica therefore removes a key at the same index
+ * (V1). A TTL starts with the first clock entry after the write (V2), because the log time at the
+ * write itself may be hours old.
  */
 
 import type { ByteReader } from '../../codec/byte-reader.js';
@@ -13,7 +14,7 @@ import { MAX_TTL_MS } from './format-constants.js';
 import type { Violation } from './validate.js';
 
 /**
- * One number, because a store has one for each of millions of rows. 0 means no expiry. A negative
+ * One number, because a store has one for each of millions of keys. 0 means no expiry. A negative
  * number is a TTL that waits for the next clock entry. A positive number is a deadline.
  */
 export type Expiry = number;

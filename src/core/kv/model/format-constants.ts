@@ -1,37 +1,54 @@
 /**
  * Constants that the state machine uses while it applies entries. Replicas that disagree on one of
  * them diverge, and an old log would replay to another state, so a constant changes only together
- * with a new feature level (O3).
+ * with a new feature level (O3). The feature level is a number in the log that says which
+ * operations and formats all nodes support.
  */
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** The level of a log that has no level entry: put, delete, increment and compareAndSet. */
+/**
+ * The level of a log in which no entry has raised it. It supports put, delete, increment and
+ * compareAndSet.
+ */
 export const BASE_LEVEL = 1;
 /** The level that adds conditions on delete, expiry, transactions, locks and the quota. */
 export const COORDINATION_LEVEL = 2;
 export const HIGHEST_LEVEL = 2;
 
-/** Ten years. Sums of log time and a TTL stay far below 2^53. */
+/** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;
-/** One clock entry removes at most this many keys, so that no entry blocks the event loop (V5). */
+/**
+ * One clock entry (a log entry that advances time) removes at most this many expired keys, so that
+ * no entry blocks the event loop (V5).
+ */
 export const MAX_EXPIRED_PER_ENTRY = 256;
 
 export const MAX_TRANSACTION_CHECKS = 1_024;
 /** The operations of one transaction name at most this many keys together. */
 export const MAX_TRANSACTION_KEYS = 1_024;
-/** The keys and values of one transaction. All its changes must fit one response to a watch. */
+/**
+ * The limit on the keys and values of one transaction. All its changes must fit one response to a
+ * watch.
+ */
 export const MAX_TRANSACTION_BYTES = 1.5 * MiB;
-/** The values that one transaction returns. A single value of the largest size fits. */
+/**
+ * The limit on the values that one transaction returns. A single value of the largest size fits.
+ */
 export const MAX_TRANSACTION_REPLY_BYTES = 1 * MiB;
 
-/** The stored replies of all requests with an idempotency key. The oldest are dropped first. */
+/**
+ * The limit on the stored replies of all requests with an idempotency key. The oldest are dropped
+ * first.
+ */
 export const MAX_ONE_SHOT_REPLY_BYTES = 16 * MiB;
-/** The stored replies of all sessions, from level 2 on. Sessions are evicted beyond it. */
+/**
+ * The limit on the stored replies of all sessions, from level 2 on. Sessions are evicted beyond it.
+ */
 export const MAX_SESSION_REPLY_BYTES = 64 * MiB;
 
-/** The holders and waiters of all locks together. */
+/** The limit on tickets, which are the holders and waiters of all locks together. */
 export const MAX_TICKETS = 65_536;
 /** One renew or release names at most this many tickets. */
 export const MAX_TICKETS_PER_OPERATION = 1_024;

@@ -1,4 +1,7 @@
-/** Converts a 16-byte nonce to a Map key: a string with one character per byte. */
+/**
+ * Converts a 16-byte nonce (the random id of a request) to a Map key: a string with one character
+ * per byte.
+ */
 
 export const NONCE_BYTES = 16;
 

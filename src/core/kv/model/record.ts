@@ -1,5 +1,6 @@
 /**
- * The parts of a row's record that the snapshot format depends on. kv/table/rows.ts has the layout.
+ * The store keeps each key in a fixed-size record, whose index is called its row. These are the
+ * parts of a record that the snapshot format depends on. kv/table/rows.ts has the layout.
  */
 
 export const RECORD_BYTES = 32;

@@ -9,7 +9,10 @@ export interface StateObserver {
   /** `index` is that of the entry, and the key's new version. */
   onPut(index: number, key: string, value: Value): void;
   onDelete(index: number, key: string, isExpired: boolean): void;
-  /** The ticket has begun to hold its lock after waiting, or has ended. */
+  /**
+   * The ticket (a client's place in a lock's queue) has begun to hold its lock after waiting, or
+   * has ended.
+   */
   onTicket(ticket: number): void;
   /** A snapshot has replaced the state. No change below `appliedIdx` will be reported. */
   onLoaded(appliedIdx: number): void;

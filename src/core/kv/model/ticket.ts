@@ -1,4 +1,7 @@
-/** A lock is a queue of tickets in order of arrival. The first `limit` tickets hold it. */
+/**
+ * A ticket is one client's place in a lock's queue, as a holder or a waiter. The queue is in order
+ * of arrival. The first `limit` tickets hold the lock.
+ */
 
 import { optional, uint, type Fields } from '../../codec/fields.js';
 import type { Expiry } from './expiry.js';
@@ -16,7 +19,10 @@ export interface Ticket {
   /** Free text that tells an operator which client owns the ticket. */
   readonly label: string;
   readonly expiry: Expiry;
-  /** The log index at which the ticket began to hold the lock; undefined while it waits (B1). */
+  /**
+   * The fencing token: the log index at which the ticket began to hold the lock; undefined while it
+   * waits (B1).
+   */
   readonly fence: number | undefined;
 }
 

@@ -50,7 +50,10 @@ export function checkU64(value: bigint): Violation | undefined {
   return isU64(value) ? undefined : invalidValue(`${value} is not between 0 and ${MAX_U64}`);
 }
 
-/** Checks two values of one operation. One of the largest size fits a frame, but two do not. */
+/**
+ * Checks two values of one operation. One value of the maximum size fits a network frame, but two
+ * do not.
+ */
 export function checkPair(first: Value, second: Value): Violation | undefined {
   const violation = checkValue(first) ?? checkValue(second);
   if (violation !== undefined) return violation;

@@ -1,6 +1,8 @@
 /**
  * Encodes and decodes keys and values. Both directions reject what exceeds the limits (R5).
  *
+ * Encoding, with `|` between consecutive fields:
+ *
  *     value:     1 | u64            a number, eight bytes
  *                2 | length | UTF-8 a string
  *                3 | length | bytes

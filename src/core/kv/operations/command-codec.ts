@@ -1,5 +1,8 @@
 /**
- * The encoding of commands, which are the entries of the log.
+ * The encoding of commands, which are the entries of the log. command.ts explains their fields. A
+ * `oneShot` is a request with an idempotency key (its nonce) instead of a session.
+ *
+ * Each command is one byte for its kind and then its fields, shown here with `|` between them:
  *
  *     command:   1 configure  | session limit | oneShot limit
  *                2 register   | nonce (16 bytes)

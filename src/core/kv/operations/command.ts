@@ -11,7 +11,8 @@ import type { Operation } from './index.js';
 export type { CommandReply, OperationReply } from './replies.js';
 
 /**
- * The only commands that a client may send. A client that sent `clock` could end every lock (O9).
+ * The only commands that a client may send. A client that sent `clock` could expire every lock
+ * (O9).
  */
 export type ClientCommand =
   /** The session remembers the 16 random bytes of `nonce`, so that a retry finds it. */
@@ -24,7 +25,8 @@ export type ClientCommand =
     }
   /**
    * A request with an idempotency key (`nonce`) instead of a session. `floorIdx` is the applied
-   * index that a server reported before the first attempt.
+   * index that a server reported before the first attempt. It lets the state machine tell whether
+   * it would still remember the nonce.
    */
   | {
       readonly kind: 'oneShot';
@@ -35,13 +37,19 @@ export type ClientCommand =
 
 export type Command =
   | ClientCommand
-  /** The first entry of every log sets the table limits, which are replicated state (C3). */
+  /**
+   * The first entry of every log sets how many sessions and idempotency keys are remembered. These
+   * limits are replicated state (C3).
+   */
   | { readonly kind: 'configure'; readonly sessionLimit: number; readonly oneShotLimit: number }
   /** Ends a configuration and names the next one. */
   | { readonly kind: 'stopSign'; readonly ends: number; readonly next: Configuration }
-  /** Advances log time. `wallMs` is the leader's Unix time, which only a restore uses (D41). */
+  /**
+   * Advances log time, the replicated clock by which keys and locks expire. `wallMs` is the
+   * leader's Unix time, which only a restore uses (D41).
+   */
   | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
-  /** Raises the feature level. */
+  /** Raises the feature level, which says which operations all nodes support. */
   | { readonly kind: 'level'; readonly level: number };
 
 export function isClientCommand(command: Command): command is ClientCommand {

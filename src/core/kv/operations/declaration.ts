@@ -13,7 +13,10 @@ import type { Violation } from '../model/validate.js';
 export interface Encoding<O> {
   /** The number on disk and on the wire. Its meaning never changes (O1). */
   readonly code: number;
-  /** The feature level that the log must have reached before this code is proposed (O4). */
+  /**
+   * The feature level (format version) that the log must have reached before this code is proposed
+   * (O4).
+   */
   readonly level: number;
   write(writer: ByteWriter, operation: O): void;
   read(reader: ByteReader): O;
@@ -29,9 +32,15 @@ export interface Declaration<O extends { readonly kind: string }> {
   keysOf(operation: O): readonly string[];
   /** Clients check this before they send, and encoders before they write (R5). */
   check(operation: O): Violation | undefined;
-  /** False if the state cannot grow: such operations pass the quota, heap and disk guards (D19). */
+  /**
+   * False if the state cannot grow: such operations are accepted even if the quota, the memory or
+   * the disk is nearly used up (D19).
+   */
   mayGrow(operation: O): boolean;
-  /** How many TTLs the operation may start. The leader then appends a clock entry after it (V9). */
+  /**
+   * How many TTLs the operation may start. The leader then appends a clock entry after it, which
+   * advances the replicated time and starts them (V9).
+   */
   ttlCount(operation: O): number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Every write that a log entry can carry. A new operation is a file in this folder and a row in the
- * table below; the compiler then reports each other table that lacks it.
+ * Every write that a log entry can carry. A new operation is a file in this folder and an entry in
+ * the table below; the compiler then reports each other table that lacks it.
  */
 
 import type { ByteReader } from '../../codec/byte-reader.js';
@@ -72,7 +72,7 @@ export function checkOperation(operation: Operation): Violation | undefined {
   return OPERATIONS.declarationOf(operation).check(operation);
 }
 
-/** The feature level that the operation needs. */
+/** The feature level (the version of the log's format) that the operation needs. */
 export function levelOf(operation: Operation): number {
   return OPERATIONS.encodingOf(operation).level;
 }

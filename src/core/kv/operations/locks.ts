@@ -1,5 +1,6 @@
 /**
  * acquire creates a ticket in a lock's queue, renew restarts the TTL of tickets, release ends them.
+ * A ticket is one client's place in a lock's queue, as a holder or a waiter.
  */
 
 import { DecodeFailure } from '../../codec/decode-failure.js';

@@ -40,7 +40,7 @@ const plain: Encoding<Put> = {
   },
 };
 
-/** The plain encoding, then whether the expiry is kept, then the TTL. */
+/** Encodes the fields of `plain`, then whether the expiry is kept, then the TTL. */
 const extended: Encoding<Put> = {
   code: 5,
   level: COORDINATION_LEVEL,

@@ -33,7 +33,10 @@ export type OperationReply =
       readonly version: number;
       readonly replies: readonly StatementReply[];
     }
-  /** Check number `at`, counted from 0, failed. `actual` is undefined for the check of a ticket. */
+  /**
+   * Check number `at`, counted from 0, failed. `actual` is undefined for a check that a lock is
+   * held.
+   */
   | {
       readonly kind: 'checkFailed';
       readonly at: number;
@@ -41,7 +44,10 @@ export type OperationReply =
     }
   /** Statement number `at`, counted from 0, failed, and the transaction changed nothing. */
   | { readonly kind: 'aborted'; readonly at: number; readonly reply: StatementFailure }
-  /** The lock was free. The ticket's id is also its fence. */
+  /**
+   * The lock was free. `ticket` identifies the client's place in the lock's queue, and is also its
+   * fencing token.
+   */
   | { readonly kind: 'held'; readonly ticket: number }
   /** `ahead` counts the tickets that were waiting already. */
   | { readonly kind: 'waiting'; readonly ticket: number; readonly ahead: number }
@@ -82,7 +88,8 @@ export function isFailure(reply: StatementReply): reply is StatementFailure {
 }
 
 /**
- * An upper bound for the encoding of one element of a list in a reply. It is part of the format.
+ * An upper bound for the encoding of one element of a list in a reply. It affects which replies are
+ * evicted, so it must never change.
  */
 const ELEMENT_BYTES = 32;
 

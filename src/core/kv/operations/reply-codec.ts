@@ -229,7 +229,7 @@ const commandReply = union<CommandReply>(
 );
 
 export function writeCommandReply(writer: ByteWriter, reply: CommandReply): void {
-  // Every write gets this reply, so it is written without a lookup in the table.
+  // `executed` is by far the most common reply, so it is written without a lookup in the table.
   if (reply.kind === 'executed') {
     writer.u8(EXECUTED);
     operationReply.write(writer, reply.reply);

@@ -1,5 +1,6 @@
 /**
- * setQuota limits the size of the state. The log decides what fits, so all replicas agree (O14).
+ * setQuota limits the size of the state. Whether a write fits is decided when its entry is applied,
+ * so all replicas agree (O14).
  */
 
 import { COORDINATION_LEVEL } from '../model/format-constants.js';

@@ -31,7 +31,7 @@ import { STATEMENTS, type Statement } from './statements.js';
 
 export type Check =
   | { readonly kind: 'key'; readonly key: string; readonly condition: Condition }
-  /** The ticket holds its lock. */
+  /** Passes if the ticket (a client's place in a lock's queue) holds its lock. */
   | { readonly kind: 'held'; readonly ticket: number };
 
 export interface Transaction {
@@ -134,7 +134,7 @@ function checkSize({ checks, statements }: Transaction): Violation | undefined {
     for (const key of keys) sizeBytes += keyBytes(key);
     sizeBytes += valueBytesOf(statement);
   }
-  // A string without a UTF-8 form has an infinite size. The check of that statement names it.
+  // A string without a UTF-8 form has an infinite size. `checkParts` reports that error.
   if (sizeBytes <= MAX_TRANSACTION_BYTES || sizeBytes === Infinity) return undefined;
   return tooLarge(
     `has ${sizeBytes} bytes of keys and values; the limit is ${MAX_TRANSACTION_BYTES}`,

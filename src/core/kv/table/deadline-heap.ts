@@ -1,5 +1,6 @@
 /**
- * A binary min-heap of small integers, such as rows, ordered by (deadline, item).
+ * A binary min-heap of small integers, such as the slot numbers of keys, ordered by (deadline,
+ * item).
  *
  * The heap knows where each item is, so a renewal moves the item and leaves no stale copy. Its
  * content is therefore a function of the state: a node that loaded a snapshot expires the same keys

@@ -1,4 +1,8 @@
-/** Finds the items whose TTL starts with the next clock entry, and those that are due. */
+/**
+ * Finds the items whose TTL starts with the next clock entry, and those that are due. An item is a
+ * number that stands for a key or for a holder or waiter of a lock. A clock entry is a log entry by
+ * which the leader advances the replicated time.
+ */
 
 import { isDue, NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import { DeadlineHeap } from './deadline-heap.js';

@@ -1,5 +1,7 @@
 /**
- * A copy-on-write view of the rows, which is read in parts while the store keeps changing them.
+ * A copy-on-write view of the rows, which is read in parts while the store keeps changing them. A
+ * row is a numbered slot of the store: a fixed-size record with one key and its value. What does
+ * not fit the record is stored outside ("beside") it.
  *
  * Before a row changes for the first time, its old record is saved. A part is a copy of the live
  * records, overlaid with the saved ones. Reading a part and changing a row are both synchronous, so

@@ -2,7 +2,7 @@
  * The hash of a key: 32 bits, signed. The key table chooses a page by the first bits and a slot by
  * the last ones, so both must be well mixed.
  *
- * A server picks a random seed, because strangers may choose its keys, as they do in a rate
+ * A server picks a random seed, because an attacker may choose its keys, as they do in a rate
  * limiter. No snapshot and no reply depends on a hash (O15).
  */
 

@@ -1,7 +1,8 @@
 /**
- * Sorts all rows by key, in steps of bounded size. This is a most-significant-digit radix sort: it
- * orders a range by a 32-bit word that holds the next few characters of each key, and then sorts
- * each run of equal words by the following characters.
+ * Sorts all rows (the store's numbered slots, one for each key) by key, in steps of bounded size.
+ * This is a most-significant-digit radix sort: it orders a range by a 32-bit word that holds the
+ * next few characters of each key, and then sorts each run of equal words by the following
+ * characters.
  *
  * Keys may change between two steps. The sort compares only the words that it has cached, so a row
  * whose key changed ends up in an arbitrary place without disturbing the order of the other rows.

@@ -1,5 +1,6 @@
 /**
- * Maps keys to rows, using extendible hashing (Fagin et al. 1979).
+ * Maps keys to rows (the indices of the store's fixed-size records), using extendible hashing
+ * (Fagin et al. 1979).
  *
  * With a million keys, the cost of a lookup is its cache misses. A lookup here reads two cache
  * lines, a slot and the row's record, and there is no object per key. A full page splits on the

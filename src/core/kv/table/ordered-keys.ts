@@ -1,5 +1,6 @@
 /**
- * Keeps the rows in key order, for scans. Sorting is lazy, so it adds little to a write.
+ * Keeps the rows in key order, for scans. Sorting is lazy, so it adds little to a write. A row is
+ * the numbered slot of the store that holds one key and its value.
  *
  * A new row is only noted, that is, added to an unsorted list. `sortIn` moves it into place, when
  * the node is idle or before a scan. The order is kept in blocks, so an insertion moves a few
@@ -26,7 +27,10 @@ const NOTES_AT_ONCE = 4;
 const MIN_REBUILD_ROWS = 4_096;
 /** Inserting a row takes about as long as this many rows take in a rebuild. */
 const REBUILD_SPEEDUP = 8;
-/** The costs of inserting and of appending a row, in the unit of `SortSteps`. */
+/**
+ * The costs of inserting and of appending a row, in the unit of `SortSteps`: rows moved by the bulk
+ * sort.
+ */
 const MOVES_PER_INSERT = 512;
 const APPEND_COST = 8;
 

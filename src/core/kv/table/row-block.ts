@@ -1,5 +1,6 @@
 /**
- * A list of up to 1,024 row numbers.
+ * A list of up to 1,024 row numbers. A row is the numbered slot of the store that holds one key and
+ * its value.
  *
  * The list is a typed array outside the JavaScript heap. The garbage collector would visit every
  * element of an ordinary array, and a store may have millions of rows.

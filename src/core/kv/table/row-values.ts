@@ -1,5 +1,6 @@
 /**
- * Stores the string and binary values of the rows in slabs outside the JavaScript heap.
+ * Stores the string and binary values of the rows in slabs outside the JavaScript heap. A row is
+ * the numbered slot of the store that holds one key and its value.
  *
  * With one object per value, the garbage collector would visit all of them after every few
  * megabytes of writes. At a million values that takes half of a node's time, and blocks it for

@@ -3,7 +3,8 @@
  *
  * With millions of small values, V8's overhead per object and the garbage collector's time to visit
  * them would limit the store. Records avoid both. Pages never move, except for the first while it
- * is small, so growth copies little (R8). A record is half a cache line:
+ * is small, so growth copies little (R8). A record is half a cache line. Its layout, with `|`
+ * between consecutive fields:
  *
  *     version (f64) | number (u64) | key length (u8) | key in Latin-1 (15 bytes)
  *

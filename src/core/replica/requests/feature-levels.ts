@@ -1,5 +1,6 @@
 /**
- * Raises the feature level of the log.
+ * Raises the feature level of the log: a replicated number that says which operations and formats
+ * all nodes support. A "level entry" in the log raises it.
  *
  * Invariant: no operation is proposed before the level that it needs is applied on the proposing
  * node, and no level is proposed while a member is known to be too old for it (O4, O7). An existing
@@ -43,8 +44,9 @@ export class FeatureLevels {
   }
 
   /**
-   * Called in every turn after entries were applied. A cluster without data gets the highest level
-   * at once, so that it can use it later with a node down. Returns true if an entry was appended.
+   * Called in every event loop turn after entries were applied. A cluster without data gets the
+   * highest level at once, so that it can use it later with a node down. Returns true if an entry
+   * was appended.
    */
   afterApply(): boolean {
     const { consensus, stateMachine, versionOf } = this.#options;
@@ -90,7 +92,10 @@ export class FeatureLevels {
     return ballot !== undefined && leader !== undefined && ballotsEqual(leader.ballot, ballot);
   }
 
-  /** A connected learner counts like a member, because it applies the same log. */
+  /**
+   * A connected learner (a node that is not a member yet) counts like a member, because it applies
+   * the same log.
+   */
   #olderPeer(): number | undefined {
     const { consensus, connected } = this.#options;
     const peers = [...(consensus.getConfiguration()?.members ?? []), ...connected];

@@ -74,7 +74,10 @@ export class HandOver {
     this.#finish({ kind: 'refused', refusal });
   }
 
-  /** Checks whether another node has taken over or the next should be asked. Called every turn. */
+  /**
+   * Checks whether another node has taken over or the next should be asked. Called in every turn of
+   * the event loop.
+   */
   poll(nowMs: number): void {
     const task = this.#task;
     if (task === undefined) return;

@@ -1,4 +1,7 @@
-/** Builds the responses that contain remaining times, which come from the leader's clock (V7). */
+/**
+ * Builds the responses to `getMany` and `locks`. Their remaining TTLs come from the leader's clock
+ * (V7).
+ */
 
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
 import { MAX_LISTED_TICKETS, MAX_READ_BYTES } from '../../limits.js';

@@ -12,6 +12,8 @@
  * | another       | down       | a majority      | waits, then OMNIKV_NOT_LEADER, naming it   |
  * | none          |            | a majority      | waits, then OMNIKV_NOT_LEADER              |
  *
+ * A leader is ready once an accept quorum holds the log that it adopted in the Prepare phase.
+ *
  * Because requests wait, clients see an election only as latency. A waiting request has not been
  * proposed, so after its timeout it is rejected, and its outcome is never unknown (C6).
  */

@@ -1,9 +1,11 @@
 /**
- * The leader's clock, and the clock entries by which it advances log time.
+ * The leader's clock, and the clock entries by which it advances log time. Log time is the
+ * replicated time by which keys and locks expire, and a clock entry is a log entry with a reading
+ * of the leader's clock. A turn is one iteration of the event loop.
  *
- * Invariant: a TTL lasts at least its length in the leader's monotonic time. The clock entry that
- * starts a TTL is read after the write arrived, and log time then advances only by time in which a
- * leader was running (V4). A clock entry is read and appended in one step, and is never buffered or
+ * Invariant: a TTL lasts at least its length in the leader's monotonic time. The reading that
+ * starts a TTL is taken after the write arrived, and log time then advances only by time in which a
+ * leader was running (V4). A reading is taken and appended in one step, and is never buffered or
  * forwarded, because a stale reading could end keys that were renewed since (V3).
  */
 
@@ -97,7 +99,8 @@ export class LogClock {
   }
 
   /**
-   * Starts the TTLs that this turn proposed. Expiry keeps pace with them if it has fallen behind.
+   * Starts the TTLs that this turn proposed. If expired keys are waiting to be removed, it appends
+   * extra clock entries, so that removal keeps pace with the new TTLs.
    */
   afterWrites(ttlCount: number): void {
     if (ttlCount === 0) return;
@@ -137,7 +140,7 @@ export class LogClock {
     return nextDeadlineMs < nowMs;
   }
 
-  /** Advances the clock. Returns undefined unless this node leads and can renew leases. */
+  /** Advances the clock. Returns undefined unless this node leads and accepts lock renewals. */
   #read(): number | undefined {
     const { stateMachine, clock } = this.#options;
     if (!this.#isRunning()) {

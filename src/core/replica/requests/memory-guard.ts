@@ -4,7 +4,7 @@
  *
  * A write is rejected when the applied state has reached the budget. Proposed writes are not in
  * that state yet, so the guard reserves their worst case and lets further writes wait for the
- * outcome.
+ * outcome. Reservations are grouped by turn of the event loop.
  */
 
 import { valueMemoryBytes } from '../../kv/model/heap-size.js';
@@ -13,9 +13,12 @@ import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Proposal, Refusal } from './request.js';
 
-/** A generous bound for a row and the headers of its key and value. */
+/** A generous bound for a key's fixed-size record and the headers of its key and value. */
 const WRITE_OVERHEAD_BYTES = 192;
-/** Replies up to this size are not counted, because all sessions together store too few. */
+/**
+ * Replies up to this size are not counted, because each session stores only one, so they add up to
+ * little.
+ */
 const SMALL_REPLY_BYTES = 1_024;
 /** How much a new leader proposes before it has applied the log and knows the size of the state. */
 const BLIND_BYTES = 256 * 1_024;
@@ -144,7 +147,10 @@ export class MemoryGuard {
     return isConditional ? (this.#storedBytesOf(keysOf(operation)[0]!) ?? 0) : 0;
   }
 
-  /** Counters, locks and values that shrink keep working on a full node. */
+  /**
+   * Whether the operation would grow the current state. Existing counters, lock renewals and
+   * releases, and overwrites that are no larger keep working on a full node.
+   */
   #growsNow(operation: Operation | Statement): boolean {
     if (operation.kind === 'read' || !mayGrow(operation)) return false;
     if (operation.kind === 'transaction')

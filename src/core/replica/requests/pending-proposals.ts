@@ -1,10 +1,11 @@
 /**
  * Tracks the requests that are proposed but not applied yet (H12).
  *
- * A request is identified by (session id, sequence) or by its nonce, whichever node forwards it. If
- * a client retries, the retry waits for the entry that is already pending. Proposals are kept in
- * the order in which they were proposed. A leader decides them in that order, so matching the next
- * applied entry usually costs one comparison with the oldest proposal.
+ * A request is identified by (session id, sequence) or by its nonce (a random id from the client),
+ * whichever node forwards it. If a client retries, the retry waits for the entry that is already
+ * pending. Proposals are kept in the order in which they were proposed. A leader decides them in
+ * that order, so matching the next applied entry usually costs one comparison with the oldest
+ * proposal.
  */
 
 import type { Command } from '../../kv/operations/command.js';
@@ -105,7 +106,8 @@ export class PendingProposals {
   }
 
   /**
-   * Removes the proposals whose waiters have all passed their deadline, and returns the waiters.
+   * Removes the proposals whose waiters (the request and its retries) have all passed their
+   * deadline, and returns the waiters.
    */
   takeExpired(nowMs: number): readonly Waiter[] {
     const expired: Waiter[] = [];

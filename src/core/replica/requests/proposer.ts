@@ -121,7 +121,10 @@ export class Proposer {
     this.#keep(proposal);
   }
 
-  /** Proposes the writes that arrived in this turn, or lets them wait. Called at the turn's end. */
+  /**
+   * Proposes the writes that arrived in this event loop turn, or lets them wait. Called at the
+   * turn's end.
+   */
   admit(disposition: Disposition, nowMs: number): void {
     if (disposition.kind === 'wait') {
       this.#keepUntilTimeout(disposition, nowMs);
@@ -372,8 +375,8 @@ export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
 }
 
 /**
- * Only operations that cannot grow the state, and registrations for them, may use the disk reserve
- * (D19).
+ * Only operations that cannot grow the state, and the session registrations that they need, may use
+ * the last free space of the disk (D19).
  */
 function hasSpaceFor(command: ClientCommand, room: DiskRoom): boolean {
   if (room !== 'forDeletes') return room === 'enough';

@@ -1,9 +1,10 @@
 /**
- * Serves reads: linearizable ones after a confirmation round (Q1), local ones at once (Q6).
+ * Serves reads: linearizable ones after a confirmation round (Q1), local ones at once (Q6). In a
+ * confirmation round, a quorum confirms that this node still leads.
  *
- * All linearizable reads of one turn share one round and one read index, and are answered together
- * when that index is applied. A read changes nothing, so it can be retried under a new leader until
- * its deadline.
+ * All linearizable reads of one event loop turn share one round and one read index, and are
+ * answered together when that index is applied. A read changes nothing, so it can be retried under
+ * a new leader until its deadline.
  *
  * Scans are spread over turns so that they do not block the event loop (R8). They need the keys in
  * order, so if many keys are new, each turn sorts a slice while the scans wait. Each turn then
@@ -68,7 +69,9 @@ export class Reader {
   #confirmed: ConfirmedGroup[] = [];
   /** Scans that wait only for the keys to be sorted, or for a turn with capacity. */
   #scans: Read[] = [];
-  /** Confirmed reads that wait for the clock entry that removes one of their keys (V9). */
+  /**
+   * Confirmed reads that wait for a log entry to remove one of their keys, which has expired (V9).
+   */
   #overdue: Read[] = [];
   /** The number of items that were scanned in this turn. */
   #scannedCount = 0;

@@ -5,8 +5,8 @@
  *     client → this node → neighbour → leader    if only a neighbour has
  *
  * The leader executes them, reads included, like those of its own clients. A request keeps its
- * session and sequence, or its nonce, so relaying it twice is safe. The neighbour only forwards: it
- * never retries, and forwards nothing that has no hop left.
+ * session and sequence, or its idempotency key, so relaying it twice is safe. The neighbour only
+ * forwards: it never retries, and forwards nothing that has no hop left.
  *
  * A silent partition gives no signal, so after a short timeout this node tries the next route, or
  * the only one again. A write that has left this node is never reported as rejected, because a
@@ -32,7 +32,7 @@ import {
 
 export interface RelayOptions {
   readonly pid: number;
-  /** See `RelayedRequests`. */
+  /** The first request id. It must be far from the ids of this node's earlier runs. */
   readonly firstId: number;
   readonly consensus: Pick<Consensus, 'routesToLeader' | 'getCurrentLeader'>;
   /** Whether the peer is connected, supports relayed requests, and has space in its send buffer. */

@@ -1,6 +1,6 @@
 /**
- * Spaces out the attempts to fetch a snapshot that keeps failing. Offers arrive several times a
- * second.
+ * Spaces out the attempts to fetch a snapshot that keeps failing. Peers offer their snapshots
+ * several times a second, and each offer could start an attempt.
  */
 
 import { FETCH_RETRY_MS } from '../../limits.js';

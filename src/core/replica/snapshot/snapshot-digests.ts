@@ -17,7 +17,10 @@ type Head = Pick<SnapshotHead, 'clusterId' | 'loggedBytes'>;
 export interface SnapshotDigestsOptions {
   readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'freeze'>;
   readonly ports: Pick<ReplicaPorts, 'clock' | 'scheduler'>;
-  /** The head that a snapshot would have if it began now. Undefined while a snapshot is loading. */
+  /**
+   * The metadata that a snapshot's first chunk would have if it began now. Undefined while a
+   * snapshot is loading.
+   */
   readonly head: () => Head | undefined;
 }
 

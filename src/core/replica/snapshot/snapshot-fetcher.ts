@@ -1,11 +1,12 @@
 /**
  * Fetches a snapshot chunk by chunk from all nodes that have it, and writes it to the local disk.
  *
- * The digest in the offer identifies the snapshot, so any node with the same digest can supply
- * chunks. The leader is asked only if no other node has it. The exception is the first chunk, which
- * is requested from the node that made the offer, because a request makes that node keep the
- * snapshot (X9). A running transfer is normally finished even if a newer snapshot appears, as
- * starting over each time might never end. A restart discards a partial transfer (D27).
+ * A fetch starts with an offer: a message in which a peer describes its snapshot. The digest in the
+ * offer identifies the snapshot, so any node with the same digest can supply chunks. The leader is
+ * asked only if no other node has it. The exception is the first chunk, which is requested from the
+ * node that made the offer, because a request makes that node keep the snapshot (X9). A running
+ * transfer is normally finished even if a newer snapshot appears, as starting over each time might
+ * never end. A restart discards a partial transfer (D27).
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -35,8 +36,8 @@ export interface SnapshotFetcherOptions {
   readonly send: (to: number, message: ChunkRequest) => void;
   /**
    * Called when the snapshot is on disk and has the offered digest. `givenBy` is the node that sent
-   * the last chunk, and so still has the log after the snapshot (X9). For `configuration`, see
-   * `StateHead`.
+   * the last chunk, and so still has the log after the snapshot (X9). `configuration` is the
+   * membership in the snapshot, or undefined if it never changed.
    */
   readonly onDone: (givenBy: number, configuration: Configuration | undefined) => void;
   /** Called if no peer has an intact copy any more, or with an error. A new offer is needed. */

@@ -56,7 +56,7 @@ export class SnapshotScrubber {
 
   #begin(snapshot: FinishedSnapshot): void {
     this.#stop();
-    // An open handle would not notice that the file was deleted.
+    // Open the file anew, because an open handle would not notice that the file was deleted.
     const file = new StoredSnapshot(snapshot, this.#options);
     this.#file = file;
     const readFrom = (number: number): void => {

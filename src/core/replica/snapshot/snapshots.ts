@@ -48,7 +48,10 @@ export interface SnapshotsOptions {
   readonly canSendTo: (to: number) => boolean;
   readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
   readonly onFailure: (error: unknown) => void;
-  /** Runs a disk callback as an input of the replica, which catches errors and schedules a turn. */
+  /**
+   * Runs a disk callback as an input of the replica, which catches errors and schedules the
+   * replica's next round of work.
+   */
   readonly input: (run: () => void) => void;
   /** Called after a fetched snapshot replaced unapplied entries, to answer their clients (K10). */
   readonly onSkipped: () => void;
@@ -209,7 +212,8 @@ export class Snapshots {
   #fetchIfItFits(from: number, offer: SnapshotOffer): void {
     const { pid, consensus, settings, ports } = this.#options;
     const { sizeBytes } = offer.snapshot;
-    // A learner has no old files to reclaim, so it needs space for two snapshots (X13).
+    // A learner (a node that is catching up before it becomes a member) has no old files to
+    // reclaim, so it needs space for two snapshots (X13).
     const isMember = consensus.getConfiguration()?.members.includes(pid) === true;
     const neededBytes = isMember ? sizeBytes : 2 * sizeBytes;
     // The file of a superseded fetch is removed, so its space counts as free.
@@ -363,7 +367,7 @@ export class Snapshots {
       isFirst,
       connected,
       send,
-      // A learner follows no leader, so use the owner of the offer's ballot.
+      // A node that is not a member yet follows no leader, so use the owner of the offer's ballot.
       leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
       onDone: (givenBy, configuration) => {
         input(() => {

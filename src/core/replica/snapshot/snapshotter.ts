@@ -87,8 +87,8 @@ interface Mark {
 }
 
 /**
- * Deletes come in bursts. Waiting for the end of one saves snapshots, and the nodes pick the same
- * index.
+ * Deletes come in bursts. Waiting this long before a snapshot of a shrunken state avoids several
+ * snapshots per burst, and the nodes pick the same index.
  */
 export const RECLAIM_DELAY_MS = 1_000;
 
@@ -112,7 +112,8 @@ export class Snapshotter {
   readonly #options: SnapshotterOptions;
   #loggedBytes = 0;
   /**
-   * The last two places where the log's total size passed a multiple of `keptBytes`, older first.
+   * The last two "marks", older first: places where the log's total size passed a multiple of
+   * `keptBytes`. A snapshot lets the log be compacted up to the older one.
    */
   #marks: readonly [Mark, Mark] = [START, START];
   /** The value of `#loggedBytes` below which the log has been compacted. */
@@ -226,8 +227,9 @@ export class Snapshotter {
   }
 
   /**
-   * Starts a snapshot if one is needed. Called at every tick. Below the disk reserve this cannot
-   * wait for the next point: only a snapshot frees the log, and writes are rejected (D35).
+   * Starts a snapshot if one is needed. Called at every tick. When the disk is nearly full
+   * (`hasDiskReserve` is false), this cannot wait for the next point: only a snapshot frees the
+   * log, and writes are rejected (D35).
    */
   onTick(nowMs: number, hasDiskReserve: boolean): void {
     if (this.#requests.length > 0) this.#begin();
@@ -246,8 +248,8 @@ export class Snapshotter {
   }
 
   /**
-   * Halving bounds the cost: all these snapshots together are smaller than the one they started
-   * from.
+   * Whether the state has shrunk to half of the last snapshot. Halving bounds the cost: all
+   * snapshots that shrinking triggers together are smaller than the one they started from.
    */
   get #hasShrunk(): boolean {
     const freedBytes = this.#lastSizeBytes - this.#nextSizeBytes;

@@ -8,6 +8,9 @@
  * Changes are stored encoded, in reused pages, which costs the garbage collector nothing. Large
  * values have a ring of their own, so that they do not push out the history of other keys.
  *
+ * A record has one of two forms. The second is a put of a large value, and points into that ring.
+ * `|` separates consecutive fields:
+ *
  *     record: a change as in kv/model/change.ts, or
  *             index | 0 | key | page of the value | offset | size
  */

@@ -1,8 +1,12 @@
 /**
  * Serves the requests that wait for the state to change: `watch` for keys, and `ticket` for a lock.
+ * A ticket is one client's place in a lock's queue, as a holder or a waiter.
  *
  * Each request gets one response and carries all that is needed to answer it, so any node can
  * answer the next one, and a client that stops reading costs nothing (W3).
+ *
+ * A request is "due" when it must be examined, and "parked" while it waits for a change. The
+ * history is this node's buffer of recent changes.
  */
 
 import type { StateObserver } from '../../kv/model/state-observer.js';
@@ -14,7 +18,10 @@ import { refuse, type Refusal, type Waiter } from '../requests/request.js';
 import { ChangeHistory, DEFAULT_HISTORY_SIZES, type HistorySizes } from './change-history.js';
 import { SelectorIndex } from './selector-index.js';
 
-/** One turn reads this much of the history before the event loop gets control back (R8). */
+/**
+ * One call of `answer` reads about this much of the history before the event loop gets control back
+ * (R8).
+ */
 const TURN_BYTES = 1_024 * 1_024;
 /** The fixed cost of one response, which counts towards TURN_BYTES. */
 const RESPONSE_COST_BYTES = 512;
@@ -119,7 +126,8 @@ export class LongPolls implements StateObserver {
 
   /** Answers or parks a slice of the due requests. The state must not be loading. */
   answer(nowMs: number): void {
-    // A quiet watch gets a newer cursor long before its old one drops out of the history (W5).
+    // A quiet watch gets a newer cursor (the `next` index of a response) long before its old one
+    // drops out of the history (W5).
     if (this.#history.writtenBytes - this.#progressAtBytes >= this.#sizes.changeBytes / 4) {
       this.#progressAtBytes = this.#history.writtenBytes;
       for (const poll of this.#parked) this.#reportProgress(poll);
@@ -159,7 +167,10 @@ export class LongPolls implements StateObserver {
     this.#index.forEachMatch(key, this.#wake);
   }
 
-  /** A watch that came from a node further ahead ignores changes that it has already seen. */
+  /**
+   * A watch whose client last asked a node that is further ahead ignores changes that it has
+   * already seen.
+   */
   readonly #wake = (poll: WatchPoll): void => {
     if (this.#changeIdx >= poll.since) this.#unpark(poll, this.#changeIdx);
   };
