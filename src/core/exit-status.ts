@@ -6,7 +6,7 @@
 /** Exit statuses by name. */
 export const EXIT = {
   done: 0,
-  /** The command failed and had no effect. */
+  /** The command failed and had no effect, except for the operations of a batch that succeeded. */
   failed: 1,
   undecided: 2,
   degraded: 3,
@@ -16,7 +16,7 @@ export const EXIT = {
   corrupt: 65,
   unavailable: 69,
   alreadyExists: 73,
-  /** A disk error, or a read-only command could not write to standard output. */
+  /** A disk error, an exceeded quota, or a read-only command could not write to standard output. */
   ioError: 74,
   /** The command may have taken effect, partly or fully. Check before repeating it. */
   unknownOutcome: 75,

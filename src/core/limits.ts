@@ -39,7 +39,9 @@ export const MAX_CHUNK_BYTES = 1 * MiB;
  */
 export const MAX_TRANSFER_BYTES = 2 * MiB;
 export const MAX_TRANSFER_ENTRIES = 8_192;
-/** The size of such a chunk until the link has proved that it can carry more (X11). */
+/**
+ * The size of a chunk of decided entries until the link has proved that it can carry more (X11).
+ */
 export const MIN_TRANSFER_BYTES = 256 * KiB;
 /**
  * The most bytes in flight to one follower before the leader waits for its Accepted (R3, R10). A
@@ -77,10 +79,7 @@ export const IDLE_CLIENT_MS = 10_000;
 export const REPLACEABLE_CLIENTS = 16;
 /** The total size of the responses that a node's clients have not read yet (R9). */
 export const MAX_UNREAD_ANSWER_BYTES = 256 * MiB;
-/**
- * The total size of the large requests that a node receives concurrently, not counting the first
- * piece of each (R9).
- */
+/** The total size that a node reserves for large requests that have only partly arrived (R9). */
 export const MAX_RECEIVING_BYTES = 64 * MiB;
 /** The most requests of one connection that may be waiting for a response. */
 export const MAX_CLIENT_INFLIGHT_REQUESTS = 4_096;
@@ -99,7 +98,8 @@ export const QUORUM_WAIT_MS = 1_000;
 /** A forwarded proposal that has had no effect for this long is forwarded again (H12). */
 export const FORWARD_TIMEOUT_MS = 1_000;
 /**
- * How long a relayed request waits for a response before it is resent. Each retry doubles it (X7).
+ * A node without a link to the leader relays requests through a peer. A relayed request is resent
+ * if it gets no response for this long, and each retry doubles the time (X7).
  */
 export const RELAY_TIMEOUT_MS = 100;
 /**
@@ -122,13 +122,17 @@ export const KEY_SORT_SLICE = 1_024;
 /** How many items scans return before yielding to the event loop, which takes about 5 ms (R8). */
 export const SCAN_SLICE = 10_000;
 /**
- * The most keys for which an idle node computes a state digest on the spot. At this size, the
- * digest blocks the event loop for about 40 ms (R8).
+ * The most keys for which an idle node computes a state digest (a checksum for comparing nodes)
+ * while it answers a status request. At this size, the digest blocks the event loop for about
+ * 40 ms (R8).
  */
 export const MAX_DIGEST_KEYS = 20_000;
-/** The most keys for which a busy node computes a state digest on the spot (R8). */
+/** The most keys for which a busy node computes a state digest for its status (R8). */
 export const MAX_DIGEST_KEYS_AT_WORK = 1_000;
-/** Such a digest may also cover this many bytes or characters of values per allowed key (R8). */
+/**
+ * A status has a digest only if the total length of all values, in bytes or characters, is below
+ * this number times the key limit above (R8).
+ */
 export const DIGEST_VALUE_LENGTH = 200;
 /**
  * After this many ticks without a write, a node counts as idle: it sorts its keys and allows a
@@ -174,7 +178,10 @@ export const MAX_KEYS_PER_READ = 1_024;
 export const MAX_READ_BYTES = 1.5 * MiB;
 /** The most lock holders and waiters in one listing. */
 export const MAX_LISTED_TICKETS = 1_000;
-/** A read of an overdue key waits at most this long for the entry that removes the key (V9). */
+/**
+ * A read of a key whose TTL has passed waits at most this long for the entry that removes the
+ * key (V9).
+ */
 export const OVERDUE_READ_WAIT_MS = 100;
 
 /** Watches and lock waiters on one node. They do not count as requests in flight (W4). */
@@ -264,7 +271,8 @@ export const MAX_CHUNKS_UNDER_WAY = 32;
  */
 export const SNAPSHOT_CHUNK_BYTES = 128 * KiB;
 /**
- * How much of a snapshot is read in one call, and written in one call if the snapshot is urgent.
+ * How much of a snapshot is read in one call, and written in one call if the snapshot has sped up
+ * (see `MAX_FROZEN_BYTES`).
  */
 export const SNAPSHOT_RUN_BYTES = MiB;
 /**
@@ -276,8 +284,8 @@ export const KEPT_DIGESTS = 4;
 export const MAX_SNAPSHOT_CHUNK_BYTES = MiB;
 export const MAX_SNAPSHOT_CHUNK_ITEMS = 16_384;
 /**
- * The most sessions or idempotency records in one chunk. They take longer to encode than key-value
- * rows, and a chunk must not block the event loop for long.
+ * The most sessions or idempotency records in one chunk. They take longer to encode than keys and
+ * values, and a chunk must not block the event loop for long.
  */
 export const MAX_SNAPSHOT_TABLE_ITEMS = 256;
 
@@ -286,7 +294,7 @@ export const DEFAULT_SEGMENT_BYTES = 8 * MiB;
 export const MIN_SEGMENT_BYTES = 4 * KiB;
 /** Segments are limited because each is read in full when the log is opened. */
 export const MAX_SEGMENT_BYTES = 256 * MiB;
-/** How many zeros are written at a time when a segment is filled (D16). */
+/** How many zeros are written at a time when a new segment is preallocated (D16). */
 export const FILL_BYTES = MiB;
 export const LOG_TAIL_CACHE_BYTES = 16 * MiB;
 /** Syncs run on the event loop only while they take no longer than this (R8). */
@@ -297,7 +305,8 @@ export const LOOP_SYNC_LIMIT_MS = 2;
  */
 export const QUICK_SYNC_LEAD = 8;
 /**
- * On an idle node, a Mark record that confirms a sync is written at most this long after it (D10).
+ * A Mark is a log record that confirms that the earlier records were synced. An idle node writes
+ * one at most this long after a sync (D10).
  */
 export const MARK_DELAY_MS = 50;
 /**
@@ -311,7 +320,7 @@ export const DISK_RESERVE_SEGMENTS = 5;
  */
 export const LOG_RESERVE_SEGMENTS = 3;
 
-/** How often a node checks that its socket and its run files still exist (S12). */
+/** How often a node checks that its socket and its files in `run/` still exist (S12). */
 export const RUN_FILE_CHECK_MS = 500;
 
 /** Linux silently truncates a longer socket path (N2). */

@@ -98,7 +98,10 @@ export function formatByteRate(bytesPerSecond: number): string {
   return `${formatBytes(bytesPerSecond)}/s`;
 }
 
-/** Escapes control characters, so that a key or file name is safe to print to a terminal. */
+/**
+ * Escapes control characters other than tab and newline, so that a key or file name is safe to
+ * print to a terminal.
+ */
 export function printable(text: string): string {
   return text.replaceAll(
     /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g,

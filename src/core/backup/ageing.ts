@@ -1,4 +1,10 @@
-/** How far log time advances when a backup is used some time after it was taken (D41). */
+/**
+ * How far log time advances when a backup is used some time after it was taken (D41).
+ *
+ * Log time is the replicated clock in which the deadlines of expiring keys are stored. It advances
+ * only with clock entries, which the leader writes to the log along with its wall time. A key's TTL
+ * starts, and becomes a deadline, at the first clock entry after its write.
+ */
 
 import type { Coordination } from '../kv/frozen-state.js';
 

@@ -1,4 +1,7 @@
-/** Reads a snapshot file one part at a time, validating each part. */
+/**
+ * Reads a snapshot file one part at a time, validating each part. A part is the decoded content of
+ * one chunk of the file, such as the head or a batch of keys.
+ */
 
 import { OmnikvError } from '../errors.js';
 import type { FileHandle, FileSystem } from '../platform/ports/index.js';

@@ -1,5 +1,9 @@
 /**
  * Converts an old cluster's state for a new cluster: drops locks (D40) and ages deadlines (D41).
+ *
+ * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
+ * clock by the age of the state, so that keys with a TTL expire when they would have in the old
+ * cluster.
  */
 
 import { isDue, NO_EXPIRY } from '../kv/model/expiry.js';
@@ -73,8 +77,9 @@ export class RestoredState {
 }
 
 /**
- * A repeated request gets its stored reply, which would tell the client that it holds a lock of the
- * old cluster. Without that reply, its session has expired, or its request runs on the new locks.
+ * Whether a stored reply says that the client holds or awaits a lock. A repeated request would get
+ * that reply although the lock is gone, so the record with the reply is dropped. The client then
+ * finds its session expired, or its request with an idempotency key runs again on the new locks.
  */
 function promisesTicket(stored: CommandReply | undefined): boolean {
   if (stored?.kind !== 'executed') return false;

@@ -11,7 +11,10 @@ import { readOpenSnapshot } from './read-snapshot.js';
 
 export interface SortOptions {
   readonly signal?: AbortSignal | undefined;
-  /** The wall clock by which deadlines age. Without it, TTLs are those of the last clock entry. */
+  /**
+   * The current wall time. If it is given, the age of the snapshot is subtracted from the TTLs that
+   * have started. Otherwise each key keeps the time that it had left in the snapshot.
+   */
   readonly wallMs?: number | undefined;
 }
 

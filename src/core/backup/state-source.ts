@@ -10,7 +10,10 @@ export type StatePart = Exclude<SnapshotPart, SnapshotEnd>;
 export interface StateSource {
   /** The state reflects all log entries below this index. */
   readonly snapshotIdx: number;
-  /** Yields every part except `end`. This may be called repeatedly. */
+  /**
+   * Yields the state as decoded snapshot chunks, without the final `end`. This may be called
+   * repeatedly.
+   */
   parts(): Iterable<StatePart>;
   close(): void;
 }

@@ -1,9 +1,9 @@
 /**
  * Creates a cluster directory with `config/`, `data/`, `logs/` and `run/`.
  *
- * `config/cluster.toml` is written last, so an interrupted init does not leave a cluster. The next
- * init reports the leftovers, or moves them aside in `replace` mode. Old data is never deleted
- * (P10).
+ * The marker file `config/cluster.toml`, which makes a directory a cluster, is written last, so an
+ * interrupted init does not leave a cluster. The next init reports the leftovers, or moves them
+ * aside in `replace` mode. Old data is never deleted (P10).
  */
 
 import { randomBytes } from 'node:crypto';

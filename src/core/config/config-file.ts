@@ -5,6 +5,9 @@
  * The reader detects the layout, maps each key to its option (rejecting unknown and misplaced keys,
  * with a suggestion), and validates the options against the schema. It stops after the first stage
  * that finds problems, because the follow-up errors of a misspelled key are noise.
+ *
+ * A file has the nested layout if it contains `[cluster_config]` or `[server_config]`, and the flat
+ * layout otherwise.
  */
 
 import { configError, shown, type ConfigProblem } from './config-problem.js';

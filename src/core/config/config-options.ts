@@ -21,7 +21,8 @@ export interface OmniPaxosConfigOptions {
   /** The number of entries that the leader collects before it proposes them. Default 1. */
   readonly batchSize?: number | undefined;
   /**
-   * Accepted for compatibility with the Rust library, and ignored. Buffers are limited in bytes.
+   * Accepted for compatibility with the Rust crate `omnipaxos`, and ignored. omnikv limits its
+   * buffers by fixed sizes in bytes instead.
    */
   readonly bufferSize?: number | undefined;
   /** For the program's own use. An instance does not write a log file. */

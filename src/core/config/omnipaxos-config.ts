@@ -2,8 +2,11 @@
  * The configuration from which an OmniPaxos instance is built (Z3, Z4).
  *
  * A configuration is immutable and always valid: the constructor and `withToml` reject invalid
- * options and report all problems at once. Both TOML layouts of the Rust library are accepted, but
- * one file cannot mix them.
+ * options and report all problems at once.
+ *
+ * A TOML file may use either layout of the Rust crate `omnipaxos`, but cannot mix them. The flat
+ * layout (version 0.1) has the keys at the top level, and the nested layout (version 0.2) has them
+ * in `[cluster_config]` and `[server_config]`.
  */
 
 import {
@@ -45,7 +48,8 @@ export interface BuildOptions<T> {
 
 /**
  * The validated, immutable configuration of one server. The package exports a subclass whose
- * `build` returns the library's wrapper, which copies the values that it exchanges with a program.
+ * `build` returns the public `OmniPaxos` of library/omnipaxos.ts, a wrapper that copies the values
+ * that it exchanges with a program.
  */
 export class OmniPaxosConfig {
   readonly configurationId: number;
@@ -85,7 +89,10 @@ export class OmniPaxosConfig {
     Object.freeze(this);
   }
 
-  /** Reads a TOML file in either layout. A relative path starts at the working directory. */
+  /**
+   * Reads a TOML file in the flat or nested layout. A relative path starts at the working
+   * directory.
+   */
   static withToml(path: string): OmniPaxosConfig {
     const { options } = readConfigFile({ fileSystem: nodeFileSystem, path });
     return new OmniPaxosConfig(options);

@@ -1,9 +1,9 @@
 /**
  * The files in `run/` through which commands find the processes of the nodes (S5).
  *
- * A run file identifies a process by its OS pid, start time and boot id, and its data by `dirId`. A
- * reader checks all four before it treats the process as this node. The parsers never throw: a
- * damaged file reads as absent.
+ * A running node writes a run file, `run/nodeN.json`, which identifies its process by its OS pid,
+ * start time and boot id, and its data by `dirId`. A reader checks all four before it treats the
+ * process as this node. The parsers never throw: a damaged file reads as absent.
  */
 
 import { EXIT, isErrorId } from '../errors.js';
@@ -28,7 +28,7 @@ export interface SpawnRecord extends SpawnFile {
 }
 
 export interface RunFile extends SpawnFile {
-  /** 32 hex digits, from IDENTITY in the data directory. */
+  /** 32 hex digits, from the IDENTITY file in the data directory. */
   readonly dirId: string;
   /** The `dev:inode` of the data directory, which differs in a copy of the cluster. */
   readonly dataIdentity: string;

@@ -1,11 +1,13 @@
 /**
- * `run/sockets` names the directory of a cluster's sockets if `run/` cannot hold them (N2).
+ * `run/sockets` names the directory of a cluster's sockets if `run/` cannot hold them (N2). The
+ * file has two lines, for example:
  *
  *     /tmp/omnikv-0f3a…   the directory
  *     65024:10085149      device and inode of the cluster directory that it belongs to
  *
- * The second line reveals a copy, whose commands would otherwise talk to the nodes of the original.
- * It stays valid when the cluster is moved. Files of older versions have only the first line.
+ * The second line reveals a copied cluster directory, whose commands would otherwise talk to the
+ * nodes of the original. It stays valid when the cluster is moved. Files of older versions have
+ * only the first line.
  */
 
 import type { FileSystem } from '../platform/ports/index.js';

@@ -30,7 +30,7 @@ export interface RenderNodeFileOptions {
   readonly pids: readonly number[];
   /** The storage settings that differ from the defaults. */
   readonly storage?: StorageSettings | undefined;
-  /** Another node of the cluster, whose timing and storage settings are copied. */
+  /** Another node of the cluster, whose timing, batch and storage settings are copied. */
   readonly like?: NodeConfig | undefined;
 }
 
@@ -51,7 +51,10 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
   }, renderDefaults(options));
 }
 
-/** Returns the non-default settings, except those that are specific to one node. */
+/**
+ * Returns the timing, batch and storage settings that differ from the defaults. `leader_priority`,
+ * `logger_file_path`, `flexible_quorum` and `buffer_size` are never copied.
+ */
 function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed }: NodeConfig) {
   const { electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout, batchSize } =
     omniPaxos;

@@ -1,5 +1,6 @@
 /**
- * Runs the actions that a page requests, as CLI commands in the cluster's directory.
+ * Runs the actions that the dashboard's web page requests, as CLI commands in the cluster's
+ * directory.
  *
  * An action therefore has the locking, validation and errors of its command, and the user can type
  * the line that the page shows. Only the commands and flags in `ALLOWED` can run. None of them

@@ -2,8 +2,9 @@
  * The dashboard server of one cluster. It polls the nodes, keeps ten minutes of history, and runs
  * the commands that its pages request.
  *
- * The cluster does not depend on it. If it is killed, it leaves only its writers' keys behind, and
- * the next run deletes them.
+ * The cluster does not depend on it. Its writers are a test load: each keeps incrementing one key
+ * through one node. If the dashboard is killed, only those keys stay in the store, and the next run
+ * deletes them.
  */
 
 import { readFile } from 'node:fs/promises';

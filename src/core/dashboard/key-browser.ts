@@ -1,8 +1,9 @@
 /**
  * Reads one page of keys and locks for the dashboard's key browser.
  *
- * Pages poll instead of watching, because the cost of a poll depends on neither the number of keys
- * nor the write rate, and because nodes without watches can answer it. All reads are linearizable.
+ * The web page polls instead of watching, because the cost of a poll depends on neither the number
+ * of keys nor the write rate, and because nodes without watches can answer it. All reads are
+ * linearizable.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,11 +15,11 @@ import type { KeyListing, KeyQuery, KeyRow, LockRow, ValuePreview } from './key-
 /** A page is shorter if its values are large, because a node ends a scan at about 1 MiB. */
 const KEYS_PER_PAGE = 50;
 const MAX_LOCKS = 50;
-/** Applies separately to the holders and to the waiters of each lock. */
+/** A ticket is one holder or waiter of a lock. The limit applies to each group separately. */
 const MAX_TICKETS_PER_LOCK = 5;
 const PREVIEW_CHARACTERS = 200;
 const PREVIEW_BYTES = 32;
-/** The minimum time between the starts of two reads, for all open pages together. */
+/** The minimum time between the starts of two reads, for all open browser tabs together. */
 const READ_INTERVAL_MS = 200;
 const MAX_PENDING_READS = 16;
 const SEND_OPTIONS = { deadlineMs: 2_000 };

@@ -1,4 +1,7 @@
-/** The JSON of `POST /api/keys`. Like scene.ts, this file has only types, which the page shares. */
+/**
+ * The JSON of `POST /api/keys`. Like scene.ts, this file has only types, which the web page shares.
+ * A ticket is one client's place in a lock, as a holder or a waiter.
+ */
 
 export interface KeyQuery {
   /** Selects both keys and lock names. */

@@ -19,7 +19,7 @@ import { otherOwnerOf } from '../platform/node/ownership.js';
 export interface LastRun {
   readonly port: number;
   readonly token: string;
-  /** The nodes whose writers may have left a key in the cluster. */
+  /** The nodes whose writers (the dashboard's test load) may have left a key in the cluster. */
   readonly writers: readonly number[];
 }
 

@@ -1,4 +1,7 @@
-/** Validates request bodies, which may contain anything, against the types in scene.ts. */
+/**
+ * Validates request bodies, which may contain anything, against the types in scene.ts and
+ * key-listing.ts.
+ */
 
 import { OmnikvError } from '../errors.js';
 import { MAX_KEY_BYTES } from '../limits.js';

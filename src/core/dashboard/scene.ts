@@ -22,7 +22,9 @@ export interface Scene {
   /** The events since the previous scene. */
   readonly events: readonly SceneEvent[];
   readonly writesPerSecond: number;
-  /** The running writers. */
+  /**
+   * The running writers. A writer is a test load that keeps incrementing a key through one node.
+   */
   readonly writers: readonly WriterStatus[];
 }
 
@@ -54,7 +56,7 @@ export interface ActionRecord {
   readonly answer: string | undefined;
 }
 
-/** `GET /api/run`: the run id from which a page derives its key (see guard.ts). */
+/** `GET /api/run`: the run id from which a page derives its access key (see guard.ts). */
 export interface RunResponse {
   readonly run: string;
 }

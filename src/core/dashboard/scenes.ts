@@ -1,7 +1,7 @@
 /**
- * Turns samples of the cluster's status into scenes. A scene adds a summary, the events since the
- * previous sample, the write rate and the length of any outage. Times come from the samples, so
- * this module reads no clock.
+ * Turns samples of the cluster's status into scenes, the data for one frame of a display. A scene
+ * adds a summary, the events since the previous sample, the write rate and the length of any
+ * outage. Times come from the samples, so this module reads no clock.
  *
  * `omnikv top` and the dashboard both draw scenes, so they cannot disagree.
  */

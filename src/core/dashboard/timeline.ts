@@ -1,5 +1,6 @@
 /**
- * The scenes of the last ten minutes, already serialized as JSON.
+ * The scenes of the last ten minutes, already serialized as JSON. A scene is the result of one poll
+ * of the cluster, from which the dashboard's page draws one frame.
  *
  * Every scene of the last minute is kept. Older scenes are thinned to one per second, plus those
  * with events. Above 16 MiB, the oldest scenes are dropped.

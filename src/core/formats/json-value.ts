@@ -17,8 +17,9 @@ export function fieldOf(members: readonly JsonMember[], name: string): JsonNode 
 }
 
 /**
- * A string is text, a number that is exactly a u64 is one, and {"kind":…,"value":…} is what it says.
- * Everything else is stored as its JSON text.
+ * A string becomes text, a whole number from 0 to 2^64 - 1 becomes a u64, and an object
+ * {"kind":…,"value":…} becomes a value of the kind that it names. Everything else is stored as its
+ * JSON text.
  */
 export function valueOfJson(node: JsonNode): Value {
   if (node.kind === 'string') return { kind: 'text', value: node.value };

@@ -1,5 +1,6 @@
 /**
- * Reads the rows of a CSV or TSV file whose layout is known.
+ * Reads the rows of a CSV or TSV file whose layout (separator, header and columns) csv-layout.ts
+ * has detected.
  */
 
 import { pipeline } from 'node:stream/promises';

@@ -3,7 +3,8 @@
  * span lines. Variables are not expanded.
  *
  * The dotenv package is not used because it loses data silently: it skips a line that it cannot
- * parse, and cuts `PASSWORD=abc#def` at the `#`. Here, as in a shell, a comment follows a blank.
+ * parse, and cuts `PASSWORD=abc#def` at the `#`. Here, as in a shell, `#` begins a comment in an
+ * unquoted value only after white space.
  */
 
 import { FormatError, MAX_RECORD_LENGTH, quoted, valueOfText, type RecordSink } from './record.js';

@@ -1,5 +1,6 @@
 /**
- * The one record type that every format reads and writes, and the rules that give a value its kind.
+ * The one record type that every format reads and writes, and the rules that give a value its kind
+ * (u64, text or bytes).
  */
 
 import { MAX_TTL_MS } from '../kv/model/format-constants.js';
@@ -40,7 +41,10 @@ export class FormatError extends Error {
 /** The longest row or JSON value: the largest value with every character escaped fits. */
 export const MAX_RECORD_LENGTH = 16 * 1024 * 1024;
 
-/** As `omnikv put` reads a word: plain digits that fit a u64 are a number, all else is text. */
+/**
+ * Like an argument of `omnikv put`: digits without a leading zero that fit a u64 become a number,
+ * and anything else is text.
+ */
 export function valueOfText(text: string): Value {
   const value = /^(?:0|[1-9]\d{0,19})$/.test(text) ? parseU64(text) : undefined;
   return value === undefined ? { kind: 'text', value: text } : { kind: 'u64', value };

@@ -22,7 +22,7 @@ export interface StageOptions extends CsvChoice {
   readonly format: DetectedFormat;
   readonly encoding?: string | undefined;
   readonly prefix?: string | undefined;
-  /** Reads one line of the format `operations`. Throws FormatError. */
+  /** Reads one line of the format `operations`, the input of `omnikv batch`. Throws FormatError. */
   readonly readOperation: (text: string, line: number) => readonly KeyRecord[];
 }
 

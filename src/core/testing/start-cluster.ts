@@ -1,7 +1,8 @@
 /**
  * Starts a cluster in a temporary directory, and returns it once a leader is serving.
  *
- * The reaper is spawned before the cluster is created, so that no failure leaves anything behind.
+ * The reaper, a process that removes the cluster if the test process dies, is spawned before the
+ * cluster is created, so that no failure leaves anything behind.
  */
 
 import { discardCluster, findCluster, initCluster, startNodes } from '../cluster/index.js';
@@ -27,7 +28,9 @@ export interface StartClusterOptions {
   readonly isDurable?: boolean;
 }
 
-/** Segments are small, because each node preallocates them and a test writes little. */
+/**
+ * The log's segment files are small, because each node preallocates them and a test writes little.
+ */
 const SEGMENT_BYTES = 256 * 1024;
 
 /**

@@ -42,7 +42,7 @@ export interface TestCluster extends AsyncDisposable {
   recover(nodes?: string): Promise<void>;
   /**
    * Replaces nodes with new ones, as after a disk failure, while the cluster keeps serving. The new
-   * nodes get new ids. The old nodes and their data are removed.
+   * nodes get new ids. The old nodes are stopped, and their data is moved aside.
    */
   replace(nodes: string): Promise<void>;
   /** Pauses nodes with SIGSTOP. With `forMs`, the promise resolves once they have been resumed. */
@@ -72,6 +72,6 @@ export interface TestCluster extends AsyncDisposable {
    * not linearizable, for example after a stale read or a lost or duplicated write.
    */
   verify(): Promise<void>;
-  /** Stops the nodes and removes the directory. */
+  /** Kills the nodes and removes the directory, unless `verify` has found a violation. */
   close(): Promise<void>;
 }

@@ -1,7 +1,8 @@
 /**
  * Each test cluster has its own temporary directory, so that parallel tests cannot interfere.
  *
- * The reaper never removes a directory whose name lacks the prefix.
+ * The reaper (reaper.ts), which cleans up after a test process that has died, never removes a
+ * directory whose name lacks the prefix.
  */
 
 import { mkdtempSync, realpathSync } from 'node:fs';

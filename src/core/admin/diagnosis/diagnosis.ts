@@ -1,6 +1,9 @@
 /**
  * Classifies the state of a cluster. This module is pure; describe-diagnosis.ts has the wording.
  *
+ * The first matching row of this table gives the diagnosis. Its conditions are who claims to lead,
+ * and which nodes are connected to a quorum. Candidates are the other nodes that could take over.
+ *
  * | leader                        | quorum-connected     | diagnosis                             |
  * |-------------------------------|----------------------|---------------------------------------|
  * | a node with its quorum        |                      | leads, with remarks on the others     |

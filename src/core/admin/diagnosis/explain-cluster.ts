@@ -1,5 +1,5 @@
 /**
- * Polls a running cluster once, and explains its state.
+ * Polls a running cluster, and explains its state at that moment.
  *
  * Takes no lock and changes nothing.
  */

@@ -29,7 +29,7 @@ export function statusToJson(status: ClusterStatus): Json {
   };
 }
 
-/** Null if no node reports these figures, as is the case before an upgrade. */
+/** Null if no node reports the usage of the store, which older versions do not. */
 function storeToJson(status: ClusterStatus): Json | null {
   const store = storeOf(status);
   if (store === undefined) return null;

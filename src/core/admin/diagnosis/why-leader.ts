@@ -42,7 +42,10 @@ export interface PeerAnswer {
 /** Why a running node does not take over the leadership. */
 export type Restraint =
   | { readonly kind: 'hearsLeader' }
-  /** The chained scenario: a neighbor that this node hears is satisfied with the leader. */
+  /**
+   * This node does not hear the leader, but hears peers (`through`) that report a working leader.
+   * This is the chained scenario of the OmniPaxos paper.
+   */
   | { readonly kind: 'hearsHappy'; readonly through: readonly number[] }
   | { readonly kind: 'noQuorum'; readonly reached: number }
   /** Nothing prevents a takeover, which may happen in the next heartbeat rounds. */

@@ -22,7 +22,10 @@ export type StuckExplanation =
   | {
       readonly kind: 'moves';
       readonly leader: number;
-      /** Running nodes that can neither hear the leader nor relay to it, so their clients wait. */
+      /**
+       * Running nodes that can neither hear the leader nor relay requests to it through a peer, so
+       * their clients wait.
+       */
       readonly stranded: readonly number[];
       /** The disks that are nearly full, and whether writes are rejected as a result (D19). */
       readonly disks: DiskRemark | undefined;

@@ -1,6 +1,7 @@
 /**
- * Derives events (leaders, nodes, links, relays) by comparing two overviews of a cluster. This
- * module is pure.
+ * Derives events (leaders, nodes, links, relays) by comparing two overviews of a cluster, each the
+ * combined status of all nodes at one poll. A node relays when it cannot reach the leader and sends
+ * its clients' requests through another node. This module is pure.
  *
  * Ballots reveal a leader change that happened entirely between the overviews. The reason for a
  * change comes from the old leader's state in both overviews, and is never guessed.

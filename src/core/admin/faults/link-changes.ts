@@ -1,7 +1,8 @@
 /**
  * Pure functions that apply a command to the faults in `run/links.json`.
  *
- * Each direction of a link has one fault and one expiry time, which the latest command sets:
+ * A cut drops all messages, and a shape makes a link slow or lossy. Each direction of a link has
+ * one fault and one expiry time, which each kind of command changes as follows:
  *
  *     cut     sets isCut and keeps all other fields
  *     shape   replaces all fields but isCut; a cut keeps its expiry unless the command gives one

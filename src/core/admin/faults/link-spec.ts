@@ -1,5 +1,7 @@
 /**
- * The syntax for links: `1-3`, `1>3`, `leader>followers`, `2-others`, and `1,2/3` for groups.
+ * The syntax for links. `1-3` is both directions between two nodes, and `1>3` only the direction
+ * from 1 to 3. A side may be a selector, as in `leader>followers` or `2-others`. The split `1,2/3`
+ * is all links between the groups that `/` separates.
  *
  * This module is pure. resolve-links.ts resolves selectors such as `leader` to nodes.
  */

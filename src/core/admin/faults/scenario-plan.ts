@@ -1,6 +1,9 @@
 /**
  * Chooses the nodes and the links to cut for each partial partition of the OmniPaxos paper (section
  * 1, figure 1). This module is pure, and every cut applies to both directions.
+ *
+ * In `quorum-loss` and `constrained`, one follower is the hub: the only node to which the other
+ * followers stay connected.
  */
 
 import { nearest } from '../../text.js';

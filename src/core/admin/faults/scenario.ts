@@ -3,6 +3,9 @@
  *
  * All nodes must be running, and existing faults are healed first. If the command is killed before
  * the partition is complete, it leaves at most one cut, which expires by itself.
+ *
+ * The hub is the one follower to which the other followers stay connected. The `constrained`
+ * scenario first cuts it off from the leader, so that its log is out of date.
  */
 
 import { nowMs, sleep } from '../../platform/node/real-time.js';

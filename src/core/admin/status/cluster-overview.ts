@@ -208,8 +208,8 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
       !(isNew && couldReach > 0),
     hearsLeader:
       link?.isHeard === true || (link?.couldBeHeard === true && (isHappy === true || isNew)),
-    // A relay route to a leader that is not running leads nowhere, even if the node still reports
-    // it.
+    // A node without a link to the leader relays requests through a peer. That route leads nowhere
+    // if the leader is not running, even if the node still reports it.
     relaysThrough:
       (link?.other.state === 'running' ? status?.relaysThrough : undefined) ?? undefined,
     heartbeats: heard.map((peer) => heartbeatOf(view, peer.other.pid, peer.isHeard)),

@@ -1,9 +1,10 @@
 /**
  * The lock `run/cli.lock` lets only one command at a time change a cluster (S8).
  *
- * It is held while spawning, killing and changing run files, but never while waiting for nodes to
- * become ready. Safety does not depend on it: a kernel lock protects the data (D29), and a process
- * is signalled only after it has been identified (S5). Losing the lock is therefore harmless.
+ * It is held while spawning, killing and changing the files in `run/`, but never while waiting for
+ * nodes to become ready. Safety does not depend on it: a kernel lock protects the data (D29), and a
+ * process is signalled only after it has been identified (S5). Losing the lock is therefore
+ * harmless.
  */
 
 import { statSync, utimesSync } from 'node:fs';
@@ -42,7 +43,10 @@ export interface CliLockOptions {
   readonly lockWaitMs?: number | undefined;
   /** Set for work that starts nodes, so that a full disk is reported before any node is stopped. */
   readonly needsSpace?: boolean | undefined;
-  /** The work creates no file, so root may do it in the cluster of another user. */
+  /**
+   * Skips the check that this user owns the cluster, unless `needsSpace` is set. For work that
+   * leaves no file in another user's cluster, such as root stopping its nodes.
+   */
   readonly anyUser?: boolean | undefined;
   readonly onStep?: OnStep | undefined;
 }
@@ -81,7 +85,8 @@ async function acquire(
     if (release !== undefined) return release;
     const waitedMs = nowMs() - startedMs;
     const holder = readHolder(cluster);
-    // A holder without a holder file was presumably killed before it could write one.
+    // The holder records its process in `run/cli.lock.json`. If this holder file is missing, the
+    // holder was presumably killed before it could write it.
     const isDead = holder === undefined || (await machine.processes.inspect(holder)) === undefined;
     if (isDead) expireLockOfDead(cluster);
     const waitMs = options.lockWaitMs ?? LOCK_WAIT_MS;

@@ -33,7 +33,10 @@ export interface Cluster {
   readonly layout: ClusterLayout;
   /** 32 hex digits. */
   readonly clusterId: string;
-  /** Every node that has a configuration file now, ascending. */
+  /**
+   * The current nodes, ascending: those with a configuration file, and those that have lost it but
+   * still have data and a log file.
+   */
   readonly pids: readonly number[];
   readonly environment: ClusterEnvironment;
   readonly fileSystem: FileSystem;

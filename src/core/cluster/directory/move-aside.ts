@@ -1,9 +1,9 @@
 /**
  * Moves the data of some or all nodes aside, either completely or not at all (P10).
  *
- * The marker file moves first, so that a half-moved directory does not count as a cluster. If a
- * step fails, the earlier steps are undone. Data behind a symbolic link stays on its disk, because
- * a rename cannot cross file systems.
+ * The marker file `config/cluster.toml`, which makes a directory a cluster, moves first, so that a
+ * half-moved directory does not count as one. If a step fails, the earlier steps are undone. Data
+ * behind a symbolic link stays on its disk, because a rename cannot cross file systems.
  */
 
 import {

@@ -25,7 +25,7 @@ import { isSetAside } from './move-aside.js';
 type Remains = Pick<Cluster, 'layout' | 'fileSystem'>;
 
 export interface RemovalPlan {
-  /** The marker of the cluster comes first, if it is still there. */
+  /** The marker `config/cluster.toml`, which makes a directory a cluster, is first if it exists. */
   readonly files: readonly string[];
   /** Each directory is listed after its subdirectories. */
   readonly directories: readonly string[];

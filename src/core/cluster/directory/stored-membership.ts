@@ -3,7 +3,7 @@ import { nodeConfigOf, untilChanged } from './file-cache.js';
 import type { Cluster } from './find-cluster.js';
 
 /**
- * Derives the membership from the files alone: every node that has a configuration file is a
+ * Derives the membership from the files alone: every node in the cluster directory counts as a
  * member.
  *
  * The quorum sizes come from the stored data, or else from a configuration file. They fall back to

@@ -4,7 +4,8 @@
  * Each node's copy is a state that the node once had, but the nodes were copied at different times.
  * If a quorum of the copies lacks an entry that another copy has decided, it could decide a
  * different one. So the logs are compared before the first start. A copy is recognized by its run
- * files, which still name the data directories of the original.
+ * files (`run/nodeN.json`, in which each running node records its process and data), which still
+ * name the data directories of the original.
  */
 
 import { OmnikvError } from '../../errors.js';

@@ -2,8 +2,8 @@
  * Derives the cause of a node's death, and a remedy, from the traces that it left. This module is
  * pure.
  *
- * A node reports its own errors in a failure file. This module handles the deaths that the node
- * cannot report.
+ * A node reports its own errors in a failure file, `run/nodeN.failure.json`. This module handles
+ * the deaths that the node cannot report.
  */
 
 import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';

@@ -1,8 +1,9 @@
 /**
  * Finds out why a node is down, from its files in `run/` and the end of its log.
  *
- * `stop` and `crash` remove the run file and the spawn file. So if either file names a process that
- * no longer exists, the node died on its own.
+ * Two files name a node's process: the spawn file, written by the command that spawns it, and the
+ * run file, written by the node itself. `stop` and `crash` remove both. So if either file names a
+ * process that no longer exists, the node died on its own.
  */
 
 import { closeSync, openSync, readSync, statSync } from 'node:fs';

@@ -4,6 +4,9 @@
  * An OS pid is trusted only if the start time, the boot id and the open data directory match too. A
  * process that does not match is never signalled, and a zombie counts as dead (D30). The files in
  * `run/` are the fast path; without them, a node is found by the lock on its data directory.
+ *
+ * Two of those files name a node's process. The command that spawns the process writes the spawn
+ * file, and the node writes the run file once it has locked its data directory.
  */
 
 import { parseRunFile, parseSpawnFile, type RunFile } from '../../config/run-file.js';

@@ -1,8 +1,9 @@
 /**
  * Restarts nodes from their data and waits until they have caught up (Z7).
  *
- * A node has caught up when it has decided everything that the leader had decided at the first
- * poll. Without a quorum there is no leader, so the report says only that the node is up.
+ * A node has caught up when it has decided everything that the leader had decided when a poll first
+ * found it serving. Without a quorum there is no leader, so the report says only that the node is
+ * up.
  */
 
 import type { Cluster } from '../directory/find-cluster.js';

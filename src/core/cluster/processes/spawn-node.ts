@@ -1,5 +1,6 @@
 /**
- * Spawns the process of one node (S4). The caller must hold the cluster's lock.
+ * Spawns the process of one node (S4). The caller must hold the cluster's command lock
+ * (`run/cli.lock`).
  *
  * The process is detached into its own process group and writes its output to the node's log, so it
  * outlives the command and the terminal. In the foreground it also gets an IPC channel, and exits
@@ -34,8 +35,9 @@ export const NODE_ARGUMENTS = [
   // event loop wait for that thread (S14).
   '--v8-pool-size=1',
   '--no-parallel-scavenge',
-  // V8 would allocate the rows of a snapshot chunk in the old generation. Each young collection
-  // would then copy the objects that dead rows still point to, and stall the event loop (R8).
+  // V8 would allocate the key-value records of a snapshot chunk in the old generation. Each young
+  // collection would then copy the objects that dead records still point to, and stall the event
+  // loop (R8).
   '--no-allocation-site-pretenuring',
 ];
 /** A single malloc arena uses less memory than one arena per thread. */

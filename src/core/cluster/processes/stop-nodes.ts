@@ -1,8 +1,9 @@
 /**
  * Stops nodes, either gracefully or with SIGKILL to simulate a crash.
  *
- * A node that is already down is not an error. The lock is held while sending signals and changing
- * run files, but not while a graceful stop waits for the nodes to exit (S8).
+ * A node that is already down is not an error. The cluster's command lock (`run/cli.lock`) is held
+ * while sending signals and removing the files in `run/` that name the processes, but not while a
+ * graceful stop waits for the nodes to exit (S8).
  */
 
 import { OmnikvError } from '../../errors.js';
