@@ -30,7 +30,7 @@ interface Flag {
 interface Argument {
   readonly name: string;
   readonly multiple?: boolean;
-  /** For a node argument, this also means that the nodes must be running. */
+  /** For a node argument, this also keeps the selector `down` from being offered. */
   readonly required?: boolean;
   readonly options?: readonly string[];
 }

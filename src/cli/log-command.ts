@@ -2,7 +2,7 @@
  * The base class of the commands that read the nodes' replicated log files.
  *
  * They read without locking the data directory, and never repair (D31). The end of a running node's
- * log may therefore look torn, and the command prints a note about that.
+ * log may therefore look torn (partly written), and the command prints a note about that.
  */
 
 import type { LocalCluster } from '../core/cluster/index.js';

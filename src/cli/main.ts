@@ -1,9 +1,9 @@
 /**
  * The entry point of the CLI.
  *
- * It passes the arguments to oclif, and adds what oclif does not guarantee: one JSON envelope even
- * for errors outside a command, no stack trace, and an omnikv exit status that stays correct if the
- * output cannot be written (end-process.ts).
+ * It passes the arguments to oclif, and adds what oclif does not guarantee: one JSON result object
+ * under --json, even for errors outside a command, no stack trace, and an omnikv exit status that
+ * stays correct if the output cannot be written (end-process.ts).
  */
 
 import { homedir } from 'node:os';
@@ -26,7 +26,8 @@ export async function main(argv: readonly string[], binUrl: string): Promise<voi
     await endProcess();
   }
   try {
-    // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or development.
+    // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or
+    // development.
     Object.assign(globalThis, { oclif: { enableAutoTranspile: false } });
     // oclif reads the home directory while it loads, so the import must follow completeEnvironment.
     const { run } = await import('@oclif/core/run');

@@ -22,7 +22,10 @@ import { GET } from './verbs/get.js';
 import { readWords, type Answer, type KeyOperation, type Verb } from './syntax/verb.js';
 import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.js';
 
-/** The table in verbs/index.ts would bring every other verb into the bundle. */
+/**
+ * The table in verbs/index.ts would bring every other verb (an operation such as `scan`) into the
+ * bundle.
+ */
 const SHORT_VERBS: readonly Verb[] = [GET, PUT, DEL, INCR, DECR, CAS];
 
 /** Exit statuses that report a definite response from the cluster, and need no fallback. */

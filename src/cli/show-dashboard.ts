@@ -12,7 +12,10 @@ import type { JsonObject, Output } from './terminal/output.js';
 import { openPastEvents } from './views/read-past-events.js';
 import { browserOpeners } from '../core/platform/system.js';
 
-/** An opener exits at once, or becomes the browser and keeps running. */
+/**
+ * A program that opens a URL, such as xdg-open, exits at once, or becomes the browser and keeps
+ * running.
+ */
 const OPENER_TIMEOUT_MS = 2_000;
 
 export interface ShowOptions {
@@ -21,7 +24,7 @@ export interface ShowOptions {
   readonly root: string;
   readonly port: number | undefined;
   readonly opensBrowser: boolean;
-  /** Shows the guided tour, and starts two writers. */
+  /** Shows the guided tour, and starts two test clients that write continuously. */
   readonly isDemo: boolean;
   /** The end of the note that tells the user what Ctrl-C does. */
   readonly exitNote: string;
@@ -62,7 +65,10 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   return { url, port };
 }
 
-/** Opens a browser. `url` appears in the process list, so it must not contain the token. */
+/**
+ * Opens a browser. `url` appears in the process list, so it must not contain the dashboard's access
+ * token.
+ */
 async function open(url: string, output: Output): Promise<void> {
   const openers = browserOpeners();
   for (const opener of openers) {

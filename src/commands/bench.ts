@@ -25,7 +25,8 @@ const OPERATIONS = ['put', 'get', 'incr', 'mixed'] as const satisfies readonly L
 const MAX_KEYS = 10_000_000;
 const TYPICAL_KEYS = 1_000;
 /**
- * A recorded run uses few keys, because a history is only informative if callers contend for them.
+ * A run with --record uses few keys, because its history of calls tests linearizability only if
+ * callers contend for them.
  */
 const RECORDED_KEYS = 32;
 

@@ -101,8 +101,8 @@ export default class Export extends ClusterCommand {
   async *#texts(backup: string | undefined, flags: ExportFlags, format: ExportFormat) {
     const { signal } = this.interruption;
     const { file, name } = await this.#open(backup, flags);
-    // Only a backup is aged. A running cluster has its own clock, which stops while it has no
-    // leader.
+    // Only the TTLs of a backup are shortened by its age. A running cluster has its own clock,
+    // which stops while it has no leader.
     const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : Date.now();
     const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
     const { sorter } = sorted;

@@ -84,8 +84,8 @@ export default class Shell extends StoreCommand {
     const answer = shell.tally.toJson();
     const interrupted = this.interruption.error(shell.tally.describe());
     const error = shell.tally.error();
-    // In text mode each error has already been printed. Under --json the stream ends with the
-    // envelope.
+    // In text mode each error has already been printed. Under --json the stream ends with an object
+    // that summarises the run.
     const isTold = interrupted === undefined && !this.output.isJson;
     if (isTold && error !== undefined) process.exitCode = error.exit;
     else this.conclude(answer, interrupted ?? error);

@@ -22,7 +22,7 @@ export default class Top extends ClusterCommand {
   static override flags = {
     interval: durationFlag({ description: 'the refresh interval (500ms)' }),
     for: durationFlag({ description: 'stop after this time, instead of at Ctrl-C' }),
-    // `status --watch` passes its flags on. The last two never had an effect on watching.
+    // `status --watch` passes its flags on. --detail and --timeout are accepted but ignored.
     watch: boolean({ hidden: true }),
     detail: boolean({ hidden: true, dependsOn: ['watch'] }),
     timeout: durationFlag({ hidden: true, dependsOn: ['watch'] }),

@@ -1,6 +1,7 @@
 /**
- * The root component. All cards draw the same scene, either the latest or a past one. Actions are
- * disabled while a past scene is shown or the server is unreachable.
+ * The root component. A scene is the cluster's state at one poll. All cards draw the same scene,
+ * either the latest or a past one. Actions are disabled while a past scene is shown or the server
+ * is unreachable.
  */
 
 import type { JSX } from 'preact';
@@ -233,7 +234,7 @@ function Writers({ server, scene, canAct, fail }: WritersProps): JSX.Element {
     const leader = leaderShown(scene.picture) ?? pids[0];
     return [leader, pids.findLast((pid) => pid !== leader)].filter((pid) => pid !== undefined);
   });
-  // Another page may have started writers at other nodes.
+  // Another page may have started writers (test clients that write continuously) at other nodes.
   const running = scene.writers.map(({ node }) => node);
   const areChosen =
     running.length === chosen.length && running.every((pid) => chosen.includes(pid));

@@ -1,5 +1,6 @@
 /**
- * The page's copy of the last ten minutes of scenes, so that the slider needs no requests.
+ * The page's copy of the last ten minutes of scenes, so that the timeline's slider needs no
+ * requests. A scene is the cluster's state at one poll.
  *
  * Every scene of the last minute is kept. Older scenes are thinned to one per second, plus those
  * with events. The history survives a restart of the dashboard server.

@@ -47,7 +47,8 @@ export function useActions(server: Server) {
       try {
         const action = await server.action({ words });
         const { state, command, answer = command } = action;
-        // A newer action owns the notice. This result still appears in the action history.
+        // The status line shows only the newest action. An older result still appears in the action
+        // history.
         if (self === latest.current)
           setNotice({ state, text: state === 'failed' ? answer : command });
         return action;

@@ -1,6 +1,7 @@
 /**
  * The interactive graph. A click selects a node or link, and a drawn line cuts the links that it
- * crosses. The bar below has the scenario buttons and the result of the last action.
+ * crosses. The bar below has the buttons for scenarios (predefined partitions) and the result of
+ * the last action.
  */
 
 import type { JSX } from 'preact';

@@ -9,7 +9,7 @@ import type { Scene } from './state/scene.js';
 import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.js';
 
 export interface TourProps {
-  /** The latest scene, even while the page shows a past one. */
+  /** The latest state of the cluster, even while the page shows a past one. */
   readonly scene: Scene;
   readonly canAct: boolean;
   readonly act: Act;

@@ -11,7 +11,7 @@ export interface ShortcutsProps {
   readonly selected: Selection;
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;
-  /** The time of the scene that is shown. */
+  /** The time of the cluster state that is shown, which may be in the past. */
   readonly atMs: number;
   readonly seek: (atMs: number | undefined) => void;
   readonly onHelp: () => void;

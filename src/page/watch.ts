@@ -1,6 +1,7 @@
 /**
- * Long-polls the server for new scenes. Polling continues after the server has exited, so that the
- * page reconnects when the dashboard is started again.
+ * Long-polls the server for new scenes, each of which is the cluster's state at one moment. Polling
+ * continues after the server has exited, so that the page reconnects when the dashboard is started
+ * again.
  */
 
 import { remember } from './history.js';

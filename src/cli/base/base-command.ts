@@ -1,6 +1,6 @@
 /**
- * The base class of all commands: --dir and --json, one JSON envelope, and omnikv's errors and exit
- * statuses.
+ * The base class of all commands: --dir and --json, one JSON envelope (the object with `ok` that
+ * wraps the result or the error), and omnikv's errors and exit statuses.
  *
  * By default oclif exits with 1 for every error under --json, prints its internals for a bad
  * argument, and prints nothing for a falsy result. Here all of that goes through Output. A command

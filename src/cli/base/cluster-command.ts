@@ -18,7 +18,7 @@ export interface DirectoryFlags {
 
 /** Defines the variadic argument NODES. */
 export function nodesArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {
-  // Commands that require this argument act on running nodes, so they do not offer `down`.
+  // Most commands that require this argument act on running nodes, so their help omits `down`.
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
   const form = `2 or 1,3 or ${[...words, ...(options.isRequired ? [] : ['down'])].join(', ')}`;
   const description = `${options.meaning}: ${form}`;
@@ -31,7 +31,7 @@ export abstract class ClusterCommand extends BaseCommand {
     return openCluster({ directory: flags.dir });
   }
 
-  /** Starting a node erases the record of its death, so the user reads the cause first. */
+  /** Starting a node erases the record of its death, so this prints the cause beforehand. */
   protected async noteFailures(cluster: LocalCluster, pids: readonly number[]): Promise<void> {
     const dead = (await findDeadNodes(cluster)).filter(({ pid }) => pids.includes(pid));
     for (const line of describeFailures(dead)) this.output.note(`earlier, ${line}`);

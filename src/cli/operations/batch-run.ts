@@ -47,8 +47,8 @@ const MIN_WINDOW = 1_024;
  */
 const MIN_UNANSWERED = 16;
 /**
- * Represents the quota in the set of keys whose last write has an unknown outcome. No real key is
- * empty.
+ * Stands for a write without a key, which sets the quota, in the set of keys whose last write has
+ * an unknown outcome. No real key is empty.
  */
 const NO_KEY = '';
 

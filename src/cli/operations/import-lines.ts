@@ -16,7 +16,7 @@ export function putOf({ key, value, ttlMs }: KeyRecord): KeyOperation {
 }
 
 export function isOperation(line: string): boolean {
-  // A table of settings may well have a row `quota<TAB>512MiB`, which must not set the quota.
+  // A TSV file of settings may well have a row `quota<TAB>512MiB`, which must not set the quota.
   return !/^\s*quota\b/.test(line) && parseOperationLine(line)?.kind === 'operation';
 }
 
@@ -33,7 +33,10 @@ export function parseImportLine(line: string): ParsedOperation | undefined {
   }
 }
 
-/** For an import that is validated first, which can hold only unconditional puts. */
+/**
+ * Converts a line into key records, for an import that is validated before anything is written.
+ * Such an import can hold only unconditional puts.
+ */
 export function recordsOfLine(text: string, line: number): readonly KeyRecord[] {
   const parsed = parseImportLine(text);
   if (parsed === undefined) return [];

@@ -26,7 +26,9 @@ export class LineFile {
   #waiting = '';
   #failure: { readonly cause: unknown } | undefined;
 
-  /** An existing file is emptied. `-` is standard output, and a name that ends in .gz is compressed. */
+  /**
+   * An existing file is emptied. `-` is standard output, and a name that ends in .gz is compressed.
+   */
   constructor(path: string) {
     this.#file = isStandardOutput(path) ? STANDARD_OUTPUT : openSync(path, 'w', 0o666);
     this.#isCompressed = path.endsWith('.gz');
@@ -49,7 +51,8 @@ export class LineFile {
   }
 
   #flush(): void {
-    // Nothing is written after a failure, because a history with a gap would be invalid.
+    // Nothing is written after a failure, because a file with a gap, such as a recorded history of
+    // operations, would be invalid.
     if (this.#failure !== undefined) throw this.#failure.cause;
     const lines = this.#waiting;
     this.#waiting = '';

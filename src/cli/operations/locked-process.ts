@@ -17,8 +17,9 @@ export type ProcessEnd =
 /**
  * When the lock's signal aborts, the program gets SIGTERM, and SIGKILL after `graceMs`.
  *
- * The program leads a process group of its own, so that signals also reach its children. If standard
- * input is a terminal, it stays in this group instead, because it would otherwise lose the terminal.
+ * The program leads a process group of its own, so that signals also reach its children. If
+ * standard input is a terminal, it stays in this group instead, because it would otherwise lose the
+ * terminal.
  */
 export async function runWhileHeld(
   lock: Lock,
@@ -43,9 +44,10 @@ export async function runWhileHeld(
     send('SIGTERM');
     killTimer = setTimeout(() => send('SIGKILL'), Math.min(graceMs, 2 ** 30));
   };
-  // Ctrl-Z would suspend the renewals, but not a program in another group.
+  // Ctrl-Z would suspend this process, which renews the lock, but not a program in another group.
   const ignore = (): void => undefined;
-  // The listeners come first: a signal between the two steps would leave the program running alone.
+  // Install the listeners before spawning. Otherwise a signal could kill this process and leave the
+  // program running without the lock.
   for (const signal of FORWARDED) process.on(signal, forward);
   if (hasOwnGroup) process.on('SIGTSTP', ignore);
   const child = spawn(file, args, { env, stdio: 'inherit', detached: hasOwnGroup });

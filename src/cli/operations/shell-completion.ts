@@ -1,4 +1,4 @@
-/** Tab completion in `omnikv shell`: verbs, their flags, and keys. */
+/** Tab completion in `omnikv shell`: verbs (operations such as `put`), their flags, and keys. */
 
 import { looksLikeTtl } from '../base/units.js';
 import { splitLine } from '../syntax/line-syntax.js';

@@ -2,8 +2,8 @@
  * Runs the lines of a shell one operation at a time, and prints what the equivalent commands print.
  *
  * The client is reopened when it is old or the cluster did not respond, so that a shell survives
- * restarts. Otherwise the cluster could mistake a new request id from an old client for an expired
- * one (K7).
+ * restarts. Age matters because a request id includes a log index that the client has seen: the
+ * cluster could mistake a new id with an old index for an expired one (K7).
  */
 
 import { scanAll, type Client } from '../../core/client/index.js';

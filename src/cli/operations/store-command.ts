@@ -1,5 +1,6 @@
 /**
- * The base class of the commands on keys: it opens a client, and reports the three outcomes (C4).
+ * The base class of the commands on keys: it opens a client, and reports whether the operation
+ * succeeded, failed or has an unknown outcome (C4).
  *
  * If a write's outcome is unknown, including after Ctrl-C, the error has its request id and the
  * exact command that retries it at most once (C5).

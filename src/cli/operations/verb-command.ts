@@ -1,4 +1,7 @@
-/** The command of a verb: oclif's arguments and flags are derived from the verb's fields. */
+/**
+ * The base class of the commands that run a verb, which is an operation such as `put` or `get`
+ * (syntax/verb.ts). oclif's arguments and flags are derived from those that the verb declares.
+ */
 
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
@@ -48,7 +51,10 @@ export function readCommand<R>(
   return readWords(verb, positional, new Map(given), input);
 }
 
-/** `optional` names an argument for which the command has another source. */
+/**
+ * `optional` names an argument that the command can also get elsewhere, such as from standard
+ * input.
+ */
 export function argsOf<Name extends string>(
   verb: { readonly args: Readonly<Record<Name, Field>> },
   optional?: NoInfer<Name>,

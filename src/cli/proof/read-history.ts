@@ -1,5 +1,6 @@
 /**
- * Reads a history of any size, line by line, from a file or from standard input (`-`).
+ * Reads a history (the recorded calls and responses of clients) of any size, line by line, from a
+ * file or from standard input (`-`).
  *
  * A recorder that was killed may leave a partial last line, which is skipped and reported. An
  * operation whose result was in that line then has an unknown outcome.

@@ -1,5 +1,5 @@
 /**
- * Runs simulation seeds in parallel on worker threads.
+ * Runs simulations in parallel on worker threads. Each run is determined by one random seed.
  *
  * Seeds are handed out in order. After a failure no new seed starts, but running seeds finish so
  * that their results are not lost. A run that exceeds the time limit is terminated.

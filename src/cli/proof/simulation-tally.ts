@@ -1,5 +1,6 @@
 /**
- * Accumulates the coverage and the failures of a set of simulation runs.
+ * Accumulates the coverage and the failures of a set of simulation runs. Coverage is counted in
+ * marks, which are named rare events such as "leadership lost".
  *
  * The totals do not depend on the order in which runs finish, and failures are sorted by seed.
  */

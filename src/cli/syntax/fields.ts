@@ -1,4 +1,7 @@
-/** The types that the fields of a verb can have, and how each is read from a word. */
+/**
+ * The types that the fields of a verb can have, and how each is read from a word. A verb is an
+ * operation such as `put`, and its fields are its arguments and flags.
+ */
 
 import { checkKey, type Value } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
@@ -40,7 +43,7 @@ export interface Field {
   readonly type: keyof FieldValues;
   readonly description: string;
   readonly isRequired?: boolean;
-  /** The JSON field, if it has another name than the flag because it names the unit. */
+  /** The name in JSON, if it differs from the flag's by naming the unit, as `ttlMs` does. */
   readonly jsonName?: string;
   /** What help shows for the value of a flag. */
   readonly placeholder?: string;
@@ -48,9 +51,12 @@ export interface Field {
   readonly min?: number;
   /** The valid texts. The first is the default. */
   readonly choices?: readonly string[];
-  /** The flag declared just before this one, if this one excludes it and all that it excludes. */
+  /**
+   * A flag that cannot be combined with this one. It must be declared just before this one, and the
+   * flags that it excludes are excluded too.
+   */
   readonly excludes?: string;
-  /** The syntaxes that do not have this flag. */
+  /** Where this flag is left out: on the command line, in JSON input, or in usage lines. */
   readonly notIn?: readonly ('command' | 'json' | 'help')[];
 }
 

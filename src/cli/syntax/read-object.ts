@@ -51,7 +51,7 @@ const JSON_READERS: {
   },
 };
 
-/** No verb begins with a brace. */
+/** No operation name begins with a brace, so a line that does must be JSON. */
 export function isObjectLine(line: string): boolean {
   return /^[ \t]*\{/.test(line);
 }

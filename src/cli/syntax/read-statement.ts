@@ -1,4 +1,7 @@
-/** Reads the words that follow a verb in a line: arguments and flags, as its command accepts them. */
+/**
+ * Reads the words that follow a verb (an operation name such as `put`) in a line of `batch` or
+ * `shell`: arguments and flags, as the command of the same name accepts them.
+ */
 
 import { nearest } from '../../core/text.js';
 import { quoteForMessage } from '../terminal/output.js';

@@ -1,6 +1,7 @@
 /**
- * A verb declares its arguments and flags as data. The command line, the line syntax, JSON input,
- * usage and completion are all derived from that, so a verb means the same wherever it is written.
+ * A verb is an operation that users can type, such as `put` or `scan`. It declares its arguments
+ * and flags as data. The command line, the line syntax of `batch` and `shell`, JSON input, usage
+ * and completion are all derived from that, so a verb means the same wherever it is written.
  */
 
 import type {
@@ -28,7 +29,7 @@ import { quoteWord, type Word } from './line-syntax.js';
 export interface WriteRequest {
   readonly kind: 'change';
   readonly operation: Operation;
-  /** Repeats an earlier request at most once (C5). */
+  /** The id of an earlier request to retry, which then takes effect at most once (C5). */
   readonly requestId: string | undefined;
   /** The node to ask first. */
   readonly node: number | undefined;
@@ -52,7 +53,7 @@ export interface GetManyRequest {
   readonly node: number | undefined;
 }
 
-/** Reads the usage and the quota. */
+/** Reads the size of the stored data and its limit, the quota. */
 export interface UsageRequest {
   readonly kind: 'usage';
   readonly node: number | undefined;

@@ -2,7 +2,7 @@
  * An error that comes with a result. For example, `status` of a degraded cluster still shows the
  * nodes.
  *
- * Under --json, the result's fields appear next to `error` in the envelope.
+ * Under --json, the result's fields appear next to `error` in the printed object.
  */
 
 import type { OmnikvError } from '../../core/errors.js';

@@ -1,6 +1,7 @@
 /**
  * Exits the process after flushing its output, with a status that stays correct if the output could
- * not be written (U10). A command decides its status before its output is delivered, so:
+ * not be written (U10). A command decides its status before its output is delivered. The table
+ * shows what happens if the delivery then fails (74 is an I/O error, 75 an unknown outcome):
  *
  * | the output                    | a read-only command      | a command that changes something |
  * |-------------------------------|--------------------------|----------------------------------|

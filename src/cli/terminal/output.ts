@@ -2,9 +2,10 @@
  * All output of commands goes through this module.
  *
  * Standard output carries only the result; notes, progress and errors go to standard error. Under
- * --json, standard output has exactly one envelope, which includes the notes: {"ok":true,…} or
- * {"ok":false,"error":{code,message,exit,suggestions},…}. u64 values are strings in JSON. Colour
- * never carries information on its own, and is used only on a terminal.
+ * --json, the result is one object, the envelope, which includes the notes: {"ok":true,…} or
+ * {"ok":false,"error":{code,message,exit,suggestions},…}. Streaming commands also print one object
+ * per item. u64 values are strings in JSON. Colour never carries information on its own, and is
+ * used only on a terminal.
  */
 
 import type { OmnikvError } from '../../core/errors.js';

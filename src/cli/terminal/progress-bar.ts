@@ -1,6 +1,9 @@
 const WIDTH = 24;
 
-/** `share` is from 0 to 1. Without a terminal each change is a new line, so there are only ten steps. */
+/**
+ * `share` is from 0 to 1. Without a terminal each change is a new line, so there are only ten
+ * steps.
+ */
 export function progressBar(share: number, isTerminal: boolean): string {
   const done = Math.min(1, share || 0);
   if (!isTerminal) return `${Math.floor(done * 10) * 10}%`;

@@ -9,7 +9,10 @@ import type { VersionedValue, Value } from '../../core/kv/model/value.js';
 import { escapeControls, printable } from '../../core/text.js';
 import type { JsonObject, Output } from './output.js';
 
-/** Tells a value from the other fields of an operation. A condition also has `kind` and `value`. */
+/**
+ * Tells a stored value from the other fields of an operation. It tests the kind itself, because a
+ * write's condition also has `kind` and `value`.
+ */
 export function isValue(field: unknown): field is Value {
   if (typeof field !== 'object' || field === null || !('kind' in field)) return false;
   return field.kind === 'u64' || field.kind === 'text' || field.kind === 'bytes';

@@ -75,7 +75,7 @@ async function readWithTtl(
     return (await client.send(query, { node, deadlineMs })).found[0];
   } catch (error) {
     if (errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') throw error;
-    // No key can expire in a cluster that still has a node without this request.
+    // Some node is too old for `getMany`. No key can have a TTL in such a cluster.
     return await read(client, request, deadlineMs);
   }
 }

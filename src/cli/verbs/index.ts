@@ -1,4 +1,4 @@
-/** The table of all verbs. */
+/** The table of all verbs: the operations that users can type, such as `put` and `scan`. */
 
 import { assert } from '../../core/assert.js';
 import type { Operation } from '../../core/kv/operations/index.js';

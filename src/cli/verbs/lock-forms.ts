@@ -1,4 +1,6 @@
-/** How `omnikv entries` prints the operations on locks. Only `omnikv lock` and clients send them. */
+/**
+ * How `omnikv entries` prints the operations on locks. Only `omnikv lock` and clients send them.
+ */
 
 import type { Acquire, Release, Renew } from '../../core/kv/operations/locks.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';

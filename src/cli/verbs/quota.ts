@@ -42,7 +42,10 @@ export const QUOTA = defineVerb({
   },
 });
 
-/** The usage is part of a node's status, which is current if the node has applied the read index. */
+/**
+ * Reads the size of the stored data from a node's status. A linearizable read of no keys comes
+ * first, and the status is current if the node has applied the log as far as that read.
+ */
 async function readUsage(
   client: Client,
   firstNode: number | undefined,

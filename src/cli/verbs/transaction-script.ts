@@ -1,6 +1,6 @@
 /**
- * The text of a transaction: checks, then statements. Each line has words separated by `;`, or one
- * JSON object, as in `shell`.
+ * The text of a transaction: checks (preconditions on keys), then statements (reads and writes).
+ * Each line has any number of these separated by `;`, or one JSON object, as in `shell`.
  */
 
 import { OmnikvError } from '../../core/errors.js';
@@ -156,7 +156,10 @@ function readPart(words: readonly Word[]): Part {
   );
 }
 
-/** `expire` fails for a missing key, but the state machine treats only a failed condition as a failure. */
+/**
+ * Makes `expire` fail for a missing key, as the command does. The state machine does not count a
+ * missing key as a failure, so this adds the condition that the key exists.
+ */
 function failingIfMissing(statement: Statement): Statement {
   if (statement.kind !== 'touch' || statement.condition !== undefined) return statement;
   return { ...statement, condition: { kind: 'present' } };

@@ -1,4 +1,4 @@
-/** The verb `transaction`, and how its replies are shown. */
+/** The operation `transaction` as users type it, and how its replies are shown. */
 
 import type { Client, OperationReply, VersionedValue } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
@@ -27,7 +27,10 @@ import { answerOfWrite, REQUEST_FLAGS, sendWrite } from './write-verb.js';
 
 type Reply<Kind> = Extract<ReplyTo<Transaction>, { kind: Kind }>;
 
-/** A failed transaction is reported without the key's value rather than late. */
+/**
+ * The time limit for reading the key that made a transaction fail. After it, the error is reported
+ * without the key's value.
+ */
 const MAX_LOOKUP_MS = 1_000;
 
 export const TRANSACTION = defineVerb({
@@ -132,7 +135,7 @@ async function abortError(
   if (statement.kind === 'read') return foreignReplyError();
   const cause = errorOfWrite(statement, reply);
   if (cause instanceof AnsweredError) return failure(position, statement, cause);
-  // The reply of a counter does not say what the key holds.
+  // The reply to a failed incr or decr does not say what the key holds, so read it.
   const key = keysOf(statement)[0]!;
   let found: VersionedValue | undefined;
   try {

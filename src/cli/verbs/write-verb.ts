@@ -1,4 +1,7 @@
-/** What the verbs that write have in common: flags, conditions and sending. */
+/**
+ * What the verbs that write have in common: flags, conditions and sending. A verb is an operation
+ * that users can type, such as `put`.
+ */
 
 import type { Client, Condition, OperationReply } from '../../core/client/index.js';
 import type { KeyOperation, ReplyTo } from '../../core/kv/operations/index.js';
@@ -23,7 +26,10 @@ export const REQUEST_FLAGS = {
   node: NODE,
 } as const;
 
-/** A JSON value names its own kind, and a command reads bytes from a file. */
+/**
+ * The flags that set a value's kind. JSON input has neither, because a JSON value names its own
+ * kind. Commands have no --base64, because `put` reads bytes from a file instead.
+ */
 export const KIND_FLAGS = {
   text: {
     type: 'switch',
@@ -55,7 +61,10 @@ export const CONDITION_FLAGS = {
   ifPresent: { type: 'switch', description: 'only if the key has a value', excludes: 'ifValue' },
 } as const;
 
-/** For a write that cannot create a key. --if-absent is of no use there, but a log may contain it. */
+/**
+ * The flags of a write that cannot create a key. --if-absent is of no use there and is hidden, but
+ * `omnikv entries` must be able to print a logged write that has it.
+ */
 export const EXISTING_KEY_FLAGS = {
   ...CONDITION_FLAGS,
   ifAbsent: { ...CONDITION_FLAGS.ifAbsent, notIn: ['command', 'help'] },
@@ -108,7 +117,7 @@ export function writeVerb<
 >(
   write: Write<K, S, A, F>,
 ): Verb<WriteRequest, A, F & typeof REQUEST_FLAGS> & { readonly statement: Write } {
-  // The tables pass a verb only operations of its own kind.
+  // The cast is safe because callers look a verb up by the kind of the operation.
   const statement = write as unknown as Write;
   return {
     ...write,
@@ -147,7 +156,8 @@ export async function sendWrite(
   { operation, requestId, node }: WriteRequest,
   { deadlineMs, changesAs }: RunOptions,
 ): Promise<OperationReply> {
-  // A session always talks to the leader, so a request for one node cannot use it.
+  // A one-shot is a write with its own request id instead of a client session. A session always
+  // talks to the leader, so a request for a given node must be a one-shot.
   const isOneShot = changesAs === 'oneShots' || requestId !== undefined || node !== undefined;
   return await client.send(operation, { isOneShot, requestId, node, deadlineMs });
 }

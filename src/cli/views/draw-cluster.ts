@@ -1,8 +1,9 @@
 /**
  * Draws a cluster for a terminal: the table of nodes, the matrix of links, and a summary sentence.
  *
- * The drawing is a pure function of the overview, and `status` and `top` share it. Every symbol and
- * cell has a text label, so no information depends on colour. Seven nodes fit in 80 columns.
+ * The drawing is a pure function of the overview (the polled state of all nodes and links), and
+ * `status` and `top` share it. Every symbol and cell has a text label, so no information depends on
+ * colour. Seven nodes fit in 80 columns.
  */
 
 import type {

@@ -2,7 +2,8 @@
  * Draws the screen of `omnikv top`: throughput, the cluster, and the latest events.
  *
  * The table of nodes and the summary are always shown. The remaining rows go first to the link
- * matrix if a link is faulty, then to events, and then to the matrix even if all links work.
+ * matrix (the state of each link, by sender and receiver) if a link is faulty, then to events, and
+ * then to the matrix even if all links work.
  */
 
 import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';

@@ -1,7 +1,8 @@
 /**
- * Reconstructs the final entries of a log from its records.
+ * Reconstructs the final entries of a node's replicated log from the records in its segment files.
  *
- * An append on a prefix replaces the entries after that prefix, exactly as in recovery (D23).
+ * An `appendOnPrefix` operation replaces all entries from its `fromIdx` onwards, exactly as in
+ * recovery (D23).
  */
 
 import type { InspectedItem, LogProblem } from '../../core/storage/index.js';
@@ -41,7 +42,8 @@ export function gatherLog(items: Iterable<InspectedItem>, range: LogRange): LogC
     if (item.kind === 'end' && item.verdict === 'tornTail') tornBytes = item.tornBytes;
     if (item.kind === 'problem') problem = item;
   }
-  // Segments may still have entries that a snapshot has replaced, and some of them were never chosen.
+  // Segments may still have entries that a snapshot has replaced, and some of them were never
+  // chosen.
   const compactedIdx = state?.compactedIdx ?? 0;
   return {
     entries: entries.filter(({ index }) => index >= compactedIdx),

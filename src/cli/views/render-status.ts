@@ -43,7 +43,10 @@ export function loopDelays(status: ClusterStatus): string[] {
   });
 }
 
-/** The usage is worth a line only if there is a quota, or if the user asks for details. */
+/**
+ * The size of the stored data is worth a line only if there is a quota, or if the user asks for
+ * details.
+ */
 export function usageLines(status: ClusterStatus, isDetailed: boolean): string[] {
   const store = storeOf(status);
   if (store === undefined || (store.quotaBytes === null && !isDetailed)) return [];
@@ -51,8 +54,8 @@ export function usageLines(status: ClusterStatus, isDetailed: boolean): string[]
 }
 
 /**
- * Returns the faults that need their own line. The link matrix fully describes only a cut without
- * an expiry.
+ * Returns the faults that need their own line. The matrix of links that `status` draws fully
+ * describes only a cut without an expiry.
  */
 export function faultsBeyondMatrix(status: ClusterStatus): readonly DirectedFault[] {
   return status.faults.filter((at) => !at.fault.isCut || at.expiresAtEpochMs !== undefined);
@@ -101,7 +104,10 @@ function unappliedFaultNotes({ faults, nodes }: ClusterStatus): string[] {
   return [`link ${links}: a stored fault takes effect at the next restart; omnikv heal removes it`];
 }
 
-/** Such a node is left by a `member` command that is still running or was interrupted. */
+/**
+ * A node that is not a member is left over from a `member` command that is still running or was
+ * interrupted.
+ */
 function nonMemberNote({ pid, standing }: ClusterStatus['nodes'][number]): string {
   const remove = `omnikv member remove ${pid}`;
   return standing === 'removed'

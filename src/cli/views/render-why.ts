@@ -38,7 +38,10 @@ export function whyToJson(why: ClusterExplanation): JsonObject {
   };
 }
 
-/** Without a leader, the deprecated `why leader` lists every node with its state, not only the running ones. */
+/**
+ * Without a leader, the deprecated `why leader` lists every node with its state, not only the
+ * running ones.
+ */
 export function whyLeaderCommandToJson(why: ClusterExplanation): JsonObject {
   const { leader, stuck } = why;
   if (leader.kind !== 'noLeader' || stuck.kind !== 'stuck') return whyToJson(why);

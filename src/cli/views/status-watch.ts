@@ -1,8 +1,9 @@
 /**
  * The JSON of `status --watch`, the deprecated name of `top`.
  *
- * Release 35b0596 printed the cluster's status at the start and at each change, and release 220eb36 prints events.
- * Every line therefore carries the fields of both, and a change without an event becomes an event of kind `status`.
+ * Scripts for the first release (35b0596) expect the cluster's status at the start and at each
+ * change, and scripts for the second (220eb36) expect events. Every line therefore carries the
+ * fields of both formats, and a change without an event becomes an event of kind `status`.
  */
 
 import { statusToJson, type ClusterSample } from '../../core/admin/index.js';
@@ -13,7 +14,7 @@ export class StatusWatch {
   #shape = '';
   #printedShape = '';
 
-  /** Call this before the lines of a sample are printed. */
+  /** Call this before the lines for one poll of the cluster are printed. */
   update({ status }: ClusterSample): void {
     this.#status = statusToJson(status);
     // Progress of the log is not a change.

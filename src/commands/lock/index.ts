@@ -75,7 +75,8 @@ export default class LockCommand extends StoreCommand {
 
   async #acquire(locker: Locker, name: string): Promise<Lock> {
     const { interruption } = this;
-    // A signal during the wait must release the ticket, or the queue would stall for a TTL.
+    // A signal during the wait must give up this process's place in the lock's queue, or the queue
+    // would stall until that place expires.
     interruption.begin();
     try {
       return await this.step(`waiting for lock ${quoteForMessage(name)}`, () =>
@@ -91,7 +92,7 @@ export default class LockCommand extends StoreCommand {
     }
   }
 
-  /** Without the dashes, a flag that is meant for the command could be taken for one of ours. */
+  /** Requires `--` before COMMAND, whose flags could otherwise be taken for omnikv's own. */
   #checkCommand(command: readonly string[]): void {
     const dashes = this.argv.indexOf('--');
     const isAfterDashes = dashes !== -1 && this.argv.length - dashes > command.length;

@@ -1,9 +1,10 @@
 /**
- * Decides whether a history is linearizable.
+ * Decides whether a history (the recorded calls and responses of clients) is linearizable.
  *
- * Keys with only basic operations are searched one by one, which needs no log indices and is exact.
- * A history with indices or other operations is also replayed in log order. `invalid` is always
- * proven, and is reported even if another key was not decided.
+ * For each key with only basic operations (single-key get, put, delete, increment and
+ * compare-and-set, without TTLs), a search looks for a valid order, which is exact. A history with
+ * other operations, or whose responses name their log indices, is also replayed in log order.
+ * `invalid` is always proven, and is reported even if another key was not decided.
  */
 
 import { assert } from '../assert.js';

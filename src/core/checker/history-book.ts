@@ -1,5 +1,6 @@
 /**
- * Assembles the events of a history into entries.
+ * Assembles the events of a history (an operation began, ended or failed) into one entry per
+ * operation.
  *
  * Any prefix of the events is also a history, in which unfinished operations have an unknown
  * outcome. A recorder that crashes therefore leaves a history that can be checked.

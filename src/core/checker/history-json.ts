@@ -1,6 +1,6 @@
 /**
- * Converts the operations, results and values of a history to and from JSON
- * (docs/internals/formats.md).
+ * Converts the operations, results and values of a history (a record of clients' calls) to and from
+ * JSON (docs/internals/formats.md).
  *
  * 64-bit integers are decimal strings, and bytes are hex. All input is validated.
  */

@@ -1,9 +1,9 @@
 /**
- * Prepares the operations of one key for the search. A "certain" operation is known to have
- * executed; a "possible" one may have.
+ * Prepares the operations of one key for the search for a linearizable order (order-search.ts). A
+ * "certain" operation is known to have executed; a "possible" one may have.
  *
- * A possible operation has a call time but no return time, and the search need not place it. Reads
- * without a result are dropped, because they neither reveal nor change anything.
+ * A possible operation has a call time but no return time, and the search may leave it out of the
+ * order. Reads without a result are dropped, because they neither reveal nor change anything.
  */
 
 import type { BasicEntry, BasicOperation } from './data/history.js';

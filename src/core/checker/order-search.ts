@@ -3,9 +3,10 @@
  * of Wing and Gong with Lowe's cache.
  *
  * A linked list holds the calls and returns in time order. An operation may be placed next if no
- * return precedes its call. Placing it unlinks both entries, and backtracking relinks them. An
- * operation of unknown outcome (a "possible" one) is placed only to make a later one legal, and
- * never directly before a blind write, which would hide its effect.
+ * return precedes its call. Placing it unlinks both entries, and backtracking relinks them. Every
+ * operation that is known to have executed (a "certain" one) must be placed. An operation of
+ * unknown outcome (a "possible" one) is placed only to make a later one legal, and never directly
+ * before a blind (unconditional) write, which would hide its effect.
  */
 
 import type { CertainOperation, KeyHistory, PossibleOperation } from './key-history.js';
@@ -181,7 +182,10 @@ class OrderSearch {
   }
 
   #placePossible(from: number, beforeTime: number): boolean {
-    /** Among values that no later operation can distinguish, one of each kind is enough. */
+    /**
+     * Among values that no later operation can distinguish, one of each kind (number or other) is
+     * enough.
+     */
     const junkKinds = new Set<StateKind>();
     for (let at = 0; at < this.#classes.length; at++) {
       const candidate = this.#classes[at]![this.#used[at]!];

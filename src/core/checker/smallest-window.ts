@@ -19,7 +19,10 @@ import { usefulOperations } from './useful-operations.js';
 import type { ValueTable } from './data/value-table.js';
 
 const MAX_STEPS_PER_SEARCH = 100_000;
-/** How many operations to try in a pair with the last one. Most windows are such a pair. */
+/**
+ * How many operations to try in a pair with the one at which the history becomes impossible to
+ * order. Most windows are such a pair.
+ */
 const MAX_PAIRS_TRIED = 300;
 
 export interface StuckHistory {

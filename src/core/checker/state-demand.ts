@@ -1,6 +1,7 @@
 /**
- * Prunes the search by counting what the unplaced operations still need: which states the search
- * may leave, and which are not worth producing.
+ * Prunes the search for a linearizable order (order-search.ts) by counting what the operations that
+ * are not yet placed in the order still need: which states (values of the key) the search may
+ * leave, and which are not worth producing.
  *
  * If every value is written only once, this detects a wrong order at the next write instead of many
  * responses later. It rejects only what no order could repair, and treats states as equal only if
@@ -36,7 +37,10 @@ export class StateDemand {
   readonly #needs: number[] = [];
   readonly #makers: number[] = [];
   readonly #wants: number[] = [];
-  /** The counts of needs and makers for each island of numbers (see number-islands.ts). */
+  /**
+   * How many unplaced operations need, or could write, a number in each island: a range within
+   * which increments of unknown outcome might lead from one number to another.
+   */
   readonly #islandNeeds: number[] = [];
   readonly #islandMakers: number[] = [];
   #numberMakers = 0;
@@ -77,8 +81,8 @@ export class StateDemand {
   }
 
   /**
-   * A junk state is worth producing only if it changes the kind and a later response depends on
-   * that.
+   * A junk state (see `isJunk`) is worth producing only if it changes the `StateKind` and a later
+   * response depends on that.
    */
   isWorthMaking(state: State, next: State): boolean {
     if (!this.isJunk(next)) return true;

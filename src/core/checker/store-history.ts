@@ -1,4 +1,7 @@
-/** Translates a client's requests and responses into the operations and results of a history. */
+/**
+ * Translates a client's requests and responses into the operations and results of a history, which
+ * is the input of the linearizability checker.
+ */
 
 import type { Request, ResponseTo } from '../client/client.js';
 import type { VersionedValue } from '../kv/model/value.js';

@@ -1,8 +1,9 @@
 /**
  * Drops the operations of unknown outcome that cannot help to explain any response.
  *
- * An operation is useful if it writes a state that a certain operation needs, or that another
- * useful operation needs. Dropping the rest changes no verdict and shortens the search.
+ * An operation is useful if it writes a state (a value of the key) that a "certain" operation, one
+ * known to have executed, needs, or that another useful operation needs. Dropping the rest changes
+ * no verdict and shortens the search for a linearizable order.
  */
 
 import type { KeyHistory, PossibleOperation } from './key-history.js';

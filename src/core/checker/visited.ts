@@ -1,10 +1,11 @@
 /**
- * The cache of visited positions: sets of placed operations with the resulting state (Lowe).
+ * Lowe's cache for the linearizability search (order-search.ts). It holds the visited positions:
+ * each is a set of operations already placed in the order, with the key's resulting state.
  *
  * Sets are compared in full, because a hash collision would make a valid history look invalid.
- * Operations overlap little, so the bit set of certain operations is a run of full words plus a few
- * more. For operations of unknown outcome, only the count used in each class matters, and having
- * used fewer is never worse.
+ * Operations overlap little, so the bit set of those with a known outcome is a run of full words
+ * plus a few more. For operations of unknown outcome, only the count used in each class (operations
+ * with equal effects) matters, and having used fewer is never worse.
  */
 
 import type { State } from './data/value-table.js';

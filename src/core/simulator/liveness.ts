@@ -1,6 +1,6 @@
 /**
- * The liveness phase, after the faults end: a random quorum-connected core must make progress, and
- * then all nodes must catch up.
+ * The liveness phase, after the faults end: a random quorum-connected subset of the members (the
+ * "core") must make progress, and then all nodes must catch up.
  *
  * One node of the core reaches an accept quorum and a prepare quorum. Every other link may be cut,
  * and every other node may be down, stopped or isolated. OmniPaxos needs no more than that, so a
@@ -25,17 +25,23 @@ const ELECTION_TIMEOUTS = 5;
 const CONVERGENCE_MS = 20_000;
 const FINAL_READS_MS = 20_000;
 const EXPIRY_CHECK_MS = 20;
-/** Enough for two clock entries on the slowest network and disks, plus a few ticks. */
+/**
+ * Enough for two clock entries (the log entries that advance time for TTLs) on the slowest network
+ * and disks, plus a few ticks.
+ */
 const EXPIRY_ALLOWANCE_MS = 200;
 /**
- * Simulated logs are short, so a learner under load may need several snapshots, but not endless
- * ones.
+ * Simulated logs are short, so a learner (a joining node without a vote) under load may need
+ * several snapshots, but not endless ones.
  */
 export const MAX_FETCHES = 4;
 /** How often a rejected membership change is retried. */
 const RETRY_CHANGE_MS = 50;
 
-/** The probe client guarantees writes, because the random clients may all be readers or idle. */
+/**
+ * The probe is an extra client that keeps writing, because the random clients may all be readers or
+ * idle.
+ */
 const PROBE_ID = 0;
 const PROBE_PLAN: ClientPlan = {
   weights: { put: 1 },
@@ -69,8 +75,8 @@ export function repairMachines(world: World): void {
 }
 
 /**
- * Waits until the newest configuration has had a ready leader. Until then the previous members are
- * still needed (M8), so no node may be cut off.
+ * Waits until the newest configuration has had a leader whose log an accept quorum has accepted.
+ * Until then the previous members are still needed (M8), so no node may be cut off.
  */
 export function requireSettledMembers(world: World): void {
   if (world.needed.isSettled) return;
@@ -145,7 +151,8 @@ export function requireConvergence(world: World): void {
   if (!world.run(untilUs, () => isIdle(world) && hasConverged(world))) {
     fail(world, `no agreement ${CONVERGENCE_MS} ms after everything was repaired`);
   }
-  // The probe knows every node. A confined client's only node may be permanently corrupted.
+  // The probe knows every node. Another client may know only one, which may be permanently
+  // corrupted.
   const reader = world.clients.get(PROBE_ID) ?? world.addClient(PROBE_ID, PROBE_PLAN);
   const keys = Array.from({ length: MAX_KEY_COUNT }, (_, index) => keyName(index));
   reader.readAll(
@@ -156,7 +163,10 @@ export function requireConvergence(world: World): void {
   }
 }
 
-/** In a healed cluster whose clients have stopped, every ticket and key with a TTL must expire. */
+/**
+ * In a healed cluster whose clients have stopped, every ticket (a place in a lock's queue) and
+ * every key with a TTL must expire.
+ */
 export function requireExpiry(world: World): void {
   const { coordination } = world.invariants;
   const healedUs = world.queue.nowUs;
@@ -169,7 +179,8 @@ export function requireExpiry(world: World): void {
 }
 
 /**
- * Limits the snapshots that a node has fetched since the core made progress and the faults ended.
+ * Fails if a node has begun to fetch too many snapshots since the core made progress and the faults
+ * ended.
  */
 export function checkFetches(world: World): void {
   for (const [pid, count] of world.fetchCounts) {

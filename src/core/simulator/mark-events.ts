@@ -1,4 +1,7 @@
-/** Maps the events of a run to coverage marks. */
+/**
+ * Maps the events of a simulation run to coverage marks, the counters that show which rare
+ * situations the runs have reached.
+ */
 
 import type { Message } from '../omnipaxos/model/messages.js';
 import type { ConfigurationHistory } from './invariants/configuration-history.js';
@@ -116,7 +119,7 @@ export class MemberMarks {
 
 export class RelayMarks {
   readonly #marks: MarkCounter;
-  /** The sender of the last chunk, keyed by receiver and snapshot index. */
+  /** The sender of the last snapshot chunk, keyed by receiver and snapshot index. */
   readonly #sources = new Map<string, number>();
 
   constructor(marks: MarkCounter) {

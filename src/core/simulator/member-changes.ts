@@ -12,7 +12,10 @@ import type { World } from './world.js';
 
 export interface MemberChangesOptions {
   readonly world: World;
-  /** Called right after a change was requested, so that the nemesis can inject a fault. */
+  /**
+   * Called right after a change was requested, so that the nemesis (the fault injector) can inject
+   * a fault.
+   */
   readonly onProposed: (prng: Prng, pid: number) => void;
 }
 
@@ -33,7 +36,8 @@ export class MemberChanges {
       if (prng.chance(0.2)) this.#propose(prng, this.#pickNode(prng) ?? pid);
       this.#options.onProposed(prng, pid);
     }
-    // Start learners now. They may or may not have caught up by the next change.
+    // Start learners (joining nodes that copy the log but do not vote) now. They may or may not
+    // have caught up by the next change.
     const joiningCount = world.pids.filter((each) => each > world.inForce.lastPid).length;
     if (joiningCount < prng.int(0, 3) && world.nodes.size < MAX_NODES) {
       world.start(world.join());

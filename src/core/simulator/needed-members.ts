@@ -1,5 +1,6 @@
 /**
- * Decides which nodes the nemesis may destroy without leaving the cluster short of a quorum.
+ * Decides which nodes the nemesis (the simulator's fault injector) may destroy without leaving the
+ * cluster short of a quorum.
  *
  * While a configuration starts, the members of the previous one are still needed (M8). A proposed
  * change may still be decided, so its members count from the moment of the proposal.
@@ -15,7 +16,10 @@ export class NeededMembers {
   readonly #isTrusted: (pid: number) => boolean;
   /** The memberships that some leader has proposed. */
   readonly #proposed: Membership[] = [];
-  /** The id of the newest configuration that has had a ready leader. */
+  /**
+   * The id of the newest configuration that has had a ready leader, one whose log an accept quorum
+   * has accepted.
+   */
   #readyId: number;
 
   constructor(history: ConfigurationHistory, isTrusted: (pid: number) => boolean) {

@@ -1,6 +1,7 @@
 /**
- * Injects faults: kills, power cuts, pauses, partitions, clogged and flapping links, and disk
- * corruption. It also triggers leader hand-overs and membership changes.
+ * The nemesis injects faults into a simulated cluster: kills, power cuts, pauses, partitions,
+ * clogged (stalled) and flapping links, and disk corruption. It also triggers leader hand-overs and
+ * membership changes.
  *
  * Each class of faults has its own timer and random stream, and is undone after a while. After
  * `end`, the caller must repair whatever is still broken. Data is corrupted on so few nodes that
@@ -163,8 +164,8 @@ export class Nemesis {
   }
 
   /**
-   * Asks every node to hand over, because the nemesis does not know which one leads. Sometimes it
-   * also kills a node during the hand-over (S1).
+   * Asks every node to hand over its leadership, because the nemesis does not know which one leads.
+   * Sometimes it also kills a node during the hand-over (S1).
    */
   #handOver(prng: Prng): void {
     const { victim } = this.#options;
@@ -206,7 +207,7 @@ export class Nemesis {
     if (pid !== undefined && victim.needed.canSpare(pid)) victim.damage(pid);
   }
 
-  /** Strikes only while a peer needs the snapshot: otherwise the next one replaces it unread. */
+  /** Corrupts a snapshot only while a peer needs it: otherwise the next one replaces it unread. */
   #damageSnapshot(prng: Prng): void {
     const { victim } = this.#options;
     const pid = this.#pick(prng, ['running']);

@@ -1,5 +1,6 @@
 /**
- * Runs one seed: a safety phase with faults, a liveness phase, and the final checks.
+ * Runs the simulation for one seed: a safety phase with faults, a liveness phase in which the
+ * repaired cluster must make progress, and the final checks.
  *
  * The run is synchronous and deterministic. The same options give an identical report in any
  * process.
@@ -69,7 +70,8 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace } = options;
   const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs });
-  // The box breaks a cycle: the nemesis needs the world, which asks it to restart exited nodes.
+  // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
+  // cluster), which asks the nemesis to restart exited nodes.
   const nemesisBox: { nemesis?: Nemesis } = {};
   const world: World = new World({
     plan,

@@ -1,9 +1,10 @@
 /**
  * A whole cluster in one thread and in virtual time: nodes, disks, network and clients.
  *
- * The world passes events between them, and reports each event to the trace, the coverage marks and
- * the invariant checks. The first violation ends the run and is stored in `violation`, wherever it
- * was thrown.
+ * The world passes events between them, and reports each event to the trace, the coverage marks
+ * (counters of rare events) and the invariant checks. The nemesis (nemesis.ts) calls its methods to
+ * inject faults. The first violation ends the run and is stored in `violation`, wherever it was
+ * thrown.
  */
 
 import { OmnikvError, reasonOf } from '../errors.js';
@@ -80,7 +81,7 @@ export class World {
   readonly needed: NeededMembers;
   /** How often each node has begun to fetch a snapshot. */
   readonly fetchCounts = new Map<number, number>();
-  /** When the last leader became ready. */
+  /** When a leader last became ready, which means that an accept quorum had accepted its log. */
   leaderReadyUs = 0;
   violation: Violation | undefined;
   readonly #holders = new Holders();
@@ -149,7 +150,10 @@ export class World {
     return false;
   }
 
-  /** Adds a client without starting it. Its plan is drawn at random if none is given. */
+  /**
+   * Adds a client without starting it. Its plan (operations, concurrency and deadlines) is drawn at
+   * random if none is given.
+   */
   addClient(id: number, plan?: ClientPlan): SimulatedClient {
     const client = new SimulatedClient({
       id,
@@ -163,7 +167,10 @@ export class World {
     return client;
   }
 
-  /** Adds a client that uses the features of level 2, without starting it. */
+  /**
+   * Adds a client that uses TTLs, transactions, locks and watches (feature level 2), without
+   * starting it.
+   */
   addCoordinatingClient(id: number, plan: CoordinationPlan): SimulatedClient {
     const prng = this.#options.prng.split(`client ${id}`);
     const { marks } = this;
@@ -274,7 +281,10 @@ export class World {
     });
   }
 
-  /** Adds a learner without starting it, and returns its id, which is higher than all others. */
+  /**
+   * Adds a learner (a joining node that does not vote yet) without starting it, and returns its id,
+   * which is higher than all others.
+   */
   join(): number {
     const pid = this.nodes.size + 1;
     this.marks.hit('node joined');

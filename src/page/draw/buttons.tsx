@@ -4,7 +4,7 @@ import type { Action } from '../state/commands.js';
 
 export interface ActionsProps {
   readonly actions: readonly Action[];
-  /** False while the page shows a past scene or the server is unreachable. */
+  /** False while the page shows a past state of the cluster or the server is unreachable. */
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;
 }

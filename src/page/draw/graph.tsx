@@ -1,5 +1,6 @@
 /**
- * Draws the cluster as SVG, as a pure function of a scene and the pointer state.
+ * Draws the cluster as SVG, as a pure function of a scene (the cluster's state at one poll) and the
+ * pointer state.
  *
  * The drawing is hidden from screen readers; item-list.tsx provides the accessible version.
  */

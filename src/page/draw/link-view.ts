@@ -1,5 +1,6 @@
 /**
- * Combines both directions of a link into the state that is drawn.
+ * Combines both directions of a link into the state that is drawn. The table shows how each `kind`
+ * of link looks:
  *
  * | kind   | drawn as                                                 |
  * |--------|----------------------------------------------------------|

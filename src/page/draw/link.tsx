@@ -10,7 +10,10 @@ export interface LinkProps {
   readonly view: LinkView;
   /** The end points at node `a` and at node `b`. */
   readonly ends: readonly [Point, Point];
-  /** The middle of the part that no node label covers. Marks and fault labels are drawn here. */
+  /**
+   * The middle of the part that no node label covers. The cross, arrowhead or fault label is drawn
+   * here.
+   */
   readonly middle: Point;
   /** The line that the user is drawing crosses this link. */
   readonly isMarked: boolean;

@@ -1,5 +1,6 @@
 /**
- * Derives a node's drawn state and its labels. No state is shown by colour alone:
+ * Derives a node's drawn state and its labels. No state is shown by colour alone. The table gives
+ * the sign inside the node and the outline for each `NodeKind`:
  *
  * | kind      | sign | outline                       | meaning                            |
  * |-----------|------|-------------------------------|------------------------------------|

@@ -34,7 +34,9 @@ const HALF_TEXT = 36;
 const ASIDE = 20;
 /** The preferred ratio of the ellipse's width to its height. */
 const STRETCH = 1.3;
-/** In a low field the ellipse keeps this horizontal radius, if the field is wide enough. */
+/**
+ * If the field (the drawing area) is low but wide enough, the ellipse keeps this horizontal radius.
+ */
 const MIN_RADIUS_X = 200;
 /** In a narrower field, a second text line would cover the links. */
 const MIN_WIDTH_FOR_NOTES = 480;

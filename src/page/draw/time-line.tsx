@@ -1,5 +1,6 @@
 /**
- * Plots the write rate, the leaders and the events, with a slider that selects a past scene.
+ * Plots the write rate, the leaders and the events, with a slider that selects a past scene (the
+ * cluster's state at one poll).
  *
  * The plot is drawn at its measured width, so that text is not stretched.
  */

@@ -1,4 +1,7 @@
-/** Derives the timeline's data from scenes: leadership periods, events and the write rate. */
+/**
+ * Derives the timeline's data from scenes: leadership periods, events and the write rate. A scene
+ * is the cluster's state at one poll.
+ */
 
 import type { Scene } from '../state/scene.js';
 

@@ -1,8 +1,12 @@
-/** Shows text that came from a client, such as a key, so that it cannot hide or reorder anything. */
+/**
+ * Shows text that came from a client, such as a key, so that it cannot hide or reorder other text.
+ */
 
 import type { JSX } from 'preact';
 
-/** Control characters, invisible formatting such as bidirectional overrides, and line separators. */
+/**
+ * Control characters, invisible formatting such as bidirectional overrides, and line separators.
+ */
 const INVISIBLE = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}])/u;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 

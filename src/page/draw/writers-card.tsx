@@ -1,5 +1,6 @@
 /**
- * Shows the recent outcomes of each writer. A writer sends all its writes to one node.
+ * Shows the recent outcomes of each writer. A writer is a test client in the dashboard server that
+ * writes continuously, always to the same node.
  *
  * An unknown outcome means that the write may have been applied, or may still be.
  */

@@ -11,7 +11,7 @@ import { useKeyListing, type PolledListing } from './use-key-listing.js';
 
 export interface KeyBrowserProps {
   readonly server: Server;
-  /** False while the rest of the page shows a past scene. Keys have no history. */
+  /** False while the rest of the page shows a past state of the cluster. Keys have no history. */
   readonly isLive: boolean;
   /** The status line of the most recent action. */
   readonly children: ComponentChildren;

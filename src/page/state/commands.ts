@@ -51,7 +51,7 @@ const SCENARIOS = [
   },
 ];
 
-/** Replaces the scenario buttons while all nodes are down. */
+/** Replaces the buttons for scenarios (predefined partitions) while all nodes are down. */
 const START: Action = { key: undefined, label: 'Start', words: ['start'], tone: 'primary' };
 
 /** A partial partition needs at least three nodes. */

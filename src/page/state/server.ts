@@ -23,14 +23,19 @@ export class ResponseError extends Error {
 
 export class Server {
   readonly #token: string;
-  /** The key for the server's current run, derived from the token. */
+  /**
+   * The credential for the current run (one start of the server), derived from the access token.
+   */
   #key: Promise<string> | undefined;
 
   constructor(token: string) {
     this.#token = token;
   }
 
-  /** Waits for the scenes that are newer than scene `after` of the given run. */
+  /**
+   * Waits for the scenes (the cluster's state at each poll) that are newer than scene number
+   * `after`. The numbers restart with each run of the server.
+   */
   async scenes(run: string, after: number): Promise<ScenesAnswer> {
     const query = new URLSearchParams({ run, after: String(after) });
     const response = await this.#ask(`/api/scenes?${query.toString()}`);
@@ -89,7 +94,8 @@ export class Server {
 }
 
 /**
- * Derives the key to send in place of the token, because another process may own the port by now.
+ * Derives the key to send in place of the token, because another process may own the port by now
+ * and must not learn the token.
  */
 async function keyOf(token: string): Promise<string> {
   const response = await fetch('/api/run');

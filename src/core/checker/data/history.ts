@@ -10,7 +10,10 @@
 import type { Value } from '../../kv/model/value.js';
 import type { Operation } from '../../kv/operations/index.js';
 
-/** The operations of format version 1, which the search can order without the log's indices. */
+/**
+ * The operations of format version 1, which the search for a valid order (order-search.ts) handles
+ * without knowing their log indices.
+ */
 export type BasicOperation =
   | {
       readonly kind: 'put';
@@ -19,8 +22,8 @@ export type BasicOperation =
       /** Writes only if the key has no value. */
       readonly ifAbsent?: boolean | undefined;
       /**
-       * Writes only if the key has this version. The replay checks this; the search ignores
-       * versions.
+       * Writes only if the key has this version. The replay in log order (replay/) checks this; the
+       * search ignores versions.
        */
       readonly ifVersion?: number | undefined;
     }
@@ -142,7 +145,7 @@ export type Verdict =
   | { readonly kind: 'undecided'; readonly reason: string };
 
 export interface CheckLimits {
-  /** The maximum number of attempts to place an operation, summed over all keys. */
+  /** The maximum number of attempts to put an operation next in the order, summed over all keys. */
   readonly maxSteps?: number;
   /** Polled every few thousand steps. Returning true ends the check as `undecided`. */
   readonly shouldStop?: () => boolean;

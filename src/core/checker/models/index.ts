@@ -1,6 +1,7 @@
 /**
- * The table of operation models, and the queries on it that prune the search (in state-demand.ts
- * and useful-operations.ts).
+ * The table of operation models, which say how each operation changes the state (the value) of a
+ * key. state-demand.ts and useful-operations.ts query it to prune the search for a linearizable
+ * order.
  */
 
 import type { BasicOperation, HistoryOperation } from '../data/history.js';

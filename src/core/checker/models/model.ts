@@ -2,8 +2,9 @@
  * The checker's model of an operation: how it changes a key, and which results it can have.
  *
  * The models deliberately share no code with the store, so a bug goes unnoticed only if both have
- * it. In a given state, a step is either illegal or leads to exactly one next state. A step with an
- * unknown result is legal in every state.
+ * it. A state is the value of the key, and a step is an operation with its result. In a given
+ * state, a step is either illegal or leads to exactly one next state. A step with an unknown result
+ * is legal in every state.
  */
 
 import type { BasicOperation, BasicResult } from '../data/history.js';

@@ -1,6 +1,6 @@
 /**
- * The checker's model of put. The search does not track versions, so it trusts the reported outcome
- * of `ifVersion`.
+ * The checker's model of put. The search for a linearizable order does not track versions, so it
+ * trusts the reported outcome of `ifVersion`.
  */
 
 import { ABSENT } from '../data/value-table.js';

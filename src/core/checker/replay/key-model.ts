@@ -1,6 +1,7 @@
 /**
- * What each statement does to one key, and which results it can have. This is written from the
- * manual's promises and shares no code with the store.
+ * What each statement (a single-key operation, alone or in a transaction) does to one key, and
+ * which results it can have. This is written from the manual's promises and shares no code with the
+ * store.
  */
 
 import type { Value } from '../../kv/model/value.js';
@@ -18,7 +19,10 @@ const MIN_LIFE_PER_TTL_MS = 950;
 export interface Content {
   /** Undefined after a write of unknown outcome. */
   readonly value: Value | undefined;
-  /** Undefined if no response named the index of the write. It is then at least `minVersion`. */
+  /**
+   * The log index of the write, or undefined if no response named it. It is then at least
+   * `minVersion`.
+   */
   readonly version: number | undefined;
   readonly minVersion: number;
   /** The key may expire from this time on, but never has to. */

@@ -5,7 +5,7 @@
  * The log order must agree with real time. Given that, a transaction is one step on each of its
  * keys at the same index, so the keys can be replayed one by one, and the history is strictly
  * serializable if every replay succeeds. An operation of unknown outcome gets its index from a
- * version that only it can have written.
+ * version that only it can have written, because a key's version is the log index of its write.
  */
 
 import type { HeldValue, HistoryEntry, Verdict } from '../data/history.js';
@@ -23,8 +23,8 @@ interface Sighting {
 }
 
 /**
- * `searched` holds the keys that the order search covers. If the replay of such a key exceeds its
- * limits, the verdict is unaffected.
+ * `searched` holds the keys that the exact search (order-search.ts) also checks. If the replay of
+ * such a key exceeds its limits, the verdict is unaffected.
  */
 export function replayHistory(
   entries: readonly HistoryEntry[],

@@ -1,9 +1,10 @@
 /**
  * Replays the operations on one key in log order.
  *
- * Some operations have no known index: deletes, touches, failures, expiries, and writes of unknown
- * outcome. The replay therefore keeps every state that they could have led to, and postpones each
- * operation until it returns. The cost is linear unless many such operations overlap.
+ * Some operations have no known log index: deletes, touches (changes of a TTL), failures, expiries,
+ * and writes of unknown outcome. The replay therefore keeps every state that they could have led to
+ * (the "candidates"), and postpones each operation until it returns. The cost is linear unless many
+ * such operations overlap.
  *
  * A write of unknown outcome and index stands for any one change of the key after its call. That
  * can excuse a wrong response, but never rejects a right one.
@@ -22,7 +23,9 @@ import {
   type Step,
 } from './key-model.js';
 
-/** One return may lead to this many candidates before the key counts as undecided. */
+/**
+ * The return of one operation may lead to this many candidates before the key counts as undecided.
+ */
 const MAX_CANDIDATES = 20_000;
 /** A report shows this many of the latest changes before the operation that failed. */
 const REPORTED_CHANGES = 3;

@@ -1,5 +1,6 @@
 /**
- * The trace of a run. Every event is mixed into one hash and, on request, printed as a line.
+ * The trace of a simulation run. Every event is mixed into one hash and, on request, printed as a
+ * line.
  *
  * The hash covers times, kinds and contents, so two runs of one seed have the same hash (A1).
  * Descriptions are built only if there is an `onLine` listener.

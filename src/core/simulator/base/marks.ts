@@ -1,5 +1,5 @@
 /**
- * Coverage marks: counters of rare events that a set of runs must reach.
+ * Coverage marks: counters of rare events that a set of simulation runs must reach.
  *
  * A simulator tests only the situations that its faults produce. The marks show which ones the runs
  * really reached, and a mark that is never hit is a gap in the coverage.

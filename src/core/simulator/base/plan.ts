@@ -3,7 +3,8 @@
  *
  * Every class is off in at least half of the runs, and every rate is drawn afresh, so a bug that
  * one fault masks shows up in a run without it (swarm testing). A probability or weight of 0, or an
- * interval or bound of Infinity, disables the class. Each part has its own random stream.
+ * interval or bound of Infinity, disables the class. Each part of the plan has its own random
+ * stream.
  */
 
 import type { FlexibleQuorum } from '../../membership.js';
@@ -39,7 +40,10 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const isCoordinating = prng.split('coordinates').chance(0.4);
   const clientCount = prng.split('clients').int(1, 3);
   return {
-    /** Undefined if the run stays at feature level 1. */
+    /**
+     * Undefined if the run stays at feature level 1, the basic reads and writes. Level 2 adds TTLs,
+     * transactions, locks, watches and the quota.
+     */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     cluster,
     disk,
@@ -55,7 +59,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
         return logUniform(prng.split('client connections'), 0.001, 0.1);
       }),
     },
-    /** The length of the safety phase. */
+    /** The length of the safety phase, the first part of a run, in which faults are injected. */
     safetyMs: options.safetyMs,
     /** The names of the fault classes that are enabled, for the report. */
     faults: faults.present as readonly string[],
@@ -130,7 +134,10 @@ function drawCluster(prng: Prng, wanted: number | undefined) {
   };
 }
 
-/** A run logs about 10 KB of entries, so these distances give many snapshots, a few, or none. */
+/**
+ * A run logs about 10 KB of entries, so these distances between snapshots, in logged bytes, give
+ * many snapshots, a few, or none.
+ */
 function drawSnapshots(prng: Prng): SnapshotDistances {
   const pointBytes = prng.pick([512, 512, 1_024, 1_024, 2_048, 4_096, 16_384]);
   return { pointBytes, keptBytes: pointBytes / prng.pick([1, 2, 8]) };
@@ -246,10 +253,11 @@ function drawNemesis(prng: Prng, faults: FaultClasses) {
     changeEveryMs,
     /**
      * An operator edits the quorum sizes of all nodes, restarts one, and then reverts the edit.
-     * This is disabled in runs with membership changes, where the files are out of date anyway.
+     * This is disabled in runs with membership changes, where the nodes' configuration files are
+     * out of date anyway.
      */
     editEveryMs: changeEveryMs < Infinity ? Infinity : every('edited quorums', 0.3, 200, 3_000),
-    /** An operator asks the leader to hand over (E8). */
+    /** An operator asks the leader to transfer its leadership (E8). */
     handOverEveryMs: every('hand-over', 0.4, 50, 1_500),
     downMs: logUniform(prng.split('down'), 20, 1_500),
     pauseMs: logUniform(prng.split('pause'), 50, 3_000),

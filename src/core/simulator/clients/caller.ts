@@ -1,6 +1,6 @@
 /**
- * A caller makes one call at a time through a client, and records which of the three outcomes it
- * had (C4).
+ * A caller makes one call at a time through a client, and records in the history for the
+ * linearizability check whether it succeeded, failed or has an unknown outcome (C4).
  *
  * It draws only the conclusions that docs/client.md allows a program to draw: any error other than
  * `UnknownOutcomeError` means that nothing changed. A call is recorded before it is made.
@@ -28,13 +28,16 @@ import {
 export interface CallerOptions {
   /** Identifies the caller in the history. Ids are unique across all clients. */
   readonly id: number;
-  /** Returns the client's current handle, which is replaced from time to time. */
+  /**
+   * Returns the current instance of the real client, which is closed and replaced from time to
+   * time.
+   */
   readonly handle: () => CallbackClient;
   readonly life: Life;
   readonly prng: Prng;
   readonly plan: ClientPlan;
   readonly history: HistoryRecorder;
-  /** Default: the operations of level 1, by the weights of the plan. */
+  /** Chooses the operations. Default: basic reads and writes, by the weights in `plan`. */
   readonly mix?: Mix | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The network between simulated clients and nodes. Each client gets a connector whose connections
- * may break.
+ * The network between simulated clients and nodes. Each client gets a connector, the function with
+ * which it opens connections. These may break at random.
  */
 
 import type { Connector } from '../../client/dispatch/connector.js';

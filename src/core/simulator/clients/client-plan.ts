@@ -37,7 +37,10 @@ export function drawClientPlan(prng: Prng) {
      */
     callerCount: prng.split('callers').pick([1, 1, 1, 2, 4]),
     maxSessions: prng.split('sessions').pick([1, 2, 256]),
-    /** The mean interval at which the handle is closed, even with calls pending. */
+    /**
+     * The mean interval at which the client instance is closed and replaced, even with calls
+     * pending.
+     */
     closeEveryMs: prng.split('closing').pick([Infinity, Infinity, 200, 2_000]),
     /** A confined client knows only one node, which relays its requests to the leader (X7). */
     isConfined: prng.split('confined').pick([false, false, false, true]),

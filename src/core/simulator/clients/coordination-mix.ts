@@ -1,6 +1,7 @@
 /**
- * The operations of feature level 2: conditions, TTLs, transactions and the quota on a few keys,
- * and transfers between accounts, whose sum must never change.
+ * Chooses a simulated client's operations from feature level 2, the set beyond basic reads and
+ * writes: conditions, TTLs, transactions and the quota on a few keys, and transfers between
+ * accounts, whose sum must never change.
  */
 
 import type { Value, VersionedValue } from '../../kv/model/value.js';
@@ -121,7 +122,10 @@ export class CoordinationMix implements Mix {
       : { kind: 'equal', value: seen.value };
   }
 
-  /** No value is written twice. Long strings go to the watch history's ring of large values. */
+  /**
+   * No value is written twice. Some strings are long, to exercise the separate buffer in which a
+   * node keeps large values for watches.
+   */
   #newValue(): Value {
     this.#valueCount += 1;
     const number = (this.#callerId * 1e6 + this.#valueCount) * 1e3;

@@ -24,7 +24,10 @@ const IMPOSSIBLE: readonly ErrorId[] = [
 ];
 const DIED = new OmnikvError('OMNIKV_ABORTED', 'the simulated holder has died');
 
-/** Tracks which clients believe that they hold each lock, and checks the limits and the fences. */
+/**
+ * Tracks which clients believe that they hold each lock, and checks the limit on holders and the
+ * fences (fencing tokens, which must grow with each holder).
+ */
 export class Holders {
   readonly #holding = new Map<LockUser, string>();
   readonly #lastFences = new Map<string, number>();
@@ -122,7 +125,8 @@ export class LockUser implements Actor {
         if (IMPOSSIBLE.includes(error.code)) throw error;
         end();
       },
-      // The ticket stays, so that only its expiry lets the next holder in.
+      // The ticket (the holder's entry in the lock's queue) is not released, so that only its
+      // expiry lets the next holder in.
       lost: (error) => {
         holders.ended(this);
         if (error !== DIED) marks.hit('lock lost by its holder');

@@ -1,7 +1,7 @@
 /**
- * A client process in virtual time: the real client (with sessions, routing and deadlines) on a
- * simulated connector, and the callers that share it. It occasionally closes its handle and opens
- * another.
+ * A client process in virtual time: the real client (with sessions, routing and deadlines) on
+ * simulated connections, and the callers that share it, each making one call at a time. The process
+ * occasionally closes its instance of the client (the "handle") and opens another.
  */
 
 import { CallbackClient } from '../../client/callback-client.js';

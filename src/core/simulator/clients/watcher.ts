@@ -1,6 +1,6 @@
 /**
  * Watches keys with the real client, reads slowly, and now and then reopens its watch at its
- * cursor. Every event is compared with the decided log.
+ * cursor, the log index after the last event. Every event is compared with the decided log.
  */
 
 import type { WatchEvent, WatchStream } from '../../client/coordination/watch-stream.js';
@@ -39,7 +39,10 @@ export class Watcher implements Actor {
   readonly #meanPauseMs: number;
   readonly #view: View = new Map();
   #stream: WatchStream | undefined;
-  /** The position in `log.changes` of the next expected change. Undefined before `synced`. */
+  /**
+   * The position in `log.changes` of the next expected change. Undefined until the `synced` event,
+   * which ends the initial listing of the current keys.
+   */
   #position: number | undefined;
   #cursor: number | undefined;
   #isEnding = false;
@@ -103,7 +106,8 @@ export class Watcher implements Actor {
   }
 
   /**
-   * Moves the cursor back, to test the start of a node's history, which a snapshot may have moved.
+   * Moves the cursor back, to test the start of the changes that a node retains, which a snapshot
+   * may have moved.
    */
   #rewind(): void {
     const { log, prng } = this.#options;

@@ -1,9 +1,10 @@
 /**
  * Corruption at rest: changes bytes that were synced long ago.
  *
- * It targets only places where the log must detect it: sealed segments, the header of the last
- * segment, and snapshots. Corruption of the last records looks like a torn write and is truncated.
- * That is a documented risk (D24), so the simulation must not count it as a failure.
+ * It targets only places where the log must detect it: sealed segments (all log files but the
+ * last), the header of the last segment, and snapshots. Corruption of the last records looks like a
+ * torn write and is truncated. That is a documented risk (D24), so the simulation must not count it
+ * as a failure.
  */
 
 import { hasEqualBytes } from '../../bytes.js';

@@ -1,5 +1,6 @@
 /**
- * Decides which disk calls fail and how, by drawing from the plan's probabilities.
+ * Decides which disk calls fail and how, by drawing from the probabilities in the plan, which holds
+ * the fault settings of one simulation run.
  *
  * This class never modifies the disk. A fault with probability 0 draws no random number, so a plan
  * that disables a fault runs exactly as if that fault did not exist.
@@ -8,7 +9,7 @@
 import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 
-/** An injected fault, reported for the trace and the coverage marks. */
+/** An injected fault, reported for the run's trace and its coverage counters. */
 export interface DiskEvent {
   readonly kind: 'error' | 'syncError' | 'shortWrite' | 'full' | 'spike' | 'crash' | 'damage';
   readonly detail: string;

@@ -1,5 +1,5 @@
 /**
- * The `FileSystem` port for one run ("life") of a simulated process.
+ * The implementation of `FileSystem` for one run ("life") of a simulated process.
  *
  * Asynchronous calls complete through the event queue, never inline. When the process dies, calls
  * in flight may partly take effect, but their callbacks never run. After that, every call throws.

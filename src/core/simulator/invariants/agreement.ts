@@ -1,6 +1,7 @@
 /**
  * Checks agreement: all nodes share one decided log (invariants 1 and 2), each decided entry is on
- * the disks of an accept quorum (5), and logs with equal accepted rounds agree (6).
+ * the disks of an accept quorum (5), and logs with equal accepted rounds agree (6). The numbers are
+ * those of invariant-violation.ts.
  *
  * Only what has changed since the last check is compared. A node is checked after each of its
  * events, and before its messages or applied entries are trusted.

@@ -1,7 +1,8 @@
 /**
  * Checks each state machine against a reference one, the "fold", which applies the decided log
  * once. The data must match (invariant 7), as must the session and idempotency-key tables (9) and
- * the responses to clients (11).
+ * the responses to clients (11). The tables hold the stored replies that make retries safe, and the
+ * numbers are those of invariant-violation.ts.
  *
  * Replies are compared at every entry. Digests are compared periodically and at the end.
  */
@@ -109,7 +110,7 @@ export class Application {
 
   /**
    * Checks a response that reports a write as executed. With `isPassedOn`, the request may have
-   * been relayed, so this node need not have applied it yet (X7).
+   * been relayed to the leader, so this node need not have applied it yet (X7).
    */
   onAcknowledged(
     node: ObservedNode,

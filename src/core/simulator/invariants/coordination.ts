@@ -1,5 +1,7 @@
 /**
- * The invariants of expiry, locks, watches, the quota and feature levels (21 to 26).
+ * The invariants of expiry, locks, watches, the quota and feature levels (21 to 26 in
+ * invariant-violation.ts). A ticket is a client's place in a lock's queue, and has a TTL. The
+ * feature level says which operations the log may contain.
  *
  * This class follows the decided log with records of its own, and compares them with what the state
  * machine did. Unlike any node it knows the true time at which each request arrived.
@@ -17,7 +19,8 @@ import type { Mark } from '../base/marks.js';
 import { InvariantViolation } from './invariant-violation.js';
 
 /**
- * The manual's figures for the quota. They are repeated here so that a change to them is noticed.
+ * The bytes that the manual says each key and ticket adds to the quota's usage. They are repeated
+ * here so that a change to them is noticed.
  */
 const KEY_BYTES = 96;
 const TICKET_BYTES = 256;
@@ -64,7 +67,7 @@ export class CoordinationCheck {
   #quotaBytes = Infinity;
   #level = 1;
 
-  /** `machine` is the one that folds the decided log. */
+  /** `machine` is the reference state machine, which applies ("folds") the decided log once. */
   constructor(machine: KvStateMachine, options: CoordinationOptions) {
     this.#machine = machine;
     this.#options = options;

@@ -59,7 +59,10 @@ export function openForAudit(options: OpenForAuditOptions): AuditedLog {
   };
 }
 
-/** A report counts this much if more batches are pending, since only then can it be premature. */
+/**
+ * Each time the storage reports writes as durable counts 1 towards the next audit. It counts this
+ * much if more writes are pending, since only then can the report be premature.
+ */
 const BUSY_WEIGHT = 4;
 const CRASHES_PER_AUDIT = 2;
 
@@ -82,7 +85,9 @@ export class DiskAudit {
     this.#count(node, node.shadow.pendingCount > 0 ? BUSY_WEIGHT : 1);
   }
 
-  /** Counts a crash towards the next audit, which must precede the restart or the power cut. */
+  /**
+   * Counts a crash towards the next audit, and must be called before the restart or the power cut.
+   */
   onCrash(node: ObservedNode): void {
     this.#count(node, this.#options.interval / CRASHES_PER_AUDIT);
   }

@@ -2,8 +2,8 @@
  * Checks that a message is sent only after the state that it reports is durable (invariant 8). This
  * covers promises (P1), a leader's own ballots (P2), and accepted entries with their round (P3).
  *
- * `shadow.durable` is what the storage has reported as durable. disk-audit.ts checks that the disk
- * really holds it.
+ * `shadow` is the simulator's model of the node's storage, and `shadow.durable` is what the storage
+ * has reported as durable. disk-audit.ts checks that the disk really holds it.
  */
 
 import {
@@ -47,7 +47,7 @@ export function checkDurability(shadow: NodeShadow, body: MessageBody<Uint8Array
     case 'heartbeatRequest':
       if (body.progress !== undefined) mustBeOwn(shadow, body.progress.ballot, 'P2: progress');
       break;
-    // A confirmation only says that nothing higher was promised, which needs no write (Q2).
+    // A read confirmation only says that nothing higher was promised, which needs no write (Q2).
     case 'readConfirmation':
     case 'prepareRequest':
     case 'proposalForward':

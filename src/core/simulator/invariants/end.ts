@@ -1,5 +1,6 @@
 /**
  * The checks on why a process exited (invariant 13), and the checks at the end of a run (10, 11).
+ * The numbers are those of invariant-violation.ts.
  */
 
 import { AssertionError } from '../../assert.js';
@@ -37,7 +38,7 @@ function bugIn(error: unknown): string | undefined {
   return undefined;
 }
 
-/** Fails on a non-linearizable history (10). An undecided check only hits a coverage mark. */
+/** Fails on a non-linearizable history (10). A check that ran out of steps is not a failure. */
 export function checkVerdict(verdict: Verdict): void {
   if (verdict.kind !== 'invalid') return;
   const { window, key } = verdict;

@@ -1,5 +1,6 @@
 /**
- * The invariants of a simulated cluster (INVARIANTS), checked as it runs.
+ * The invariants of a simulated cluster, checked as it runs. The table lists each hook, when the
+ * simulator calls it, and what it checks, by the numbers in invariant-violation.ts.
  *
  * | hook             | when                                             | checks            |
  * |------------------|--------------------------------------------------|-------------------|
@@ -8,7 +9,7 @@
  * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 |
  * | `onChanges`      | a node answers a watch                           | 24                |
  * | `onLoaded`       | the state machine has loaded a snapshot          | 7 15              |
- * | `onRemoved`      | a removal of log has become durable              | 8 15 16           |
+ * | `onRemoved`      | the removal of a file has become durable         | 8 15 16           |
  * | `onAcknowledged` | a node answers a client that a write was executed | 11               |
  * | `onReadAnswered` | a node answers a linearizable read               | 10                |
  * | `onCrash`        | a process was killed, or the power is cut        | 8*                |
@@ -16,9 +17,10 @@
  * | `onReleased`     | a removed node is declared free to go            | 19                |
  * | `atEnd`          | the run is over                                  | 1 2 5–12          |
  *
- * 8* is a periodic audit of the disk itself, which also checks 15 and 16. `NodeShadow` checks 2 and
- * 3 at every batch and every start. A node may swallow a violation that is thrown inside it, so the
- * first one is kept and rethrown by `afterEvent`, `onExit` and `atEnd`.
+ * 8* is a periodic audit of the disk itself, which also checks 15 and 16. `NodeShadow`, the model
+ * of a node's storage, checks 2 and 3 at every batch of writes and every start. A node may swallow
+ * a violation that is thrown inside it, so the first one is kept and rethrown by `afterEvent`,
+ * `onExit` and `atEnd`.
  */
 
 import type { Verdict } from '../../checker/index.js';
@@ -40,7 +42,7 @@ import type { ObservedNode } from './observed-node.js';
 import { SnapshotFold } from './snapshot-fold.js';
 import { checkMessageSize, checkQueues } from './queue-limits.js';
 
-/** The number of durability reports of a node between two audits of its disk. */
+/** How many times a node's storage reports writes as durable between two audits of its disk. */
 const AUDIT_INTERVAL = 400;
 
 export interface InvariantsOptions extends Partial<CoordinationOptions> {
@@ -61,7 +63,7 @@ export class Invariants {
   readonly #membership: MembershipCheck;
   readonly #snapshots: SnapshotFold;
   readonly #audit: DiskAudit | undefined;
-  /** The last observed durable position of each node. */
+  /** The number of the last batch of writes that each node was seen to have made durable. */
   readonly #durable = new Map<number, number>();
   #violation: InvariantViolation | undefined;
 

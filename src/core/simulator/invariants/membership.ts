@@ -1,7 +1,8 @@
 /**
  * Checks membership changes. A node votes in a configuration only after storing the stop sign that
  * started it (invariant 17), all nodes enter the same configuration (18), and a removed node is
- * released only when it is no longer needed (19).
+ * released (declared safe to destroy) only when it is no longer needed (19). The numbers are those
+ * of invariant-violation.ts.
  */
 
 import type { Configuration } from '../../membership.js';

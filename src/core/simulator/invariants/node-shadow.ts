@@ -2,8 +2,10 @@
  * A model of one node's storage, which persists across restarts: everything that the node submitted
  * (`visible`), and the part that the storage has reported as durable (`durable`).
  *
- * It checks invariants 2 and 3 at every batch. At every start it checks that recovery found all
- * durable batches, followed only by whole submitted batches in order (2, 3, 11).
+ * A batch is an atomic group of writes, and its position is its sequence number. At every batch,
+ * the model checks that nothing decided changes and no ballot falls (invariants 2 and 3). At every
+ * start it checks that recovery found all durable batches, followed only by whole submitted batches
+ * in order (2, 3, 11).
  */
 
 import { compareBallots } from '../../omnipaxos/model/ballot.js';

@@ -1,8 +1,9 @@
 /**
- * A storage wrapper that keeps the node's `NodeShadow` up to date.
+ * A storage wrapper that keeps the node's `NodeShadow`, the model of what its storage should hold,
+ * up to date.
  *
- * It adds no behaviour and no delay. The shadow sees every batch, durable position and read, and
- * throws an `InvariantViolation` if they are inconsistent.
+ * It adds no behaviour and no delay. The shadow sees every batch of writes, every report that a
+ * batch is durable, and every read, and throws an `InvariantViolation` if they are inconsistent.
  */
 
 import type { Membership } from '../../membership.js';

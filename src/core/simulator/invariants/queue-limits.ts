@@ -26,7 +26,10 @@ export function checkQueues(node: ObservedNode, queues: Queues): void {
   mustFit(pid, 'undecided bytes', queues.undecidedBytes, MAX_UNDECIDED_BYTES);
 }
 
-/** A single entry may have any size. The undecided suffix is always sent in one message (L1). */
+/**
+ * A message with a single entry may have any size. The undecided suffix is always sent in one
+ * message (L1), so Promise and AcceptSync have its limit.
+ */
 export function checkMessageSize(pid: number, body: MessageBody<Uint8Array>): void {
   switch (body.kind) {
     case 'promise':

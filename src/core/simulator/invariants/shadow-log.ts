@@ -4,9 +4,10 @@
  * Entries that a snapshot has replaced are kept here, as they are in the decided log, because the
  * disk must still reflect their effects (invariants 15 and 16).
  *
- * Batches are applied atomically. It is a violation if a batch lowers a promise or a round (3),
- * truncates decided entries or decides beyond the end of the log (2), or enters a configuration
- * before its stop sign is decided (17).
+ * Batches of storage writes are applied atomically. It is a violation if a batch lowers a promise
+ * or a round (3), truncates decided entries or decides beyond the end of the log (2), or enters a
+ * configuration before its stop sign is decided (17). The numbers are those of
+ * invariant-violation.ts.
  */
 
 import {

@@ -105,7 +105,7 @@ export class Connection {
     this.#queue.at(timeUs, () => {
       if (this.#state !== 'draining') return;
       if (this.#first < this.#chunks.length) {
-        // The link was clogged in the meantime, so wait for the remaining chunks.
+        // The link was clogged (stalled) in the meantime, so wait for the remaining chunks.
         this.#endAt(Math.max(this.path.clogUntilUs, this.#queue.nowUs + 1));
         return;
       }

@@ -1,6 +1,6 @@
 /**
  * Decides whether each frame is lost, duplicated, reordered or split, or breaks its connection. All
- * per-frame faults of the plan are drawn here.
+ * per-frame faults of the plan (the run's fault settings) are drawn here.
  *
  * A frame is never modified or partly dropped.
  */
@@ -11,7 +11,7 @@ import type { Prng } from '../base/prng.js';
 import type { Connection } from './connection.js';
 import type { Path } from './path.js';
 
-/** A network event, reported for the trace and the coverage marks. */
+/** A network event, reported for the run's trace and its coverage counters. */
 export interface NetworkEvent {
   readonly kind:
     | 'connected'

@@ -10,7 +10,10 @@ import type { Prng } from '../base/prng.js';
 /** One direction of a link. */
 export type CutLink = readonly [from: number, to: number];
 
-/** The nodes with special roles in a pattern. Omitted ones are chosen at random. */
+/**
+ * The nodes with special roles in a pattern. The hub is the node that keeps its links while others
+ * lose theirs. Omitted roles are assigned at random.
+ */
 export interface Roles {
   readonly leader?: number | undefined;
   readonly hub?: number | undefined;
@@ -18,7 +21,7 @@ export interface Roles {
 
 export type PartitionKind = keyof typeof PARTITIONS;
 
-/** All patterns by name, so that the nemesis can pick one. */
+/** All patterns by name, so that the fault injector (nemesis.ts) can pick one. */
 export const PARTITIONS = {
   none,
   uniform,
@@ -76,9 +79,9 @@ export function chain(
 }
 
 /**
- * The paper's constrained election: the leader is isolated, and only the hub still reaches a
- * quorum. For the full scenario the hub must also have an outdated log, so isolate it first with
- * `isolateOne`.
+ * The OmniPaxos paper's constrained election: the leader is isolated, and only the hub still
+ * reaches a quorum. For the full scenario the hub must also have an outdated log, so isolate it
+ * first with `isolateOne`.
  */
 export function constrained(
   pids: readonly number[],

@@ -1,6 +1,6 @@
 /**
- * One direction between two nodes, shared by successive connections. It can be cut, clogged or
- * slowed.
+ * One direction between two nodes, shared by successive connections. It can be cut, clogged
+ * (stalled for a while) or slowed.
  *
  * Each path has its own random stream, so traffic on one link never shifts the faults of another.
  * Every latency is drawn here, as a minimum plus an exponential delay.
@@ -9,7 +9,7 @@
 import type { NetworkPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 
-/** Temporary loss and latency on one path, in addition to the plan's network-wide faults. */
+/** Temporary loss and latency on one path, in addition to the run's network-wide faults. */
 export interface LinkWeather {
   /** The probability that a frame is silently dropped. */
   readonly lossProbability: number;

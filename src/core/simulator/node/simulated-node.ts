@@ -1,5 +1,6 @@
 /**
- * One node of the simulated cluster: the components of a real server, on simulated ports.
+ * One node of the simulated cluster: the components of a real server, with a simulated clock, disk
+ * and network.
  *
  * The disk outlives the process. Each run of the process (a "life") begins with the real recovery
  * on whatever the previous one left, and ends with a kill, a power cut or a fail-stop (D17). No
@@ -37,7 +38,10 @@ import { seededRandom, type Prng } from '../base/prng.js';
 const DATA_PATH = '/data';
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
-/** Returns a function that opens the log on a copy of a node's disk, for the disk audit. */
+/**
+ * Returns a function that opens the log on a copy of a node's disk, to check what is really durable
+ * (disk-audit.ts).
+ */
 export function copiesOf({ segmentBytes }: ClusterPlan): OpenCopy {
   return ({ pid }, fileSystem) => {
     const identity = { clusterId: CLUSTER_ID, pid };
@@ -109,7 +113,7 @@ export class SimulatedNode implements ObservedNode {
    */
   hasMetDiskFault = false;
   /**
-   * True if the nemesis corrupted or destroyed the disk, so that a failure to start is expected.
+   * True if the disk was corrupted or destroyed on purpose, so that a failure to start is expected.
    */
   isDamaged = false;
   /** The quorum sizes in the node's configuration, which take effect at its next start. */
