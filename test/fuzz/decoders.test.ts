@@ -16,16 +16,26 @@ const FRAMES = Number(
 /** This many frames reach every check of every decoder. */
 const ENOUGH_FRAMES = 200_000;
 const SEED = process.env.OMNIKV_FUZZ_SEED ?? '1';
+const DECODER_FOLDERS = ['src/core/codec', 'src/core/kv/model', 'src/core/kv/operations', 'src/core/wire'];
 /** Generous, and yet nothing for a decoder whose work grows faster than its frame. */
 const TIMEOUT_MS = 60_000 + FRAMES / 5;
 
-/** So many do not fit a mutant; test/wire/limits.test.ts and frame-batch.test.ts make them. */
-const OUT_OF_REACH = ['too many items', 'more than ${maxItems} items in a frame'];
+const OUT_OF_REACH = [
+  // These do not fit in a mutant. test/wire/limits.test.ts and frame-batch.test.ts cover them.
+  'too many items',
+  'more than ${maxItems} items in a frame',
+  // test/kv/malformed-operations.test.ts covers these.
+  'a TTL of 0',
+  'no tickets',
+  'a TTL that is set and kept',
+  'a check without a condition',
+  '${reply.kind} does not abort a transaction',
+];
 
 /** Every refusal that stands in the sources of the decoders, as a pattern. */
 function refusals(): RegExp[] {
   // Chunks of snapshots stand behind checksums that no mutant gets past.
-  const files = sourceFiles(['src/core/wire']).filter(({ path }) => !path.includes('snapshot'));
+  const files = sourceFiles(DECODER_FOLDERS).filter(({ path }) => !/snapshot|sparse-rows/.test(path));
   const literals = files.flatMap(({ text }) => {
     const thrown = text.matchAll(/new DecodeFailure\(\s*(['`])([^]*?)\1,?\s*\)/g);
     const failed = text.matchAll(/(?:this\.fail\(|return )(['`])([a-z][^'`]*)\1/g);

@@ -26,7 +26,7 @@ it('shows the holder with its fence, and the waiters in order', () => {
     '1180',
     '7 s',
     'waiter',
-    'no label',
+    '(no label)',
     '4 s',
   ]);
 });

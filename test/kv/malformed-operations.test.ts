@@ -1,0 +1,54 @@
+/** Encodings that no encoder produces, and that the fuzzer rarely reaches. */
+
+import { expect, it } from 'vitest';
+
+import { ByteReader } from '../../src/core/codec/byte-reader.js';
+import { ByteWriter } from '../../src/core/codec/byte-writer.js';
+import { readExpiry } from '../../src/core/kv/model/expiry.js';
+import { readOperation, writeOperation } from '../../src/core/kv/operations/index.js';
+import { operationReply } from '../../src/core/kv/operations/reply-codec.js';
+
+function encoded<T>(write: (writer: ByteWriter, value: T) => void, value: T): number[] {
+  const writer = new ByteWriter(new Uint8Array(256));
+  write(writer, value);
+  return [...writer.finish()];
+}
+
+const readerOf = (bytes: number[]) => new ByteReader(Uint8Array.from(bytes));
+
+it('rejects an expiry that starts a TTL of 0', () => {
+  expect(() => readExpiry(readerOf([1, 0]))).toThrow('a TTL of 0');
+});
+
+it.each(['renew', 'release'] as const)('rejects a %s without tickets', (kind) => {
+  const bytes = encoded(writeOperation, { kind, tickets: [7] });
+  expect(() => readOperation(readerOf([...bytes.slice(0, -2), 0]))).toThrow('no tickets');
+});
+
+it('rejects a put that both sets and keeps the TTL', () => {
+  const put = { kind: 'put', key: 'a', value: { kind: 'u64', value: 1n }, condition: undefined, ttlMs: 'keep' } as const;
+  const bytes = encoded(writeOperation, put);
+  expect(() => readOperation(readerOf([...bytes.slice(0, -1), 100]))).toThrow(
+    'a TTL that is set and kept',
+  );
+});
+
+it('rejects a transaction with a check that has no condition', () => {
+  const bytes = encoded(writeOperation, {
+    kind: 'transaction',
+    onError: 'abort',
+    checks: [{ kind: 'key', key: 'a', condition: { kind: 'absent' } }],
+    statements: [],
+  });
+  // The condition's code comes before the number of statements, and 0 means none.
+  expect(() => readOperation(readerOf([...bytes.slice(0, -2), 0, 0]))).toThrow(
+    'a check without a condition',
+  );
+});
+
+it('rejects a transaction that was aborted by a successful statement', () => {
+  const reply = { kind: 'aborted', at: 0, reply: { kind: 'stored', version: 1 } } as never;
+  expect(() => operationReply.read(readerOf(encoded(operationReply.write, reply)))).toThrow(
+    'stored does not abort a transaction',
+  );
+});
