@@ -70,7 +70,7 @@ async function useNewOperations(lab) {
 async function upgrade(lab, earlier) {
   await expectDone(lab, ['init', '--nodes', '3'], earlier);
   await expectDone(lab, ['start'], earlier);
-  await expectDone(lab, ['put', 'old', 'kept'], earlier);
+  await expectDone(lab, ['put', 'old', 'kept', '--text'], earlier);
   const client = connectTo(lab.directory, { maxSessions: options.concurrency });
   const { concurrency } = options;
   const load = new CheckedLoad(client, { concurrency, keyPrefix: 'upgrade-' }, realPorts);
