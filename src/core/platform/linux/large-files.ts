@@ -151,9 +151,12 @@ export class NodeLargeFiles implements LargeFiles {
       return undefined;
     }
     const file = new DirectLargeFile(descriptor, memory, () => this.#idle.push(memory));
-    const count = ifSupported(() => fs.readSync(descriptor, memory, 0, BLOCK_BYTES, 0));
-    if (count !== undefined) return file;
-    file.close();
-    return undefined;
+    let count: number | undefined;
+    try {
+      count = ifSupported(() => fs.readSync(descriptor, memory, 0, BLOCK_BYTES, 0));
+    } finally {
+      if (count === undefined) file.close();
+    }
+    return count === undefined ? undefined : file;
   }
 }
