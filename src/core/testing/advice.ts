@@ -15,9 +15,7 @@ const ADVICE: Partial<Record<ErrorId, readonly string[]>> = {
   OMNIKV_UNREACHABLE: [QUORUM],
   OMNIKV_START_TIMEOUT: [QUORUM],
   OMNIKV_WAIT_TIMEOUT: [QUORUM],
-  OMNIKV_NODE_EXITED: [
-    "The message ends with the last line of the node's log; cluster.dir has it all",
-  ],
+  OMNIKV_NODE_EXITED: ["The node's log is in cluster.dir."],
   OMNIKV_NOT_HANDED_OVER: ["await cluster.waitFor('synced'), then try again"],
 };
 
