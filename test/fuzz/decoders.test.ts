@@ -16,7 +16,12 @@ const FRAMES = Number(
 /** This many frames reach every check of every decoder. */
 const ENOUGH_FRAMES = 200_000;
 const SEED = process.env.OMNIKV_FUZZ_SEED ?? '1';
-const DECODER_FOLDERS = ['src/core/codec', 'src/core/kv/model', 'src/core/kv/operations', 'src/core/wire'];
+const DECODER_FOLDERS = [
+  'src/core/codec',
+  'src/core/kv/model',
+  'src/core/kv/operations',
+  'src/core/wire',
+];
 /** Generous, and yet nothing for a decoder whose work grows faster than its frame. */
 const TIMEOUT_MS = 60_000 + FRAMES / 5;
 
@@ -35,7 +40,9 @@ const OUT_OF_REACH = [
 /** Every refusal that stands in the sources of the decoders, as a pattern. */
 function refusals(): RegExp[] {
   // Chunks of snapshots stand behind checksums that no mutant gets past.
-  const files = sourceFiles(DECODER_FOLDERS).filter(({ path }) => !/snapshot|sparse-rows/.test(path));
+  const files = sourceFiles(DECODER_FOLDERS).filter(
+    ({ path }) => !/snapshot|sparse-rows/.test(path),
+  );
   const literals = files.flatMap(({ text }) => {
     const thrown = text.matchAll(/new DecodeFailure\(\s*(['`])([^]*?)\1,?\s*\)/g);
     const failed = text.matchAll(/(?:this\.fail\(|return )(['`])([a-z][^'`]*)\1/g);

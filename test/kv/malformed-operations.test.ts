@@ -26,7 +26,13 @@ it.each(['renew', 'release'] as const)('rejects a %s without tickets', (kind) =>
 });
 
 it('rejects a put that both sets and keeps the TTL', () => {
-  const put = { kind: 'put', key: 'a', value: { kind: 'u64', value: 1n }, condition: undefined, ttlMs: 'keep' } as const;
+  const put = {
+    kind: 'put',
+    key: 'a',
+    value: { kind: 'u64', value: 1n },
+    condition: undefined,
+    ttlMs: 'keep',
+  } as const;
   const bytes = encoded(writeOperation, put);
   expect(() => readOperation(readerOf([...bytes.slice(0, -1), 100]))).toThrow(
     'a TTL that is set and kept',

@@ -80,6 +80,7 @@ it('warns first, serves what needs no memory when full, and resumes after a dele
     'executed',
   );
   expect(run([increment('counter'), putText('k0', LARGE)])).toEqual(['executed', 'executed']);
+  expect(run([{ kind: 'decrement', key: 'counter', by: 0n }])).toEqual(['executed']);
   const read = leader.get('k1');
   world.settle();
   expect(outcomeOf(leader, read)).toBe('value');

@@ -155,7 +155,8 @@ export class MemoryGuard {
     if (operation.kind === 'read' || !mayGrow(operation)) return false;
     if (operation.kind === 'transaction')
       return operation.statements.some((each) => this.#growsNow(each));
-    if (operation.kind === 'increment') return this.#storedBytesOf(operation.key) === undefined;
+    if (operation.kind === 'increment' || operation.kind === 'decrement')
+      return this.#storedBytesOf(operation.key) === undefined;
     if (operation.kind !== 'put' && operation.kind !== 'compareAndSet') return true;
     const value = operation.kind === 'put' ? operation.value : operation.replacement;
     const stored = this.#options.stateMachine.get(operation.key)?.value;
