@@ -29,7 +29,8 @@ export function connect(options: SocketOptions): Client {
 }
 
 /**
- * Wraps a handle so that its writes and linearizable reads are recorded for `omnikv check`.
+ * Wraps a handle so that its writes and linearizable reads are recorded for `omnikv check`. An
+ * `execute` with a `requestId` is not recorded, because an earlier attempt may have taken effect.
  *
  * @deprecated Use `startCluster({ record: true })` of `omnikv/testing`.
  */

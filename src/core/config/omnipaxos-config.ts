@@ -2,7 +2,8 @@
  * The configuration from which an OmniPaxos instance is built (Z3, Z4).
  *
  * A configuration is immutable and always valid: the constructor and `withToml` reject invalid
- * options and report all problems at once.
+ * options. The constructor reports all problems at once. `withToml` checks the keys before the
+ * values, and reports only the problems of the first stage that fails.
  *
  * A TOML file may use either layout of the Rust crate `omnipaxos`, but cannot mix them. The flat
  * layout (version 0.1) has the keys at the top level, and the nested layout (version 0.2) has them

@@ -406,8 +406,9 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * Throws unless the storage has the snapshot. Otherwise the log would refer to a snapshot that is
-   * missing at the next start (D25).
+   * Throws if the snapshot is newer than the log's and the storage reports that it lacks it, since
+   * the log would then refer to a snapshot that is missing at the next start (D25). A storage
+   * without `hasSnapshot` is not checked.
    */
   #requireSnapshot(snapshotIdx: LogIndex): void {
     if (snapshotIdx <= this.#log.snapshotIdx) return;

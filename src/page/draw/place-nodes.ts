@@ -1,5 +1,6 @@
 /**
- * Places the nodes on an ellipse, with the first at the top and space for their labels.
+ * Places the nodes on an ellipse, with space for their labels. The first is at the top, except that
+ * two nodes are side by side and a single node is in the middle.
  *
  * Coordinates are screen pixels instead of a scaled view box, so that text keeps its size.
  */
