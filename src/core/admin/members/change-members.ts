@@ -368,7 +368,8 @@ class Change {
       const error = await node.failure();
       if (error === undefined) continue;
       // Once the node may be a member, do not suggest repeating `add`, which would add another one.
-      if (error.code !== 'OMNIKV_NODE_EXITED' || this.#wasProposed) throw error;
+      const canResume = !this.#wasProposed || this.#change.leaving.length > 0;
+      if (error.code !== 'OMNIKV_NODE_EXITED' || !canResume) throw error;
       const suggestions = [...error.suggestions, resumeHint(this.#change)];
       throw new OmnikvError(error.code, error.message, { suggestions });
     }
