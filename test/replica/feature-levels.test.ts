@@ -28,11 +28,11 @@ function olderCluster() {
 
 describe('the feature level', () => {
   it('is raised at once in a new cluster, which can then use it with a node down', () => {
-    const world = new ReplicaWorld(3, undefined, { versionOf: () => 8 });
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => 9 });
     world.crash(3);
     const leader = world.elect();
     world.settle();
-    expect(leader.stateMachine.level).toBe(2);
+    expect(leader.stateMachine.level).toBe(3);
   });
 
   it('is not raised while a member is older, and the error names that member', () => {
@@ -56,6 +56,15 @@ describe('the feature level', () => {
     expect(levels()).toEqual([1, 1, 1]);
     expect(write(NEW_OPERATION)).toMatchObject({ reply: { reply: { value: 4n } } });
     world.ticks(5);
+    expect(levels()).toEqual([2, 2, 2]);
+  });
+
+  it('rises only as far as the request needs, so the previous release can still read the log', () => {
+    const { world, versions, write, levels, restart } = olderCluster();
+    versions.all = 9;
+    for (const { pid } of world.followers(world.elect())) restart(pid);
+    expect(write(NEW_OPERATION)?.kind).toBe('executed');
+    world.ticks(100);
     expect(levels()).toEqual([2, 2, 2]);
   });
 

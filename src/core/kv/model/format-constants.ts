@@ -15,7 +15,9 @@ const MiB = 1024 * KiB;
 export const BASE_LEVEL = 1;
 /** The level that adds conditions on delete, expiry, transactions, locks and the quota. */
 export const COORDINATION_LEVEL = 2;
-export const HIGHEST_LEVEL = 2;
+/** The level that adds access control for other hosts, and the operations of the Redis gateway. */
+export const NETWORK_LEVEL = 3;
+export const HIGHEST_LEVEL = 3;
 
 /** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;

@@ -4,8 +4,8 @@
  *
  * Invariant: no operation is proposed before the level that it needs is applied on the proposing
  * node, and no level is proposed while a member is known to be too old for it (O4, O7). An existing
- * cluster raises its level for the first request that needs it, so an upgrade can be rolled back
- * until then (O8).
+ * cluster raises its level only as far as a request needs, so an upgrade can be rolled back until
+ * a feature of the new release is used (O8).
  */
 
 import { HIGHEST_LEVEL } from '../../kv/model/format-constants.js';
@@ -31,8 +31,8 @@ export class FeatureLevels {
   readonly #versions = new Map<number, number>();
   /** The ballot in which this leader has caught up with the log, which may hold a level entry. */
   #currentIn: Ballot | undefined;
-  /** The ballot in which this leader appended the level entry. */
-  #raisedIn: Ballot | undefined;
+  /** The last level entry that this node appended, and the ballot in which it did. */
+  #raised: { readonly level: number; readonly ballot: Ballot | undefined } | undefined;
 
   constructor(options: FeatureLevelsOptions) {
     this.#options = options;
@@ -60,7 +60,7 @@ export class FeatureLevels {
     }
     this.#currentIn = leader.ballot;
     if (stateMachine.contentBytes > 0 || versionOf === undefined) return false;
-    return this.#olderPeer() === undefined && this.#raise();
+    return this.#olderPeer(HIGHEST_LEVEL) === undefined && this.#raise(HIGHEST_LEVEL);
   }
 
   /**
@@ -69,8 +69,8 @@ export class FeatureLevels {
   admit(level: number): 'admitted' | 'wait' | Refusal {
     const { consensus, stateMachine, pid } = this.#options;
     if (level <= stateMachine.level) return 'admitted';
-    if (!this.#leadsIn(this.#currentIn) || this.#leadsIn(this.#raisedIn)) return 'wait';
-    const older = this.#olderPeer();
+    if (!this.#leadsIn(this.#currentIn) || this.#isRaising(level)) return 'wait';
+    const older = this.#olderPeer(level);
     if (older !== undefined) {
       return upgradePending(
         `node ${older} runs an older omnikv. Install this version and run: omnikv restart --rolling`,
@@ -83,8 +83,13 @@ export class FeatureLevels {
         `node ${unknown} is not reachable, so its version is unknown. Start it, or run: omnikv member remove ${unknown}`,
       );
     }
-    this.#raise();
+    this.#raise(level);
     return 'wait';
+  }
+
+  #isRaising(level: number): boolean {
+    const raised = this.#raised;
+    return raised !== undefined && raised.level >= level && this.#leadsIn(raised.ballot);
   }
 
   #leadsIn(ballot: Ballot | undefined): boolean {
@@ -96,20 +101,17 @@ export class FeatureLevels {
    * A connected learner (a node that is not a member yet) counts like a member, because it applies
    * the same log.
    */
-  #olderPeer(): number | undefined {
+  #olderPeer(level: number): number | undefined {
     const { consensus, connected } = this.#options;
     const peers = [...(consensus.getConfiguration()?.members ?? []), ...connected];
-    return peers.find(
-      (peer) => (this.#versions.get(peer) ?? Infinity) < versionOfLevel(HIGHEST_LEVEL),
-    );
+    return peers.find((peer) => (this.#versions.get(peer) ?? Infinity) < versionOfLevel(level));
   }
 
-  #raise(): boolean {
+  #raise(level: number): boolean {
     const { consensus } = this.#options;
-    if (this.#leadsIn(this.#raisedIn)) return false;
-    if (!consensus.appendNow([encodeCommand({ kind: 'level', level: HIGHEST_LEVEL })]))
-      return false;
-    this.#raisedIn = consensus.getCurrentLeader()?.ballot;
+    if (this.#isRaising(level)) return false;
+    if (!consensus.appendNow([encodeCommand({ kind: 'level', level })])) return false;
+    this.#raised = { level, ballot: consensus.getCurrentLeader()?.ballot };
     return true;
   }
 }
