@@ -61,6 +61,12 @@ const registry = {
       'Neither this directory nor any parent directory contains a cluster (config/cluster.toml).',
     next: 'omnikv init creates a cluster here; --dir DIR names another directory, and omnikv clusters lists the running clusters.',
   },
+  OMNIKV_NOT_HERE: {
+    exit: EXIT.usage,
+    meaning:
+      'The command acts on the process or the files of a node, and that node is on another host.',
+    next: "Run the command in the cluster directory on the node's host; omnikv member list shows the addresses.",
+  },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
     meaning: 'init found a cluster here and did not touch it.',

@@ -9,6 +9,7 @@ export { runChaos, type ChaosAction, type ChaosReport } from './chaos.js';
 export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-cluster.js';
 export { connectToCluster } from './directory/connect-to-cluster.js';
 export { findCluster, type Cluster, type ClusterEnvironment } from './directory/find-cluster.js';
+export { requireNoClusterIn, writeGuestDirectory } from './directory/guest-directory.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
 export { DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';

@@ -1,7 +1,7 @@
 /**
- * Reads `config/cluster.toml`, which `init` writes once to mark a cluster directory.
+ * Reads `config/cluster.toml`, which `init` or `join` writes once to mark a cluster directory.
  *
- * The two keys are parsed without a TOML library, because every put and get needs the cluster id
+ * The few keys are parsed without a TOML library, because every put and get needs the cluster id
  * and should start quickly. Comments and whitespace are allowed; anything else is rejected.
  */
 
@@ -16,6 +16,8 @@ export interface ClusterConfig {
   readonly format: number;
   /** 32 lower-case hex digits. */
   readonly clusterId: string;
+  /** The addresses of nodes to contact first, if the file names any. */
+  readonly seeds?: readonly string[];
 }
 
 const LINE = /^\s*([A-Za-z0-9_-]+)\s*=\s*(?:"([^"\\]*)"|'([^']*)'|([0-9]+))\s*(?:#.*)?$/;
@@ -23,6 +25,7 @@ const BLANK = /^\s*(?:#.*)?$/;
 const RULES: Readonly<Record<string, { readonly test: RegExp; readonly allowed: string }>> = {
   format: { test: /^[0-9]{1,9}$/, allowed: 'a whole number' },
   cluster_id: { test: /^[0-9a-f]{32}$/, allowed: '32 hex digits in quotes, as init wrote them' },
+  seeds: { test: /\S/, allowed: 'addresses in quotes, such as "db1:16664 db2:16664"' },
 };
 
 /** Throws `OMNIKV_INVALID_CONFIG`, naming line and key, or `OMNIKV_UNSUPPORTED_FORMAT`. */
@@ -40,7 +43,9 @@ export function readClusterConfig(options: {
       `${path}: format is ${format}; this omnikv knows format ${CLUSTER_FORMAT}`,
     );
   }
-  return { format, clusterId: required(values, 'cluster_id', path) };
+  const clusterId = required(values, 'cluster_id', path);
+  const seeds = values.get('seeds')?.match(/[^\s,]+/g) ?? undefined;
+  return seeds === undefined ? { format, clusterId } : { format, clusterId, seeds };
 }
 
 function readValues(text: string, path: string): ReadonlyMap<string, string> {
@@ -53,7 +58,9 @@ function readValues(text: string, path: string): ReadonlyMap<string, string> {
     const rule = Object.hasOwn(RULES, key) ? RULES[key] : undefined;
     const place = `${path}:${index + 1}`;
     if (match === null) fail(`${place}: ${JSON.stringify(line.slice(0, 60))} is not "key = value"`);
-    if (rule === undefined) fail(`${place}: unknown key ${key}; allowed: format, cluster_id`);
+    if (rule === undefined) {
+      fail(`${place}: unknown key ${key}; allowed: ${Object.keys(RULES).join(', ')}`);
+    }
     if (values.has(key)) fail(`${place}: ${key} is given twice`);
     if (!rule.test.test(value)) fail(`${place}: ${key} must be ${rule.allowed}`);
     values.set(key, value);
@@ -68,7 +75,7 @@ function required(values: ReadonlyMap<string, string>, key: string, path: string
 function fail(message: string): never {
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [
-      'Restore the config/cluster.toml that omnikv init wrote. The file should not be edited.',
+      'Restore the config/cluster.toml that omnikv wrote. Only its seeds may be edited.',
     ],
   });
 }

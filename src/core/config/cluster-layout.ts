@@ -45,6 +45,10 @@ export class ClusterLayout {
   readonly dashboardFile: string;
   /** Names the socket directory if that is not `run/`. See `socket-pointer.ts`. */
   readonly socketPointerFile: string;
+  /** The certificate and key of a guest directory, which has no nodes of its own. */
+  readonly clientCredentialsFile: string;
+  /** The members and their addresses, as the clients of this directory last saw them. */
+  readonly knownMembersFile: string;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
 
@@ -61,6 +65,8 @@ export class ClusterLayout {
     this.linksFile = join(this.runDirectory, 'links.json');
     this.dashboardFile = join(this.runDirectory, 'dashboard.json');
     this.socketPointerFile = join(this.runDirectory, 'sockets');
+    this.clientCredentialsFile = join(this.#root, 'tls', 'client.pem');
+    this.knownMembersFile = join(this.runDirectory, 'members.json');
     this.#fileSystem = options.fileSystem;
   }
 

@@ -109,6 +109,17 @@ export function renderClusterFile(options: {
   });
 }
 
+export function renderGuestFile(options: {
+  readonly fileSystem: FileSystem;
+  readonly clusterId: string;
+  readonly seeds: readonly string[];
+}): string {
+  return render(readTemplate(options.fileSystem, 'guest.toml'), {
+    cluster_id: options.clusterId,
+    seeds: options.seeds.join(' '),
+  });
+}
+
 function readTemplate(fileSystem: FileSystem, name: string): string {
   return new TextDecoder().decode(fileSystem.readFile(packagePath(`templates/${name}`)));
 }
