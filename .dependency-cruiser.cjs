@@ -39,6 +39,7 @@ const MODULES = {
   files:     { imports: ['platform'], node: ANY },
   formats:   { imports: ['files', 'kv/model'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse'] },
   backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], node: ['path', 'timers'] },
+  redis:     { imports: ['client', 'kv/execute', 'kv/model', 'kv/operations', PORTS], types: ['wire'], node: ANY },
   dashboard: { imports: ['admin', 'client', 'cluster', 'platform'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'simulator/base/seed', REAL_TIME], node: ANY },
 

@@ -1,0 +1,38 @@
+/** The reply to a Redis command, in a form that can be written as RESP2 and as RESP3. */
+
+import type { ByteString } from './byte-string.js';
+
+/**
+ * A string is a bulk string, a number or bigint is an integer, and null is the null bulk string
+ * (`$-1`, or `_` in RESP3).
+ */
+export type Reply =
+  | ByteString
+  | number
+  | bigint
+  | null
+  | readonly Reply[]
+  | ErrorReply
+  | { readonly kind: 'status'; readonly text: ByteString }
+  /** `*-1` in RESP2, and `_` in RESP3. */
+  | { readonly kind: 'nullArray' }
+  /** Keys and values alternate in `items`. RESP2 writes them as an array. */
+  | { readonly kind: 'map'; readonly items: readonly Reply[] }
+  /** RESP2 writes an array. */
+  | { readonly kind: 'set'; readonly items: readonly Reply[] }
+  /** A verbatim string of the format `txt`. RESP2 writes a bulk string. */
+  | { readonly kind: 'verbatim'; readonly text: ByteString };
+
+export interface ErrorReply {
+  readonly kind: 'error';
+  /** Begins with the error's code, such as `ERR`, and contains no line break. */
+  readonly text: ByteString;
+}
+
+export const OK: Reply = { kind: 'status', text: 'OK' };
+export const NULL_ARRAY: Reply = { kind: 'nullArray' };
+
+/** Replaces line breaks by spaces, as Redis does, so that a quoted argument cannot end the line. */
+export function errorReply(text: ByteString): ErrorReply {
+  return { kind: 'error', text: text.replace(/[\r\n]/g, ' ') };
+}
