@@ -19,16 +19,6 @@ const READS = 500;
 let cluster: TempCluster;
 let load: Load;
 
-/** Whether the process is gone, or is a zombie whose other threads have all ended. */
-function hasExited(osPid: number): boolean {
-  try {
-    const status = readFileSync(`/proc/${osPid}/status`, 'utf8');
-    return /^State:\s+Z/m.test(status) && /^Threads:\s+1$/m.test(status);
-  } catch {
-    return true;
-  }
-}
-
 /** Writers of a new key each time: all that was acknowledged must stay. */
 class Load {
   readonly acknowledged = Array.from({ length: WRITERS }, () => 0);
@@ -217,8 +207,6 @@ describe('omnikv member', () => {
       await until(() => snapshotFiles(4).length > 0, 'node 4 fetches');
       const killed = who === 'all nodes' ? cluster.livingProcesses() : [osPid];
       for (const each of killed) process.kill(each, 'SIGKILL');
-      // `start` skips a node that is still exiting, which would leave the cluster without a quorum.
-      await until(() => killed.every(hasExited), 'the killed nodes have exited');
       await cluster.ok('start', '1,3');
       const [[status], stderr] = (await ended) as [[number], string];
       if (who === 'the leader') expect(status, stderr).toBe(0);

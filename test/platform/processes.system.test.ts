@@ -57,6 +57,7 @@ describe.each([
     const identity = processes.spawned(osPid);
     expect(await processes.inspect(identity)).toEqual({
       isStopped: false,
+      isExiting: false,
       group: osPid,
       nodePid: 7,
     });
@@ -94,9 +95,22 @@ describe.each([
 });
 
 describe('what the machine prints', () => {
+  it.each([
+    ['runs', { flags: 0x400000, pending: 0 }, false],
+    ['has SIGTERM pending', { flags: 0x400000, pending: 1 << 14 }, false],
+    ['has SIGKILL pending', { flags: 0x400000, pending: 1 << 8 }, true],
+    ['has received a fatal signal', { flags: 0x400400, pending: 0 }, true],
+    ['is exiting', { flags: 0x400004, pending: 0 }, true],
+  ])('/proc: shows whether a process that %s is about to be gone', (_, task, isExiting) => {
+    const fields = Array.from({ length: 30 }, () => 0);
+    fields[9 - 4] = task.flags;
+    fields[31 - 4] = task.pending;
+    expect(parseProcessStat(`17 (node) R ${fields.join(' ')}`)?.isExiting).toBe(isExiting);
+  });
+
   it('/proc: the fields stand behind a command name of any kind', () => {
     const fields = Array.from({ length: 30 }, (_, at) => String(at + 4)).join(' ');
-    const stat = { state: 'S', group: 5, session: 6, startTime: 22 };
+    const stat = { state: 'S', group: 5, session: 6, startTime: 22, isExiting: false };
     expect(parseProcessStat(`17 (a) b) (c) S ${fields}`)).toEqual(stat);
     expect(parseProcessStat('17 (short) S 1')).toBeUndefined();
     expect(parseProcessStat('')).toBeUndefined();

@@ -48,6 +48,8 @@ export const HUNG_DISK_ADVICE =
   'Check the disk or network mount of the cluster (dmesg), and try again when it responds.';
 
 const STATE_POLL_MS = 5;
+/** A killed process needs time to free its memory. One that takes longer is stuck on its disk. */
+const EXIT_TIMEOUT_MS = 2_000;
 
 export async function inspectNode(cluster: Cluster, pid: number): Promise<NodeProcess> {
   const runFile = readRunFile(cluster, pid);
@@ -93,13 +95,19 @@ interface FoundNode {
   readonly kind: 'running' | 'starting';
 }
 
-/** Returns undefined if the process is gone, or if its command line is not that of this node. */
+/**
+ * Returns undefined if the process is gone, or if its command line is not that of this node. Waits
+ * for a process that is exiting, so that `omnikv start` directly after `kill -9` starts the node.
+ */
 async function findLive(
   { osPid, startTime, bootId }: ProcessIdentity,
   { pid, runFile, kind }: FoundNode,
 ): Promise<LiveProcess | undefined> {
   const identity = { osPid, startTime, bootId };
   const process = await machine.processes.inspect(identity);
+  if (process?.isExiting === true && (await waitUntilGone(identity, EXIT_TIMEOUT_MS))) {
+    return undefined;
+  }
   if (process?.nodePid !== pid) return undefined;
   return { kind: process.isStopped ? 'paused' : kind, osPid, identity, runFile };
 }

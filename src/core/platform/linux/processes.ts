@@ -18,12 +18,18 @@ import type {
 
 const UNKNOWN_BOOT_ID = 'unknown';
 
+/** The kernel's task flags PF_EXITING and PF_SIGNALED, in field 9 of /proc/PID/stat. */
+const EXIT_FLAGS = 0x4 | 0x400;
+/** SIGKILL among the pending signals, in field 31. The kernel sets it for every fatal signal. */
+const SIGKILL_BIT = 1 << 8;
+
 export interface ProcessStat {
   /** The state letter from proc(5), such as R, S, D, T or Z. */
   readonly state: string;
   readonly group: number;
   readonly session: number;
   readonly startTime: number;
+  readonly isExiting: boolean;
 }
 
 export const linuxProcesses: ProcessTable = {
@@ -68,7 +74,8 @@ export function parseProcessStat(text: string): ProcessStat | undefined {
   const state = fields[0];
   const startTime = Number(fields[19]);
   if (state === undefined || !Number.isSafeInteger(startTime)) return undefined;
-  return { state, group: Number(fields[2]), session: Number(fields[3]), startTime };
+  const isExiting = ((Number(fields[6]) & EXIT_FLAGS) | (Number(fields[28]) & SIGKILL_BIT)) !== 0;
+  return { state, group: Number(fields[2]), session: Number(fields[3]), startTime, isExiting };
 }
 
 /** A /proc that is mounted with `subset=pid` has no /proc/sys. */
@@ -102,9 +109,9 @@ function inspectNow(identity: ProcessIdentity): LivingProcess | undefined {
   if (stat?.startTime !== identity.startTime || stat.state === 'X') return undefined;
   // The main thread can be a zombie while other threads still hold files and sockets.
   if (stat.state === 'Z' && countThreads(identity.osPid) <= 1) return undefined;
-  const { state, group } = stat;
+  const { state, group, isExiting } = stat;
   const nodePid = numberIn(readCommand(identity.osPid));
-  return { isStopped: state === 'T' || state === 't', group, nodePid };
+  return { isStopped: state === 'T' || state === 't', isExiting, group, nodePid };
 }
 
 function countThreads(osPid: number): number {

@@ -63,7 +63,8 @@ export class PortableProcesses implements ProcessTable {
     const row = await this.#rowOf(identity.osPid);
     if (row === undefined || row.state === 'Z') return undefined;
     if (Math.abs(row.startTime - identity.startTime) > MAX_WANDER_SECONDS) return undefined;
-    return { isStopped: row.state === 'T', group: row.group, nodePid: nodeIn(row)?.pid };
+    const isStopped = row.state === 'T';
+    return { isStopped, isExiting: false, group: row.group, nodePid: nodeIn(row)?.pid };
   }
 
   async nodeOf(osPid: number): Promise<NodeCommand | undefined> {

@@ -15,6 +15,8 @@ export interface ProcessIdentity {
 export interface LivingProcess {
   /** True if the process is suspended by SIGSTOP or by a debugger. */
   readonly isStopped: boolean;
+  /** True if the process was killed or is exiting. Always false if the system does not report it. */
+  readonly isExiting: boolean;
   /** The process group id, or undefined if the system does not report it. */
   readonly group: number | undefined;
   /** The node id on the process's command line, or undefined if there is none. */
