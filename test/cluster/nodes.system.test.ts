@@ -17,7 +17,7 @@ import {
 } from '../../src/core/cluster/index.js';
 import { collectStatus, resolveSelectors, waitFor } from '../../src/core/admin/index.js';
 import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
-import { readProcessStat } from '../../src/core/platform/linux/processes.js';
+import { linuxProcesses, readProcessStat } from '../../src/core/platform/linux/processes.js';
 import { machine } from '../../src/core/platform/machine.js';
 import { FakeCluster } from '../support/fake-cluster.js';
 import { until } from '../support/until.js';
@@ -82,6 +82,24 @@ describe('start', () => {
       expect(Number(fields[2])).toBe(osPid);
     }
     expect(existsSync(cluster.layout.defaultLogFile(1))).toBe(true);
+  });
+
+  it.skipIf(machine.processes !== linuxProcesses)(
+    'starts a node that was killed a moment ago and is still exiting',
+    async () => {
+      const { cluster } = await create();
+      const osPids = await run(cluster, [1]);
+      process.kill(osPids.get(1)!, 'SIGKILL');
+      const { nodes } = await startNodes(cluster, { pids: [1], readiness: 'none' });
+      expect(nodes).toMatchObject([{ pid: 1, outcome: 'started' }]);
+    },
+  );
+
+  it('counts the nodes that already run when it does not wait for a leader', async () => {
+    const { cluster } = await create();
+    await run(cluster, [1, 2]);
+    const report = await startNodes(cluster, { pids: [3], readiness: 'none' });
+    expect(report).toMatchObject({ runningCount: 3, hasQuorum: true });
   });
 
   it('spawns nodes whose memory is bounded, and which inherit no more than they need (S10)', async () => {

@@ -5,6 +5,9 @@ import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
+import { inspectNodes } from './node-process.js';
+import { membersByFiles } from '../directory/stored-membership.js';
+import { quorumSizeOf } from '../../admin/nodes/current-members.js';
 
 export interface StartOptions {
   /** Node ids. The caller has already resolved selectors such as `leader`. */
@@ -41,20 +44,23 @@ export interface StartReport {
 export async function startNodes(cluster: Cluster, options: StartOptions): Promise<StartReport> {
   const { readiness: goal = 'leader' } = options;
   const launched = await launchNodes(cluster, { ...options, purpose: 'start', channel: 'none' });
-  if (goal === 'none') return reportLaunch(cluster, launched);
+  if (goal === 'none') return await reportLaunch(cluster, launched);
   const readiness = await awaitReadiness(cluster, launched, { ...options, goal });
   return reportReadiness(launched, readiness);
 }
 
 /** Builds the report without waiting, so the only detectable failure is a rejected launch. */
-function reportLaunch(cluster: Cluster, launched: readonly LaunchedNode[]): StartReport {
+async function reportLaunch(cluster: Cluster, launched: readonly LaunchedNode[]): Promise<StartReport> {
   for (const node of launched) if (node.kind === 'refused') throw node.error;
+  const runningCount = (await inspectNodes(cluster)).filter(({ process }) => {
+    return process.kind === 'starting' || process.kind === 'running';
+  }).length;
   return {
     nodes: startedNodes(launched, undefined),
     leader: undefined,
-    runningCount: launched.length,
+    runningCount,
     nodeCount: cluster.pids.length,
-    hasQuorum: launched.length > cluster.pids.length / 2,
+    hasQuorum: runningCount >= quorumSizeOf(await membersByFiles(cluster)),
     note: undefined,
   };
 }
