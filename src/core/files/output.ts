@@ -144,12 +144,23 @@ async function writeNewFile(path: string, chunks: Chunks, options: WriteOutputOp
       options.signal?.throwIfAborted();
     }
     await file.datasync();
-    rejectExisting(path);
-    fs.renameSync(partial, path);
+    publish(partial, path);
     nodeFileSystem.syncDirectory(dirname(path));
   } finally {
     await file.close();
     fs.rmSync(partial, { force: true });
+  }
+}
+
+/** Gives the file its final name. Unlike a rename, a hard link fails if the name is taken. */
+function publish(partial: string, path: string): void {
+  try {
+    fs.linkSync(partial, path);
+    fs.unlinkSync(partial);
+  } catch {
+    // The name is taken, or the file system has no hard links, like FAT and many shared folders.
+    rejectExisting(path);
+    fs.renameSync(partial, path);
   }
 }
 
