@@ -6,7 +6,7 @@ import {
   logLineToJson,
   logLineToText,
   parseLogLine,
-  timeOf,
+  sortByTime,
   type LogLine,
 } from '../cli/views/render-log-line.js';
 import { loggerFileOf } from '../cli/base/node-config-file.js';
@@ -62,10 +62,7 @@ export default class Logs extends ClusterCommand {
   }
 
   #show(lines: readonly LogLine[]): void {
-    const sorted = [...lines].sort((a, b) => {
-      return timeOf(a) < timeOf(b) ? -1 : Number(timeOf(a) > timeOf(b));
-    });
-    for (const line of sorted) {
+    for (const line of sortByTime(lines)) {
       this.output.prose(logLineToText(line), CONTINUED);
       this.output.streamItem(logLineToJson(line));
     }

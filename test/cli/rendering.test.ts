@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { gatherLog } from '../../src/cli/views/log-contents.js';
 import { LogTail } from '../../src/cli/views/log-tail.js';
 import { runStep } from '../../src/cli/terminal/progress.js';
-import { logLineToText, parseLogLine } from '../../src/cli/views/render-log-line.js';
+import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/render-log-line.js';
 import { renderRecover, renderStop } from '../../src/cli/views/render-report.js';
 import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.js';
 import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.js';
@@ -236,6 +236,12 @@ describe('logs', () => {
       '{"time":"2026-01-01T12:00:00.123Z","level":"info","event":"up","pid":2,"at":"a b"}';
     expect(logLineToText(parseLogLine(2, text))).toBe('12:00:00.123 node2 info  up at="a b"');
     expect(logLineToText(parseLogLine(2, 'no \u001b[31mJSON'))).toBe('node2 no \\x1b[31mJSON');
+  });
+
+  it('keeps a stack trace after the line that its node wrote before it', () => {
+    const texts = ['{"time":"1"}', '{"time":"3"}', 'Error: crashed', '{"time":"2"}', '{"time":"4"}'];
+    const lines = texts.map((text, at) => parseLogLine(at < 3 ? 1 : 2, text));
+    expect(sortByTime(lines)).toEqual([0, 3, 1, 2, 4].map((at) => lines[at]));
   });
 });
 

@@ -25,11 +25,18 @@ export function parseLogLine(pid: number, text: string): LogLine {
 }
 
 /**
- * Returns the key for sorting the lines of several nodes, which is empty if the line has no time.
+ * Merges the lines of several nodes by time. A line without a time, such as the stack trace of a
+ * dying process, stays after the preceding line of its node.
  */
-export function timeOf(line: LogLine): string {
-  const time = line.fields?.time;
-  return typeof time === 'string' ? time : '';
+export function sortByTime(lines: readonly LogLine[]): LogLine[] {
+  const lastTimes = new Map<number, string>();
+  const timed = lines.map((line) => {
+    const time = line.fields?.time;
+    if (typeof time === 'string') lastTimes.set(line.pid, time);
+    return { line, time: lastTimes.get(line.pid) ?? '' };
+  });
+  timed.sort((a, b) => (a.time < b.time ? -1 : Number(a.time > b.time)));
+  return timed.map(({ line }) => line);
 }
 
 export function logLineToJson(line: LogLine): JsonObject {
