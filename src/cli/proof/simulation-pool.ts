@@ -17,7 +17,10 @@ export interface PoolOptions {
   readonly signal: AbortSignal;
 }
 
-/** A run normally takes well under a second, so one that takes this long is stuck in a loop. */
+/**
+ * A run normally takes a few seconds at most, so one that takes this long is stuck in a loop. The
+ * process must also have used this much CPU time, so that a busy machine does not fail a seed.
+ */
 const MAX_RUN_MS = 180_000;
 
 export async function runSeeds(options: PoolOptions): Promise<void> {
@@ -73,7 +76,7 @@ class SimulationPool {
   async #ask(worker: Worker, job: SeedJob): Promise<SeedResult | 'aborted'> {
     return await new Promise((resolve) => {
       const settle = (result: SeedResult | 'aborted'): void => {
-        clearTimeout(timer);
+        clearInterval(timer);
         // Remove only these listeners, because the Worker has internal listeners too.
         worker.off('message', settle).off('error', onError).off('exit', onExit);
         resolve(result);
@@ -84,10 +87,12 @@ class SimulationPool {
         if (this.#options.signal.aborted) settle('aborted');
         else fail('the worker thread ended');
       };
-      const timer = setTimeout(
-        () => fail(`the run did not end in ${MAX_RUN_MS / 1_000} s`),
-        MAX_RUN_MS,
-      );
+      const began = process.cpuUsage();
+      const timer = setInterval(() => {
+        const { user, system } = process.cpuUsage(began);
+        const isStuck = (user + system) / 1_000 >= MAX_RUN_MS;
+        if (isStuck) fail(`the run did not end in ${MAX_RUN_MS / 1_000} s`);
+      }, MAX_RUN_MS);
       worker.on('message', settle).on('error', onError).on('exit', onExit);
       worker.postMessage(job);
     });
