@@ -30,7 +30,6 @@ interface Flag {
 interface Argument {
   readonly name: string;
   readonly multiple?: boolean;
-  /** For a node argument, this also keeps the selector `down` from being offered. */
   readonly required?: boolean;
   readonly options?: readonly string[];
 }
@@ -119,9 +118,10 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
     case 'nodes': {
       // In a list such as `1,2`, complete the part after the last comma.
       const list = start.slice(0, start.lastIndexOf(',') + 1);
+      // Except for `member`, a command that requires nodes acts on running ones.
+      const offersDown = argument.required !== true || command.id.startsWith('member');
       const free = typedNames.nodeNames(clusterOf(words)).filter((word) => {
-        const isDown = word === 'down' && argument.required === true;
-        return !isDown && !list.split(',').includes(word);
+        return (offersDown || word !== 'down') && !list.split(',').includes(word);
       });
       return free.map((word) => `${list}${word}`);
     }

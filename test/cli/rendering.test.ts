@@ -239,7 +239,13 @@ describe('logs', () => {
   });
 
   it('keeps a stack trace after the line that its node wrote before it', () => {
-    const texts = ['{"time":"1"}', '{"time":"3"}', 'Error: crashed', '{"time":"2"}', '{"time":"4"}'];
+    const texts = [
+      '{"time":"1"}',
+      '{"time":"3"}',
+      'Error: crashed',
+      '{"time":"2"}',
+      '{"time":"4"}',
+    ];
     const lines = texts.map((text, at) => parseLogLine(at < 3 ? 1 : 2, text));
     expect(sortByTime(lines)).toEqual([0, 3, 1, 2, 4].map((at) => lines[at]));
   });

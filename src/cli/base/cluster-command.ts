@@ -16,11 +16,18 @@ export interface DirectoryFlags {
   readonly dir?: string | undefined;
 }
 
+interface NodesArgumentOptions {
+  readonly isRequired: boolean;
+  readonly meaning: string;
+  /** Whether the help offers `down`. By default it does unless the argument is required. */
+  readonly offersDown?: boolean;
+}
+
 /** Defines the variadic argument NODES. */
-export function nodesArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {
-  // Most commands that require this argument act on running nodes, so their help omits `down`.
+export function nodesArgument(options: NodesArgumentOptions) {
+  const { offersDown = !options.isRequired } = options;
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
-  const form = `2 or 1,3 or ${[...words, ...(options.isRequired ? [] : ['down'])].join(', ')}`;
+  const form = `2 or 1,3 or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
   const description = `${options.meaning}: ${form}`;
   return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });
 }

@@ -10,7 +10,9 @@ export default class MemberRemove extends MemberCommand {
     '<%= config.bin %> member remove 3',
     '<%= config.bin %> member remove leader',
   ];
-  static override args = { nodes: nodesArgument({ isRequired: true, meaning: 'which nodes' }) };
+  static override args = {
+    nodes: nodesArgument({ isRequired: true, offersDown: true, meaning: 'which nodes' }),
+  };
   static override flags = { timeout: learnTimeoutFlag() };
 
   async run(): Promise<void> {

@@ -13,7 +13,9 @@ export default class MemberReplace extends MemberCommand {
     '<%= config.bin %> member replace 2',
     '<%= config.bin %> member replace down',
   ];
-  static override args = { nodes: nodesArgument({ isRequired: true, meaning: 'which nodes' }) };
+  static override args = {
+    nodes: nodesArgument({ isRequired: true, offersDown: true, meaning: 'which nodes' }),
+  };
   static override flags = { timeout: learnTimeoutFlag() };
 
   async run(): Promise<void> {

@@ -50,7 +50,10 @@ export async function startNodes(cluster: Cluster, options: StartOptions): Promi
 }
 
 /** Builds the report without waiting, so the only detectable failure is a rejected launch. */
-async function reportLaunch(cluster: Cluster, launched: readonly LaunchedNode[]): Promise<StartReport> {
+async function reportLaunch(
+  cluster: Cluster,
+  launched: readonly LaunchedNode[],
+): Promise<StartReport> {
   for (const node of launched) if (node.kind === 'refused') throw node.error;
   const runningCount = (await inspectNodes(cluster)).filter(({ process }) => {
     return process.kind === 'starting' || process.kind === 'running';
