@@ -5,7 +5,7 @@
  * input, options of node and most variables always get a process of their own.
  */
 
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { runWarm } from './warm-cli.js';
 
@@ -35,7 +35,14 @@ const DEFAULT_TIMEOUT_MS = 100_000;
 /** Without NODE_ENV and the variables that would change what omnikv does. */
 export function cliEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const environment = { ...process.env, NO_COLOR: '1', ...extra };
-  for (const name of ['NODE_ENV', 'OMNIKV_DIR', 'FORCE_COLOR', 'VITEST', 'NODE_OPTIONS']) {
+  for (const name of [
+    'NODE_ENV',
+    'OMNIKV_DIR',
+    'OMNIKV_URL',
+    'FORCE_COLOR',
+    'VITEST',
+    'NODE_OPTIONS',
+  ]) {
     if (!(name in extra)) Reflect.deleteProperty(environment, name);
   }
   return environment;
@@ -60,6 +67,14 @@ export async function runCli(
     env: cliEnvironment(options.environment),
     stdio: [options.input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
   });
+  return await resultOf(child, options);
+}
+
+/** Feeds a child process its input, and collects its output until it exits. */
+export async function resultOf(
+  child: ChildProcess,
+  options: Pick<CliOptions, 'input' | 'timeoutMs'>,
+): Promise<CliResult> {
   const timer = setTimeout(() => child.kill('SIGKILL'), options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];
