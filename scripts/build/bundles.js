@@ -59,7 +59,7 @@ const asciiOnly = {
 };
 
 /** Returns the ids of the bundled modules. */
-async function bundleForNode(input, output, plugins = []) {
+async function bundleForNode(input, output, { plugins = [], hasSideEffects = false } = {}) {
   const written = await build({
     cwd: inRoot(),
     input,
@@ -79,7 +79,7 @@ async function bundleForNode(input, output, plugins = []) {
       },
     },
     // Importing one name from an index.ts must not load everything that it re-exports.
-    treeshake: { moduleSideEffects: false },
+    treeshake: { moduleSideEffects: hasSideEffects },
     output: { comments: COMMENTS, ...output },
   });
   return written.output.flatMap(({ moduleIds }) => moduleIds);
@@ -109,7 +109,7 @@ function bundleCjs() {
     // Jest rejects import() in a CommonJS file.
     dynamicImportInCjs: false,
   };
-  return bundleForNode(Object.fromEntries([...library, node]), output, [nodeCopy]);
+  return bundleForNode(Object.fromEntries([...library, node]), output, { plugins: [nodeCopy] });
 }
 
 /** Plain forms of `get`, `put` and similar commands load this single file instead of oclif. */
@@ -120,6 +120,12 @@ async function bundleShortPath() {
   const dependencies = moduleIds.filter(isDependency);
   if (dependencies.length > 0) throw new Error(`the short path loads ${dependencies.join(', ')}`);
   return moduleIds;
+}
+
+/** The certificate library registers its types when it is loaded, so its side effects must stay. */
+function bundleIssuer() {
+  const output = { format: 'cjs', file: 'dist/issuer.cjs', codeSplitting: false, minify: true };
+  return bundleForNode('src/core/certificates/issuer-main.ts', output, { hasSideEffects: true });
 }
 
 async function bundlePage() {
@@ -138,5 +144,6 @@ async function bundlePage() {
 
 /** Returns the ids of all bundled modules. */
 export async function writeBundles() {
-  return (await Promise.all([bundleEsm(), bundleCjs(), bundleShortPath(), bundlePage()])).flat();
+  const bundles = [bundleEsm(), bundleCjs(), bundleShortPath(), bundleIssuer(), bundlePage()];
+  return (await Promise.all(bundles)).flat();
 }

@@ -1,11 +1,13 @@
 import { resolve } from 'node:path';
 
-import { boolean } from '@oclif/core/flags';
+import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { DEFAULT_INIT_NODES, initCluster } from '../core/cluster/index.js';
+import { parseNetwork, withPortOffset } from '../core/config/network-config.js';
+import { formatEndpoint } from '../core/endpoint.js';
 import { MAX_INIT_NODES } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
@@ -21,6 +23,15 @@ export default class Init extends ClusterCommand {
   static override flags = {
     nodes: indexFlag({ description: `how many nodes, 1 to ${MAX_INIT_NODES} (3)` }),
     force: boolean({ description: 'move the data of a stopped cluster aside and start over' }),
+    listen: string({
+      description: 'accept TLS connections from other hosts; each further node gets the next port',
+      helpValue: 'HOST:PORT',
+    }),
+    advertise: string({
+      description: 'the address that other hosts dial, if it differs from --listen',
+      helpValue: 'HOST:PORT',
+      dependsOn: ['listen'],
+    }),
   };
 
   async run(): Promise<void> {
@@ -30,13 +41,22 @@ export default class Init extends ClusterCommand {
     if (nodeCount < 1 || nodeCount > MAX_INIT_NODES) {
       throw usageError('init', `--nodes is ${nodeCount}; 1 to ${MAX_INIT_NODES} are possible`);
     }
+    const network =
+      flags.listen === undefined ? undefined : parseNetwork(flags.listen, flags.advertise);
     const report = await initCluster({
       directory: resolve(workingDirectory(), flags.dir ?? ''),
       nodeCount,
+      network,
       mode: flags.force ? 'replace' : 'new',
     });
     const count = counted(report.pids.length, 'node');
     this.output.line(`a cluster of ${count} in ${report.directory}`);
+    if (network !== undefined) {
+      for (const pid of report.pids) {
+        const { advertise } = withPortOffset(network, pid - 1);
+        this.output.note(`other hosts reach node ${pid} at ${formatEndpoint(advertise)}`);
+      }
+    }
     if (report.movedTo !== undefined) this.output.note(`the old data is in ${report.movedTo}`);
     if (nodeCount < DEFAULT_INIT_NODES) {
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);

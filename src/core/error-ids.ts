@@ -142,7 +142,7 @@ const registry = {
   },
   OMNIKV_PORT_IN_USE: {
     exit: EXIT.alreadyExists,
-    meaning: 'Another program listens on this port of 127.0.0.1, or the port is reserved for root.',
+    meaning: 'Another program listens on this port, or the port is reserved for root.',
     next: 'Omit --port to use any free port.',
   },
   OMNIKV_FORBIDDEN: {
@@ -293,6 +293,18 @@ const registry = {
     exit: EXIT.unavailable,
     meaning: 'The other end of the socket belongs to another cluster, or is another node.',
     next: 'Check the socket path and the cluster directory.',
+  },
+  OMNIKV_CERTIFICATE: {
+    exit: EXIT.unavailable,
+    meaning:
+      'One end of a TLS connection did not accept the other: a certificate is missing, revoked or from another cluster, or an invitation is not valid.',
+    next: 'Check the address. To get new credentials, run omnikv invite on a node, and omnikv join here.',
+  },
+  OMNIKV_NO_CREDENTIALS: {
+    exit: EXIT.invalidConfig,
+    meaning:
+      'A key or certificate file is missing or damaged, or the key, the certificate and the authority do not belong together.',
+    next: 'Restore the file. To get new credentials, run omnikv invite on a node, and omnikv join here.',
   },
   OMNIKV_PROTOCOL: {
     exit: EXIT.unavailable,

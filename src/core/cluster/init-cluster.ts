@@ -8,10 +8,12 @@
 
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 
+import { authorityFiles, ensureAuthority, ensureNodeCredentials } from '../certificates/index.js';
 import { CLUSTER_FORMAT } from '../config/cluster-config.js';
 import { ClusterLayout } from '../config/cluster-layout.js';
+import { withPortOffset, type NetworkConfig } from '../config/network-config.js';
 import { renderClusterFile, renderNodeFile, type StorageSettings } from '../config/templates.js';
 import { OmnikvError } from '../errors.js';
 import { MAX_INIT_NODES } from '../limits.js';
@@ -50,6 +52,8 @@ export interface InitClusterOptions {
   readonly environment?: ClusterEnvironment;
   /** Storage settings for every node. Default: those of the template. */
   readonly storage?: StorageSettings | undefined;
+  /** The addresses of node 1. Each further node gets the next port. Default: no port is open. */
+  readonly network?: NetworkConfig | undefined;
   /**
    * Fills the new data directories before the marker file is written. If it fails, the new data
    * directories and configuration files are removed.
@@ -76,6 +80,8 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
     const message = `a cluster has 1 to ${MAX_INIT_NODES} nodes, not ${nodeCount}`;
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`${typed} --nodes 3`] });
   }
+  // Reject a port that is too high before any file is written.
+  if (options.network !== undefined) withPortOffset(options.network, nodeCount - 1);
   const fileSystem = nodeFileSystem;
   const layout = new ClusterLayout({ directory: resolve(options.directory), fileSystem });
   const clusterId = randomBytes(16).toString('hex');
@@ -115,7 +121,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
 
 async function build(
   cluster: Cluster,
-  { storage, fill }: Pick<InitClusterOptions, 'storage' | 'fill'>,
+  { storage, fill, network: first }: Pick<InitClusterOptions, 'storage' | 'fill' | 'network'>,
 ): Promise<void> {
   const { layout, fileSystem, clusterId, pids } = cluster;
   const { createDataDirectory } = await import('../storage/index.js');
@@ -130,7 +136,8 @@ async function build(
     const path = layout.nodeDataDirectory(pid);
     const identity = { clusterId, pid };
     writing(path, () => createDataDirectory({ fileSystem, random: nodeRandom, path, identity }));
-    const text = renderNodeFile({ fileSystem, pid, pids, storage });
+    const network = first && withPortOffset(first, pid - 1);
+    const text = renderNodeFile({ fileSystem, pid, pids, storage, network });
     writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
   }
   await fill?.(cluster).catch((error: unknown) => {
@@ -141,6 +148,10 @@ async function build(
     }
     throw error;
   });
+  if (first !== undefined) {
+    await ensureAuthority(layout, clusterId);
+    await ensureNodeCredentials(layout, clusterId, pids);
+  }
   fileSystem.syncDirectory(layout.dataDirectory);
   const marker = renderClusterFile({ fileSystem, clusterId });
   writeFileAtomically(fileSystem, layout.clusterFile, new TextEncoder().encode(marker));
@@ -193,7 +204,12 @@ function statusOf(fileSystem: Cluster['fileSystem'], path: string): boolean {
 function findRemains(layout: ClusterLayout, fileSystem: Cluster['fileSystem']): readonly string[] {
   const data = listIfThere(fileSystem, layout.dataDirectory).filter((name) => /^node\d/.test(name));
   const config = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
-  return [...data.map((name) => `data/${name}`), ...config.map((name) => `config/${name}`)];
+  const keys = authorityFiles(layout).map((path) => relative(layout.directory, path));
+  return [
+    ...data.map((name) => `data/${name}`),
+    ...config.map((name) => `config/${name}`),
+    ...keys,
+  ];
 }
 
 function isConfigName(name: string): boolean {
@@ -206,7 +222,7 @@ async function replaceExisting(cluster: Cluster): Promise<string | undefined> {
   await requireNoneRunning(cluster);
   if (findRemains(layout, fileSystem).length === 0) return undefined;
   const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
-  return moveAside(cluster, names);
+  return moveAside(cluster, names, { keyFiles: authorityFiles(layout) });
 }
 
 /** Checks every node that has a file in `data/`, `config/` or `run/`, since any may be missing. */

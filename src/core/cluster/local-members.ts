@@ -5,6 +5,7 @@
  * The data of a removed node is moved aside and never deleted (P10).
  */
 
+import { nextNetwork } from '../config/network-config.js';
 import { loadNodeConfig } from '../config/node-config.js';
 import { renderNodeFile } from '../config/templates.js';
 import { membershipOf, type Configuration } from '../membership.js';
@@ -83,11 +84,16 @@ export function createNode(cluster: Cluster, { pid, members }: NewNode): void {
   // (M12).
   const peers = readMembershipFile(fileSystem, path)?.peers ?? members;
   const like = members.find(hasFile) ?? members[0]!;
+  const others = layout.pids().filter(hasFile);
+  const networks = others.map(
+    (other) => loadNodeConfig({ fileSystem, layout, pid: other }).network,
+  );
   const text = renderNodeFile({
     fileSystem,
     pid,
     pids: [...peers, pid],
     like: loadNodeConfig({ fileSystem, layout, pid: like }),
+    network: nextNetwork(networks),
   });
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
 }
@@ -98,7 +104,7 @@ export function retireNode(cluster: Cluster, pid: number): string {
   forgetNode(cluster, pid);
   const isOwn = (name: string): boolean => name === `node${pid}` || name.startsWith(`node${pid}.`);
   const configNames = listIfThere(fileSystem, layout.configDirectory).filter(isOwn);
-  return moveAside(cluster, configNames, isOwn);
+  return moveAside(cluster, configNames, { isData: isOwn });
 }
 
 /**

@@ -49,6 +49,9 @@ export class ClusterLayout {
   readonly clientCredentialsFile: string;
   /** The members and their addresses, as the clients of this directory last saw them. */
   readonly knownMembersFile: string;
+  /** The certificates of the authorities that the nodes trust. */
+  readonly authorityFile: string;
+  readonly authorityKeyFile: string;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
 
@@ -67,6 +70,8 @@ export class ClusterLayout {
     this.socketPointerFile = join(this.runDirectory, 'sockets');
     this.clientCredentialsFile = join(this.#root, 'tls', 'client.pem');
     this.knownMembersFile = join(this.runDirectory, 'members.json');
+    this.authorityFile = join(this.#root, 'tls', 'ca.pem');
+    this.authorityKeyFile = join(this.#root, 'tls', 'ca.key');
     this.#fileSystem = options.fileSystem;
   }
 
@@ -82,6 +87,11 @@ export class ClusterLayout {
 
   nodeDataDirectory(pid: number): string {
     return join(this.dataDirectory, `node${pid}`);
+  }
+
+  /** The node's key and certificate. They are stored with its data, and lost with it (M16). */
+  nodeCredentialsFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'node.pem');
   }
 
   /** The node's log file, unless its configuration names another (Z8). */

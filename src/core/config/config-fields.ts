@@ -4,8 +4,8 @@
  * Two layouts are supported, both from the Rust crate `omnipaxos`. In the flat layout of version
  * 0.1, all protocol keys are at the top level; the timing and protocol keys may instead be in
  * `[timing]` and `[protocol]`, as `init` writes them. The nested layout of version 0.2 uses
- * `[cluster_config]` and `[server_config]`. The server's own settings (`[storage]` and `tick_ms`)
- * work with both.
+ * `[cluster_config]` and `[server_config]`. The server's own settings (`[storage]`, `[network]`
+ * and `tick_ms`) work with both.
  */
 
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
@@ -28,6 +28,7 @@ const WHOLE = 'a whole number';
 export const ALLOWED_PID = `${WHOLE} from 1 to ${MAX_PID}`;
 const ALLOWED_U32 = `${WHOLE} from 0 to ${MAX_PID}`;
 const ALLOWED_TICKS = `${WHOLE} of ticks from 1 to ${MAX_PID}`;
+const ALLOWED_ADDRESS = '"HOST", "HOST:PORT" or "[IPV6]:PORT"';
 
 function field(
   key: string,
@@ -55,6 +56,8 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   ),
   serverField('sync', 'storage', '"always" or "never"'),
   serverField('allow_network_disk', 'storage', 'true or false'),
+  serverField('listen', 'network', ALLOWED_ADDRESS),
+  serverField('advertise', 'network', ALLOWED_ADDRESS),
 ];
 
 export const CONFIG_FIELDS: readonly ConfigField[] = [

@@ -8,6 +8,7 @@
 import * as z from 'zod/mini';
 
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
+import { readNetwork } from './network-config.js';
 
 export interface OptionProblem {
   /** The option and the position inside it, such as `['peers', 0]`. */
@@ -37,20 +38,26 @@ const protocolFields = z.strictObject({
 
 const optionsSchema = protocolFields.check(z.superRefine(checkTogether));
 
-const serverSchema = z.strictObject({
+const serverFields = z.strictObject({
   tickMs: z.optional(z.int().check(z.gte(1), z.lte(60_000))),
   segmentBytes: z.optional(
     z.int().check(z.gte(MIN_SEGMENT_BYTES), z.lte(MAX_SEGMENT_BYTES), z.multipleOf(8)),
   ),
   sync: z.optional(z.enum(['always', 'never'])),
   allowNetworkDisk: z.optional(z.boolean()),
+  listen: z.optional(z.string()),
+  advertise: z.optional(z.string()),
 });
+
+const serverSchema = serverFields.check(z.superRefine(checkNetwork));
 
 export interface ServerOptions {
   readonly tickMs?: number | undefined;
   readonly segmentBytes?: number | undefined;
   readonly sync?: 'always' | 'never' | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
+  readonly listen?: string | undefined;
+  readonly advertise?: string | undefined;
 }
 
 export function checkProtocolOptions(options: unknown): readonly OptionProblem[] {
@@ -83,6 +90,16 @@ function checkTogether(
   } else if (read + write <= nodeCount) {
     // Such quorums need not overlap, so a new leader could miss decided entries.
     reject(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
+  }
+}
+
+function checkNetwork({ listen, advertise }: ServerOptions, context: z.core.$RefinementCtx): void {
+  if (listen !== undefined) {
+    const result = readNetwork(listen, advertise);
+    if (!('reason' in result)) return;
+    context.addIssue({ code: 'custom', path: [result.key], message: result.reason });
+  } else if (advertise !== undefined) {
+    context.addIssue({ code: 'custom', path: ['advertise'], message: 'needs listen to be set' });
   }
 }
 

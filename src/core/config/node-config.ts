@@ -13,6 +13,7 @@ import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { readConfigFile } from './config-file.js';
 import { configError } from './config-problem.js';
+import { parseNetwork, type NetworkConfig } from './network-config.js';
 import { OmniPaxosConfig } from './omnipaxos-config.js';
 import type { TomlDocument } from './toml-document.js';
 
@@ -27,6 +28,8 @@ export interface NodeConfig {
    * Whether the data may be on a network disk. The user promises that no other machine opens it.
    */
   readonly isNetworkDiskAllowed: boolean;
+  /** Undefined if the node opens no port. */
+  readonly network: NetworkConfig | undefined;
   /** The absolute path of the node's log file (Z8). */
   readonly loggerFile: string;
   /** A checksum of the effective settings, in hex. Comments in the file do not affect it. */
@@ -48,10 +51,12 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const file = readConfigFile({ fileSystem, path, name, ifMissing });
   const omniPaxos = new OmniPaxosConfig(file.options);
   if (omniPaxos.pid !== pid) throwPidMismatch(file.document, pid, omniPaxos.pid);
+  const { listen, advertise } = file.server;
   const settings = {
     tickMs: file.server.tickMs ?? TICK_MS,
     segmentBytes: file.server.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
     sync: file.server.sync ?? 'always',
+    network: listen === undefined ? undefined : parseNetwork(listen, advertise),
   } as const;
   const loggerFilePath = omniPaxos.loggerFilePath ?? `logs/node${pid}.log`;
   return {

@@ -6,6 +6,7 @@
  */
 
 import { assert } from '../assert.js';
+import { formatEndpoint } from '../endpoint.js';
 import {
   DEFAULT_BATCH_SIZE,
   DEFAULT_BUFFER_SIZE,
@@ -19,6 +20,7 @@ import {
 } from '../limits.js';
 import { packagePath } from '../package-path.js';
 import type { FileSystem } from '../platform/ports/index.js';
+import type { NetworkConfig } from './network-config.js';
 import type { NodeConfig } from './node-config.js';
 
 const PLACEHOLDER = /\{\{([a-z_]+)\}\}/g;
@@ -32,6 +34,8 @@ export interface RenderNodeFileOptions {
   readonly storage?: StorageSettings | undefined;
   /** Another node of the cluster, whose timing, batch and storage settings are copied. */
   readonly like?: NodeConfig | undefined;
+  /** Without this, the node opens no port. */
+  readonly network?: NetworkConfig | undefined;
 }
 
 export interface StorageSettings {
@@ -45,6 +49,7 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
     segment_bytes: segmentBytes === undefined ? undefined : String(segmentBytes),
     sync: sync === undefined ? undefined : `"${sync}"`,
     ...(options.like && settingsOf(options.like)),
+    ...(options.network && networkSettings(options.network)),
   };
   return Object.entries(settings).reduce((text, [key, value]) => {
     return value === undefined ? text : withSetting(text, key, value);
@@ -72,6 +77,12 @@ function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowe
     sync: sync === 'always' ? undefined : `"${sync}"`,
     allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
   };
+}
+
+function networkSettings(network: NetworkConfig) {
+  const listen = `"${formatEndpoint(network.listen)}"`;
+  const advertise = `"${formatEndpoint(network.advertise)}"`;
+  return { listen, advertise: advertise === listen ? undefined : advertise };
 }
 
 function renderDefaults(options: RenderNodeFileOptions): string {

@@ -15,7 +15,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { type ClusterLayout, socketName } from '../config/cluster-layout.js';
-import { unixEndpoint, type Endpoint } from '../endpoint.js';
+import { unixEndpoint, type UnixEndpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import { RUN_FILE_CHECK_MS } from '../limits.js';
 import { tryPrivateDirectory } from '../platform/node/private-directory.js';
@@ -59,7 +59,7 @@ export class RunFileWatchdog {
   }
 
   /** The current address of a node, whose socket may have been moved. */
-  endpointOf(pid: number): Endpoint {
+  endpointOf(pid: number): UnixEndpoint {
     return unixEndpoint(join(this.#socketDirectory, socketName(pid)));
   }
 

@@ -25,14 +25,17 @@ import {
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { DialFailure } from './dial.js';
-import type { Endpoint } from '../endpoint.js';
+import { formatEndpoint, type Endpoint } from '../endpoint.js';
+import type { Credentials } from '../identity.js';
 import { dial } from './dial.js';
 import type { FrameSocket } from './frame-socket.js';
 
 export interface ClientConnectionOptions {
   readonly endpoint: Endpoint;
   readonly clusterId: Uint8Array;
-  /** The node that is expected at the other end. */
+  /** Required for a TCP endpoint. */
+  readonly credentials?: Credentials | undefined;
+  /** The node that is expected at the other end, or 0 for any node of the cluster. */
   readonly pid: Pid;
   readonly scheduler: Scheduler;
   readonly handshakeTimeoutMs?: number;
@@ -166,7 +169,7 @@ export class ClientConnection {
       failure.kind === 'rejected'
         ? ERROR_OF_REJECTION[failure.reason]
         : ERROR_OF_FAILURE[failure.kind],
-      `cannot connect to node ${pid} at ${endpoint.path}: ${reason}`,
+      `cannot connect to node ${pid} at ${endpoint.kind === 'unix' ? endpoint.path : formatEndpoint(endpoint)}: ${reason}`,
     );
   }
 }
@@ -188,6 +191,10 @@ const ERROR_OF_REJECTION: Readonly<Record<RejectionReason, ErrorId>> = {
   wrongTarget: 'OMNIKV_WRONG_CLUSTER',
   unknownPeer: 'OMNIKV_WRONG_CLUSTER',
   tooManyConnections: 'OMNIKV_TOO_MANY_CLIENTS',
+  certificate: 'OMNIKV_CERTIFICATE',
+  removed: 'OMNIKV_CERTIFICATE',
+  revoked: 'OMNIKV_CERTIFICATE',
+  tryAgain: 'OMNIKV_UNREACHABLE',
   shuttingDown: 'OMNIKV_SHUTTING_DOWN',
   unsupportedVersion: 'OMNIKV_PROTOCOL',
 };

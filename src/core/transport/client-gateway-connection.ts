@@ -8,6 +8,7 @@
  * unread responses exceed 4 MiB (R4). The responses of one event loop turn are sent as one frame.
  */
 
+import type { Caller } from '../identity.js';
 import {
   CLIENT_READ_TIMEOUT_MS,
   CLIENT_SEND_TIMEOUT_MS,
@@ -43,7 +44,15 @@ export interface ClientGatewayHandlers {
   onClose(): void;
 }
 
+export interface ClientHandshake {
+  /** The negotiated protocol version. */
+  readonly version: number;
+  readonly caller: Caller;
+}
+
 export class ClientGatewayConnection {
+  readonly version: number;
+  readonly caller: Caller;
   readonly #socket: FrameSocket;
   readonly #shares: ClientShares;
   #handlers: ClientGatewayHandlers | undefined;
@@ -62,13 +71,15 @@ export class ClientGatewayConnection {
   /** The memory reserved for the large request that is being received, if any. */
   #reservation: Reservation | undefined;
 
-  /** `id` is unique within the server. `version` is the negotiated protocol version. */
+  /** `id` is unique within the server. */
   constructor(
     readonly id: number,
-    readonly version: number,
+    handshake: ClientHandshake,
     socket: FrameSocket,
     shares: ClientShares,
   ) {
+    this.version = handshake.version;
+    this.caller = handshake.caller;
     this.#socket = socket;
     this.#shares = shares;
     socket.setLimits({

@@ -9,6 +9,7 @@
 
 import { createConnection } from 'node:net';
 
+import { assert } from '../assert.js';
 import { hasEqualBytes } from '../bytes.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES } from '../limits.js';
 import { differenceOf, type Membership } from '../membership.js';
@@ -52,6 +53,7 @@ export interface DialHandlers {
  * every other failure is reported through `onFailed`.
  */
 export function dial(options: DialOptions, handlers: DialHandlers): () => void {
+  assert(options.endpoint.kind === 'unix', 'only a Unix socket can be dialled');
   const { path } = options.endpoint;
   checkSocketPath(path);
   const timeoutMs = options.timeoutMs ?? HANDSHAKE_TIMEOUT_MS;

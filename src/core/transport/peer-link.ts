@@ -29,7 +29,7 @@ import {
 import type { Membership } from '../membership.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
-import type { Hello, RelayFrameKind } from '../wire/index.js';
+import type { Hello, RejectionReason, RelayFrameKind } from '../wire/index.js';
 import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../wire/index.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
@@ -40,8 +40,8 @@ import type { FrameSocket } from './frame-socket.js';
 import type { LogThrottle } from './log-throttle.js';
 
 export interface PeerLinkOptions {
-  /** Called for each dial, because the peer's address can change. */
-  endpoint(): Endpoint;
+  /** Called for each dial, because the peer's address can change. Undefined means not known yet. */
+  endpoint(): Endpoint | undefined;
   readonly hello: Omit<Hello, 'lowestVersion'>;
   readonly lowestVersion: () => number;
   readonly membership: Membership | undefined;
@@ -57,6 +57,7 @@ export interface PeerLinkOptions {
   isBlocked(): boolean;
   onFrame(from: Pid, body: Uint8Array): void;
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
+  onRejected?(reason: RejectionReason, message: string): void;
   onUp(pid: Pid): void;
   onDown(pid: Pid, reason: string): void;
 }
@@ -126,10 +127,15 @@ export class PeerLink {
     if (this.#outbound.kind === 'waiting') this.#outbound.timer.cancel();
     this.#outbound = { kind: 'idle' };
     if (this.#options.isBlocked()) return;
+    const endpoint = this.#options.endpoint();
+    if (endpoint === undefined) {
+      this.#dialFailed({ kind: 'unreachable', detail: 'its address is not known' });
+      return;
+    }
     const { membership, scheduler, lowestVersion } = this.#options;
     const hello = { ...this.#options.hello, lowestVersion: lowestVersion() };
     const cancel = dial(
-      { endpoint: this.#options.endpoint(), hello, membership, scheduler },
+      { endpoint, hello, membership, scheduler },
       {
         onOpen: (socket, { version }) => this.#opened(socket, version),
         onFailed: (failure) => this.#dialFailed(failure),
@@ -258,6 +264,7 @@ export class PeerLink {
     }
     this.#outbound = { kind: 'idle' };
     this.#dialLater();
+    if (failure.kind === 'rejected') this.#options.onRejected?.(failure.reason, failure.detail);
   }
 
   /** Backs off exponentially, with jitter because all nodes notice a restart at the same moment. */

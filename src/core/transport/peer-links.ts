@@ -17,7 +17,7 @@ import type { Endpoint } from '../endpoint.js';
 import type { Membership } from '../membership.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Clock, Logger, Random, Scheduler } from '../platform/ports/index.js';
-import type { LinkFault, RelayFrameKind } from '../wire/index.js';
+import type { LinkFault, RejectionReason, RelayFrameKind } from '../wire/index.js';
 import { PROTOCOL_VERSIONS } from '../wire/index.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkFaults, type ActiveFault } from './link-faults.js';
@@ -41,6 +41,8 @@ export interface PeerLinksHandlers {
   onUp(pid: Pid): void;
   /** A connection was lost after `onUp`. Maps to the protocol's `disconnected()`. */
   onDown(pid: Pid): void;
+  /** The peer rejected a handshake. The link keeps redialling. */
+  onRejected?(pid: Pid, reason: RejectionReason, message: string): void;
 }
 
 export interface PeerLinksOptions {
@@ -50,8 +52,8 @@ export interface PeerLinksOptions {
   readonly membership: Membership | undefined;
   /** Returns the lowest protocol version that a peer may currently use. */
   readonly lowestVersion: () => number;
-  /** Called for each dial, because a peer's address can change. */
-  readonly endpointOf: (pid: Pid) => Endpoint;
+  /** Called for each dial, because a peer's address can change. Undefined means not known yet. */
+  readonly endpointOf: (pid: Pid) => Endpoint | undefined;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -211,6 +213,7 @@ export class PeerLinks {
       isBlocked: () => this.#faults.isBlocked(pid),
       onFrame: (sender, body) => handlers.onFrame(sender, body),
       onRelay: (sender, kind, body) => handlers.onRelay(sender, kind, body),
+      onRejected: (reason, message) => handlers.onRejected?.(pid, reason, message),
       onUp: (peer) => {
         logger.info('peer-up', { peer });
         handlers.onUp(peer);

@@ -15,6 +15,8 @@
 import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
+import { hexOf } from '../bytes.js';
+import type { Caller } from '../identity.js';
 import {
   ACCEPT_PAUSE_MS,
   HANDSHAKE_TIMEOUT_MS,
@@ -27,7 +29,8 @@ import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/index.js';
 import type { Hello, Rejection } from '../wire/index.js';
 import { decodeHello, encodeHelloReply, FRAME_KIND } from '../wire/index.js';
-import { ClientGatewayConnection } from './client-gateway-connection.js';
+import { rejectionOf, type AccessGate } from './access-gate.js';
+import { ClientGatewayConnection, type ClientHandshake } from './client-gateway-connection.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { ConnectionLimits } from './connection-limits.js';
@@ -52,6 +55,8 @@ export interface SocketServerOptions {
   /** Receives the inbound connections of peers. */
   readonly links: PeerLinks;
   readonly limits: ConnectionLimits;
+  /** Default: every authenticated caller is accepted. */
+  readonly gate?: AccessGate | undefined;
   readonly handshakeTimeoutMs?: number;
   readonly idleClientMs?: number;
   /** Returns the node's state for the handshake reply. `leader` is 0 if no leader is known. */
@@ -88,6 +93,8 @@ export class SocketServer {
     slowClients: 0,
   };
   readonly #sockets = new Set<FrameSocket>();
+  /** The open connections of peers and clients whose hello was accepted. */
+  readonly #callers = new Map<FrameSocket, Caller>();
   readonly #clients = new Set<ClientGatewayConnection>();
   readonly #unread = new UnreadAnswers(this.#clients);
   readonly #receiving = new ReceiveBudget();
@@ -153,6 +160,22 @@ export class SocketServer {
     return { ...this.#tally };
   }
 
+  /** Closes every open connection that the gate no longer accepts (N19). */
+  recheck(): void {
+    for (const [socket, caller] of this.#callers) {
+      const rejection = this.#askGate(caller);
+      if (rejection === undefined || socket.isClosed) continue;
+      // The caller learns the reason from the handshake of its next connection.
+      this.#options.logger.warn('connection-closed', { reason: rejection.message });
+      socket.closeAfterFlush({ kind: 'closedHere' });
+    }
+  }
+
+  #askGate(caller: Caller): Rejection | undefined {
+    const { gate, pid } = this.#options;
+    return rejectionOf(gate?.(caller) ?? 'accept', caller, pid);
+  }
+
   /** Rejects new connections with `shuttingDown`. Existing connections stay open (S1). */
   stopAccepting(): void {
     this.#isStopping = true;
@@ -188,7 +211,10 @@ export class SocketServer {
       scheduler,
     });
     this.#sockets.add(socket);
-    raw.once('close', () => this.#sockets.delete(socket));
+    raw.once('close', () => {
+      this.#sockets.delete(socket);
+      this.#callers.delete(socket);
+    });
     this.#pendingHandshakes++;
     const timer = scheduler.after(timeoutMs, () =>
       socket.close({ kind: 'handshakeFailed', detail: `no hello within ${timeoutMs} ms` }),
@@ -232,8 +258,19 @@ export class SocketServer {
       isFull: hello.value.role === 'client' && !this.#hasCapacityForClient(),
       lowestPeerVersion: this.#options.links.lowestVersion,
     });
-    if (result.kind === 'rejected') this.#rejectHello(socket, hello.value, result);
-    else this.#acceptHello(socket, hello.value, result.version);
+    if (result.kind === 'rejected') {
+      this.#rejectHello(socket, hello.value, result);
+      return;
+    }
+    const { role, from } = hello.value;
+    const local = { clusterId: hexOf(this.#options.clusterId), serial: 0, isLocal: true };
+    const caller: Caller =
+      role === 'peer'
+        ? { ...local, role: 'node', pid: from }
+        : { ...local, role: 'admin', name: 'local' };
+    const rejection = this.#askGate(caller);
+    if (rejection !== undefined) this.#rejectHello(socket, hello.value, rejection);
+    else this.#acceptHello(socket, hello.value, { version: result.version, caller });
   }
 
   /**
@@ -262,7 +299,9 @@ export class SocketServer {
     socket.closeAfterFlush({ kind: 'closedHere' });
   }
 
-  #acceptHello(socket: FrameSocket, hello: Hello, version: number): void {
+  #acceptHello(socket: FrameSocket, hello: Hello, handshake: ClientHandshake): void {
+    const { version, caller } = handshake;
+    this.#callers.set(socket, caller);
     const { links, pid, clusterId } = this.#options;
     const membership = hello.role === 'peer' ? this.#options.membership : undefined;
     const { appliedIdx, leader } = this.#options.describe();
@@ -271,11 +310,11 @@ export class SocketServer {
     // Flush now, so that no message triggered by this connection overtakes the reply.
     socket.flush();
     if (hello.role === 'peer') links.acceptInbound(hello.from, socket);
-    else this.#acceptClient(socket, version);
+    else this.#acceptClient(socket, handshake);
   }
 
-  #acceptClient(socket: FrameSocket, version: number): void {
-    const connection = new ClientGatewayConnection(this.#nextClientId++, version, socket, {
+  #acceptClient(socket: FrameSocket, handshake: ClientHandshake): void {
+    const connection = new ClientGatewayConnection(this.#nextClientId++, handshake, socket, {
       clock: this.#options.clock,
       scheduler: this.#options.scheduler,
       unread: this.#unread,

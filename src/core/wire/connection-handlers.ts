@@ -7,6 +7,8 @@ import type { OmnikvError } from '../errors.js';
 import type { ServerReply } from './client-messages.js';
 
 export interface NodeHello {
+  /** The node that answered. Only a connection over a socket reports it. */
+  readonly pid?: number;
   /**
    * The node's applied index. Requests with an idempotency key (one-shots) that are sent later use
    * it as their floor: a lower bound on the log index at which they can be applied.
@@ -25,7 +27,7 @@ export interface ConnectionHandlers {
    * never called synchronously. If `opened` was not called first, no request was sent.
    *
    * `cause` is `OMNIKV_UNREACHABLE`, `OMNIKV_WRONG_CLUSTER`, `OMNIKV_PROTOCOL`,
-   * `OMNIKV_TOO_MANY_CLIENTS` or `OMNIKV_SHUTTING_DOWN`.
+   * `OMNIKV_CERTIFICATE`, `OMNIKV_TOO_MANY_CLIENTS` or `OMNIKV_SHUTTING_DOWN`.
    */
   closed(cause: OmnikvError): void;
   /** Called when the connection can accept requests again after `send()` returned false. */

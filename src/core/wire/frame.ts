@@ -30,11 +30,14 @@ export const FRAME_KIND = {
   relayedReply: 7,
   chunkRequest: 8,
   chunk: 9,
+  alive: 10,
+  pskRequest: 11,
+  pskReply: 12,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];
 
-const HIGHEST_KIND = FRAME_KIND.chunk;
+const HIGHEST_KIND = Math.max(...Object.values(FRAME_KIND));
 
 export function isFrameKind(kind: number): kind is FrameKind {
   return kind >= 1 && kind <= HIGHEST_KIND;

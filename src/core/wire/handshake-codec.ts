@@ -69,7 +69,7 @@ export interface Hello {
   readonly clusterId: Uint8Array;
   /** The pid of the dialling node, or 0 for a client. */
   readonly from: Pid;
-  /** The pid of the node that the dialler expects to reach. */
+  /** The pid of the node that the dialler expects to reach. A client may send 0 for any node. */
   readonly to: Pid;
   readonly role: ConnectionRole;
   /** Informational only: the server does not check it. A client sends 0. */
@@ -82,7 +82,11 @@ export type RejectionReason =
   | 'wrongTarget'
   | 'unknownPeer'
   | 'tooManyConnections'
-  | 'shuttingDown';
+  | 'shuttingDown'
+  | 'certificate'
+  | 'removed'
+  | 'revoked'
+  | 'tryAgain';
 
 export interface Acceptance {
   readonly kind: 'accepted';
@@ -117,6 +121,10 @@ const reason = oneOf<RejectionReason>(
     unknownPeer: 4,
     tooManyConnections: 5,
     shuttingDown: 6,
+    certificate: 7,
+    removed: 8,
+    revoked: 9,
+    tryAgain: 10,
   },
   'the reason of a rejection',
 );

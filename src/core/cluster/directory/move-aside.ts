@@ -36,14 +36,21 @@ interface Move {
   readonly to: string;
 }
 
+export interface MoveAsideOptions {
+  /** Selects the entries of `data/` to move. Default: all. */
+  readonly isData?: (name: string) => boolean;
+  /** The paths of files in `tls/` to move as well. */
+  readonly keyFiles?: readonly string[];
+}
+
 /**
- * Moves the files `configNames` in `config/` and the entries of `data/` that match `isData`. For
- * `init --force`, `configNames` includes the marker. Returns the directory that now holds them.
+ * Moves the files `configNames` in `config/` and the selected data. For `init --force`,
+ * `configNames` includes the marker. Returns the directory that now holds them.
  */
 export function moveAside(
   cluster: Cluster,
   configNames: readonly string[],
-  isData: (name: string) => boolean = () => true,
+  { isData = () => true, keyFiles = [] }: MoveAsideOptions,
 ): string {
   const { layout, fileSystem } = cluster;
   const target = freeName(cluster);
@@ -59,6 +66,7 @@ export function moveAside(
       to: join(configTarget, name),
     })),
     ...data.map((name) => ({ from: join(layout.dataDirectory, name), to: join(target, name) })),
+    ...keyFiles.map((from) => ({ from, to: join(configTarget, basename(from)) })),
   ];
   for (const directory of [target, configTarget]) ensureDirectory(fileSystem, directory);
   moveAll(moves, [configTarget, target]);

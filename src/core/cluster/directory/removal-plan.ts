@@ -8,6 +8,7 @@
 import { accessSync, constants, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
+import { authorityFiles } from '../../certificates/index.js';
 import { OmnikvError } from '../../errors.js';
 import { machine } from '../../platform/machine.js';
 import {
@@ -40,10 +41,12 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
   };
   const nodes = named(dataDirectory, /^node\d+(?:\.tmp)?$/);
   const data = nodes.map((path) => reading(path, () => listDataDirectory(fileSystem, path)));
+  const keyFiles = authorityFiles(layout);
   const files = [
     ...named(configDirectory, /^cluster\.toml$/),
     ...named(configDirectory, /^(?:cluster\.toml\.\d+\.tmp|node\d+\.toml(?:\.\d+\.tmp)?)$/),
     ...data.flatMap((contents) => contents.files),
+    ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),
     ...named(logDirectory, /^node\d+\.log(?:\.1)?$/),
     ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.)?json.*)$/),
@@ -53,9 +56,10 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ),
   ];
   const inNodes = data.flatMap(({ directories }) => directories);
+  const top = [configDirectory, dataDirectory, logDirectory, ...keyFiles.map(dirname)];
   return {
     files: files.filter((path) => lstatOf(path)?.isDirectory() === false),
-    directories: [...new Set([...inNodes, ...nodes, configDirectory, dataDirectory, logDirectory])],
+    directories: [...new Set([...inNodes, ...nodes, ...top])],
   };
 }
 

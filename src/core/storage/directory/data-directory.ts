@@ -41,7 +41,9 @@ export const LOCK_FILE = 'LOCK';
 const LOG_DIRECTORY = 'log';
 const SNAPSHOT_DIRECTORY = 'snap';
 export const MEMBERSHIP_FILE = 'members.json';
+const CREDENTIALS_FILE = 'node.pem';
 const KNOWN_NAMES: ReadonlySet<string> = new Set([
+  CREDENTIALS_FILE,
   IDENTITY_FILE,
   LOCK_FILE,
   MEMBERSHIP_FILE,

@@ -1,0 +1,125 @@
+/**
+ * The key files of a cluster directory.
+ *
+ *     tls/ca.pem            the certificates of the trusted authorities
+ *     tls/ca.key            the authority's private key, on every node's host and on no client
+ *     data/nodeN/node.pem   the node's key and certificate, which are lost with its data (M16)
+ *
+ * Several nodes of one directory may start at once, and any of them may be killed. Each file is
+ * therefore created atomically and never replaced, and all nodes use the one that came first.
+ */
+
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+import type { ClusterLayout } from '../config/cluster-layout.js';
+import type { Credentials } from '../identity.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { systemError } from '../system-error.js';
+import { decode, pemBlocks, readCredentials, readPemFile, unusable } from './credentials.js';
+import { createAuthority, createKey, issueCertificates, type Authority } from './issue.js';
+
+/** Throws `OMNIKV_NO_CREDENTIALS`, also if the certificate is not that of this node. */
+export function readNodeCredentials(
+  layout: ClusterLayout,
+  clusterId: string,
+  pid: number,
+): Credentials {
+  const path = layout.nodeCredentialsFile(pid);
+  const credentials = readCredentials(path, layout.authorityFile);
+  const { identity } = credentials;
+  if (identity.clusterId !== clusterId) throw unusable(path, 'it belongs to another cluster');
+  if (identity.role !== 'node' || identity.pid !== pid) {
+    throw unusable(path, `it is not the certificate of node ${pid}`);
+  }
+  return credentials;
+}
+
+/** Reads `tls/ca.key` and the certificate that matches it. Throws `OMNIKV_NO_CREDENTIALS`. */
+export function readAuthority(layout: ClusterLayout): Authority {
+  const { authorityFile, authorityKeyFile } = layout;
+  const privateKey = readPemFile(authorityKeyFile);
+  const key = decode(authorityKeyFile, 'the private key', () => createPrivateKey(privateKey));
+  const certificate = ownAuthorities(layout).find((own) => own.checkPrivateKey(key));
+  if (certificate === undefined) {
+    throw unusable(
+      authorityKeyFile,
+      `it is not the key of an omnikv authority in ${authorityFile}`,
+    );
+  }
+  return { certificate: certificate.toString(), privateKey };
+}
+
+/**
+ * Returns the authority's files if omnikv created them. A cluster can share its directory with a
+ * project that has a `tls/ca.pem` of its own, which must never be moved or removed.
+ */
+export function authorityFiles(layout: ClusterLayout): readonly string[] {
+  try {
+    if (ownAuthorities(layout).length === 0) return [];
+  } catch {
+    return [];
+  }
+  return [layout.authorityKeyFile, layout.authorityFile].filter((path) => existsSync(path));
+}
+
+function ownAuthorities({ authorityFile }: ClusterLayout): readonly X509Certificate[] {
+  return pemBlocks(readPemFile(authorityFile), 'CERTIFICATE')
+    .map((block) => decode(authorityFile, 'a certificate', () => new X509Certificate(block)))
+    .filter(({ subjectAltName }) => subjectAltName?.startsWith('URI:omnikv://'));
+}
+
+/** Creates the cluster's authority, unless the directory has one. */
+export async function ensureAuthority(layout: ClusterLayout, clusterId: string): Promise<void> {
+  if (existsSync(layout.authorityFile)) return;
+  createKeyFile(layout.authorityKeyFile, createKey().privateKey);
+  const { certificate } = await createAuthority(clusterId, readPemFile(layout.authorityKeyFile));
+  createKeyFile(layout.authorityFile, certificate);
+}
+
+/** Issues a key and a certificate to each of these local nodes that has none. */
+export async function ensureNodeCredentials(
+  layout: ClusterLayout,
+  clusterId: string,
+  pids: readonly number[],
+): Promise<void> {
+  const missing = pids.filter((pid) => !existsSync(layout.nodeCredentialsFile(pid)));
+  if (missing.length === 0) return;
+  const nodes = missing.map((pid) => ({ pid, ...createKey() }));
+  const requests = nodes.map(({ pid, publicKey }) => {
+    return { identity: { clusterId, role: 'node', pid, serial: 0 } as const, publicKey };
+  });
+  const certificates = await issueCertificates(readAuthority(layout), requests);
+  for (const [index, { pid, privateKey }] of nodes.entries()) {
+    createKeyFile(layout.nodeCredentialsFile(pid), privateKey + certificates[index]!);
+  }
+}
+
+/**
+ * Creates a file of mode 0600 atomically and durably, and its directory if that is missing. A file
+ * that already exists is left unchanged.
+ */
+export function createKeyFile(path: string, pem: string): void {
+  const temporary = `${path}.${randomBytes(4).toString('hex')}.tmp`;
+  try {
+    if (mkdirSync(dirname(path), { recursive: true, mode: 0o700 }) !== undefined) {
+      nodeFileSystem.syncDirectory(dirname(dirname(path)));
+    }
+    writeFileSync(temporary, pem, { mode: 0o600, flag: 'wx', flush: true });
+    linkUnlessTaken(temporary, path);
+    nodeFileSystem.syncDirectory(dirname(path));
+  } catch (error) {
+    throw systemError(error, `${path} cannot be written`);
+  } finally {
+    rmSync(temporary, { force: true });
+  }
+}
+
+function linkUnlessTaken(from: string, to: string): void {
+  try {
+    linkSync(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+  }
+}

@@ -1,0 +1,20 @@
+/** The entry point of the certificates module, which creates, stores and reads keys. */
+
+export {
+  authorityFiles,
+  createKeyFile,
+  ensureAuthority,
+  ensureNodeCredentials,
+  readAuthority,
+  readNodeCredentials,
+} from './credential-files.js';
+export { parseCredentials, readCredentials } from './credentials.js';
+export type { Authority, CertificateRequest, KeyPair } from './issue.js';
+export {
+  createAuthority,
+  createKey,
+  isPublicKey,
+  issueCertificate,
+  issueCertificates,
+  publicKeyOf,
+} from './issue.js';

@@ -1,0 +1,142 @@
+/**
+ * Creates keys and certificates. Keys are ECDSA P-256, and everything is passed as PEM.
+ *
+ * Certificates are signed by a child process, one process at a time (N22). A call takes about half
+ * a second, during which the caller's event loop keeps running.
+ */
+
+import { execFile } from 'node:child_process';
+import { createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
+
+import { assert } from '../assert.js';
+import { OmnikvError } from '../errors.js';
+import { describeIdentity, identityUri, parseIdentityUri, type Identity } from '../identity.js';
+import { packagePath } from '../package-path.js';
+import { systemError } from '../system-error.js';
+import { formatSerialNumber } from './certificate-fields.js';
+import type { CertificateOrder, SigningOrder } from './signing-order.js';
+
+const CURVE = 'prime256v1';
+const ISSUER_TIMEOUT_MS = 60_000;
+/** The length limit of X.509 for a common name, which only people read. */
+const MAX_COMMON_NAME_LENGTH = 64;
+
+export interface KeyPair {
+  readonly privateKey: string;
+  readonly publicKey: string;
+}
+
+/** The certificate authority of a cluster. */
+export interface Authority {
+  readonly certificate: string;
+  readonly privateKey: string;
+}
+
+export interface CertificateRequest {
+  readonly identity: Identity;
+  readonly publicKey: string;
+}
+
+export function createKey(): KeyPair {
+  return generateKeyPairSync('ec', {
+    namedCurve: CURVE,
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+  });
+}
+
+export function publicKeyOf(privateKey: string): string {
+  return createPublicKey(privateKey).export({ type: 'spki', format: 'pem' }).toString();
+}
+
+/** Whether the string is a P-256 public key, exactly as `createKey` writes one. */
+export function isPublicKey(pem: string): boolean {
+  try {
+    const isOnCurve = createPublicKey(pem).asymmetricKeyDetails?.namedCurve === CURVE;
+    return isOnCurve && publicKeyOf(pem) === pem;
+  } catch {
+    return false;
+  }
+}
+
+export async function createAuthority(
+  clusterId: string,
+  privateKey: string = createKey().privateKey,
+): Promise<Authority> {
+  const own: CertificateOrder = {
+    usage: 'authority',
+    commonName: `omnikv ${clusterId}`,
+    uri: `omnikv://${clusterId}`,
+    serialNumber: newSerialNumber(0),
+    publicKey: publicKeyOf(privateKey),
+  };
+  const order = { authorityKey: privateKey, authorityCertificate: undefined, certificates: [own] };
+  const [certificate] = await sign(order);
+  return { certificate: certificate!, privateKey };
+}
+
+/** Rejects with `OMNIKV_CERTIFICATE` if the public key is not one that `isPublicKey` accepts. */
+export async function issueCertificate(
+  authority: Authority,
+  request: CertificateRequest,
+): Promise<string> {
+  const [certificate] = await issueCertificates(authority, [request]);
+  return certificate!;
+}
+
+/** Like `issueCertificate`, but starts one process for all requests. */
+export async function issueCertificates(
+  authority: Authority,
+  requests: readonly CertificateRequest[],
+): Promise<readonly string[]> {
+  return await sign({
+    authorityKey: authority.privateKey,
+    authorityCertificate: authority.certificate,
+    certificates: requests.map(orderFor),
+  });
+}
+
+function orderFor({ identity, publicKey }: CertificateRequest): CertificateOrder {
+  const uri = identityUri(identity);
+  assert(parseIdentityUri(uri, identity.serial) !== undefined, `${uri} is not an identity`);
+  if (!isPublicKey(publicKey)) {
+    const message = `the public key for ${describeIdentity(identity)} is not a P-256 key in PEM`;
+    throw new OmnikvError('OMNIKV_CERTIFICATE', message);
+  }
+  return {
+    usage: identity.role === 'node' ? 'node' : 'client',
+    commonName: describeIdentity(identity).slice(0, MAX_COMMON_NAME_LENGTH),
+    uri,
+    serialNumber: newSerialNumber(identity.serial),
+    publicKey,
+  };
+}
+
+function newSerialNumber(serial: number): string {
+  return formatSerialNumber(serial, randomBytes(6).toString('hex'));
+}
+
+let lastOrder: Promise<unknown> = Promise.resolve();
+
+function sign(order: SigningOrder): Promise<readonly string[]> {
+  const signed = lastOrder.then(() => runIssuer(order));
+  lastOrder = signed.catch(() => undefined);
+  return signed;
+}
+
+function runIssuer(order: SigningOrder): Promise<readonly string[]> {
+  return new Promise((resolve, reject) => {
+    // The environment is empty, because NODE_OPTIONS could open a debugger next to the key.
+    const options = { env: {}, cwd: '/', timeout: ISSUER_TIMEOUT_MS };
+    const script = packagePath('dist/issuer.cjs');
+    const child = execFile(process.execPath, [script], options, (error, stdout, stderr) => {
+      if (error === null) resolve(JSON.parse(stdout) as string[]);
+      else if (stderr === '') reject(systemError(error, 'cannot issue a certificate'));
+      else reject(new OmnikvError('OMNIKV_CERTIFICATE', `cannot issue a certificate: ${stderr}`));
+    });
+    // A process that exits early is reported above.
+    child.stdin?.on('error', () => undefined);
+    // The key travels through a pipe, because other users can see the arguments of a process.
+    child.stdin?.end(JSON.stringify(order));
+  });
+}
