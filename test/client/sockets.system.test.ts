@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { isEqualBytes, KvStateMachine } from '../../src/core/kv/index.js';
 import type { ClientGatewayConnection } from '../../src/core/transport/client-gateway-connection.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
+import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
 import { World } from '../transport/fixtures.js';
 import { endpointsOf } from '../support/endpoints.js';
@@ -136,6 +137,7 @@ it('takes cluster ids as 32 hex digits and nothing else', () => {
 
 it('R4: gets a hundred large values at once', async () => {
   const gateway = new ClientGateway({
+    meter: new RequestMeter({ nowMs: () => 0 }),
     replica: {
       submit: (sink, { id, body }) => {
         sink.reply(id, serve(body));

@@ -40,6 +40,8 @@ const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: 
   'omnikv start': { before: [['stop']] },
   'omnikv start 2 --no-wait': { before: [['stop', '2']] },
   'omnikv start --foreground': { before: [['stop']] },
+  'omnikv run 1': { before: [['stop', '1']] },
+  'omnikv run 2 --http 127.0.0.1:16680': { before: [['stop', '2']] },
   'omnikv init --nodes 3': { before: [['destroy', '--yes']] },
   'omnikv destroy --yes --dir lab': { before: [['init', '--dir', 'lab']] },
   'omnikv restore --from lost/data --dir rescued --nodes 3': {
@@ -101,13 +103,13 @@ async function prepare(): Promise<void> {
 }
 
 /** A line that no shell needs to read: words and quotes, one command that ends by itself. */
-const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo)[^|&;<>$"]*$/;
+const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo|run )[^|&;<>$"]*$/;
 /** What a command says that goes on until Ctrl-C, once it is up. */
-const IS_UP = /nodes run|Ctrl-C stops the dashboard/;
+const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the dashboard/;
 
 /** The port that an example names may be in use on this machine. */
 async function withFreePort(line: string): Promise<string> {
-  if (!line.includes('--port')) return line;
+  if (!line.includes('--port')) return line.replace(/(--http [\d.]+):\d+/, '$1:0');
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
@@ -123,7 +125,7 @@ async function runExample(line: string): Promise<{ status: number | null; output
 }
 
 async function runShell(line: string): Promise<{ status: number | null; output: string }> {
-  const isEndless = /--foreground|dashboard|demo/.test(line);
+  const isEndless = /--foreground|dashboard|demo|omnikv run /.test(line);
   const child = spawn('sh', ['-c', isEndless ? `exec ${line}` : line], {
     cwd: cluster.directory,
     // No browser is opened where there is no display.

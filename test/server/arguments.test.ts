@@ -13,6 +13,7 @@ describe('the arguments of a node', () => {
       pid: 2,
       isRecovery: false,
       hasParentChannel: false,
+      isSupervised: false,
     });
     expect(parseServerArguments(['--node=7', '--dir=y', '--recover', '--ipc'])).toMatchObject({
       pid: 7,

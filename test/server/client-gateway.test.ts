@@ -4,6 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 
+import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
 import type { HandOverOutcome } from '../../src/core/replica/requests/hand-over.js';
 import type { ReplySink } from '../../src/core/replica/requests/request.js';
@@ -51,6 +52,7 @@ function setUp() {
     [];
   const reloads: string[] = [];
   const gateway = new ClientGateway({
+    meter: new RequestMeter({ nowMs: () => 0 }),
     replica: {
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),

@@ -53,6 +53,11 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['restart', 'leader move', 'wait', 'quota'],
   },
   {
+    title: 'Deploy',
+    about: 'Run a node under systemd or in a container, and monitor it.',
+    commands: ['run'],
+  },
+  {
     title: 'Members',
     about: 'Add, remove and replace nodes while clients work; `member replace` after a lost disk.',
     commands: ['member list', 'member add', 'member remove', 'member replace'],

@@ -25,7 +25,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv import FILE', 'load'],
   ['omnikv shell', 'cli console repl'],
   ['omnikv init', 'bootstrap create new setup'],
-  ['omnikv start', 'boot begin launch run serve up'],
+  ['omnikv start', 'boot begin launch serve up'],
   ['omnikv stop', 'down halt shutdown'],
   // The suggestion omits --yes, because a user who pastes it may have meant to delete one key.
   ['omnikv destroy --help', 'clean drop flushall nuke purge reset uninstall wipe'],

@@ -10,6 +10,7 @@ export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-clu
 export { connectToCluster } from './directory/connect-to-cluster.js';
 export { findCluster, type Cluster, type ClusterEnvironment } from './directory/find-cluster.js';
 export { requireNoClusterIn, writeGuestDirectory } from './directory/guest-directory.js';
+export { removeGroupAccess } from './directory/group-access.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
 export { DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';
@@ -20,6 +21,7 @@ export { pauseNodes, type PauseReport } from './processes/pause-nodes.js';
 export { recoverNodes, type RecoverReport } from './processes/recover-nodes.js';
 export { restartNodes } from './processes/restart-nodes.js';
 export { resumeNodes, type ResumeReport } from './processes/resume-nodes.js';
+export { runHere } from './processes/run-here.js';
 export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';

@@ -102,8 +102,8 @@ export function parseFailureFile(bytes: Uint8Array): FailureFile | undefined {
 
 function readProcess(fields: Readonly<Record<string, unknown>>): SpawnFile | undefined {
   const { pid, osPid, startTime, bootId } = fields;
-  // Signalling OS pid 0 or 1 would hit our own process group or init.
-  if (!isNumber(pid, 1) || !isNumber(osPid, 2) || !isNumber(startTime, 0)) return undefined;
+  // Signalling OS pid 0 would hit our own process group. A node in a container has OS pid 1.
+  if (!isNumber(pid, 1) || !isNumber(osPid, 1) || !isNumber(startTime, 0)) return undefined;
   if (typeof bootId !== 'string') return undefined;
   return { pid, osPid, startTime, bootId };
 }

@@ -34,6 +34,7 @@ import { dispositionOf, isAdopted, SERVE } from './requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './requests/proposer.js';
 import { MemoryGuard } from './requests/memory-guard.js';
 import { MessageGate } from './message-gate.js';
+import { PeerProgress } from './peer-progress.js';
 import { ProtocolLog } from './protocol-log.js';
 import { Reader } from './requests/reader.js';
 import { Relay } from './requests/relay.js';
@@ -69,6 +70,7 @@ export class Replica {
   readonly #messageGate: MessageGate;
   readonly #protocolLog: ProtocolLog;
   readonly #decideDelay = new DecideDelay();
+  readonly #peerProgress = new PeerProgress();
   readonly #diskRoom: () => DiskRoom;
   readonly #connected = new Set<number>();
   #isTurnScheduled = false;
@@ -122,7 +124,7 @@ export class Replica {
       consensus,
       stateMachine,
       logClock: this.#logClock,
-      isLoading: () => this.#isLoading,
+      isLoading: () => this.isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
     });
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
@@ -191,6 +193,20 @@ export class Replica {
 
   get isMember(): boolean {
     return this.configuration?.members.includes(this.#options.pid) === true;
+  }
+
+  /** Whether a snapshot is being loaded into the state machine. */
+  get isLoading(): boolean {
+    return this.#snapshots?.isLoading === true;
+  }
+
+  get isStopping(): boolean {
+    return this.#isLeaving || this.#state !== 'running';
+  }
+
+  /** Whether this node has applied what its peers had decided two heartbeat rounds ago. */
+  get hasCaughtUp(): boolean {
+    return this.#peerProgress.isReachedBy(this.#options.stateMachine.appliedIdx);
   }
 
   get snapshots(): Pick<Snapshots, 'fetched' | 'noRoomForBytes' | 'digests'> | undefined {
@@ -296,6 +312,9 @@ export class Replica {
   handleIncoming(message: Message<Uint8Array>): void {
     this.#input(() => {
       if (message.body.kind === 'decidedRequest') this.#snapshots?.logAsked(message.body.fromIdx);
+      if (message.body.kind === 'heartbeatRequest') {
+        this.#peerProgress.heard(message.from, message.body.decidedIdx);
+      }
       if (this.#messageGate.mayTake(message)) this.#consensus.handleIncoming(message);
     });
   }
@@ -407,16 +426,12 @@ export class Replica {
     this.#state = 'stopped';
   }
 
-  get #isLoading(): boolean {
-    return this.#snapshots?.isLoading === true;
-  }
-
   /**
    * Rejects long polls (watches and lock waiters) on a node that gets no new entries, as it would
    * report no changes (W7).
    */
   #longPollRefusal(): Refusal | undefined {
-    if (this.#leaderlessTicks < MAX_LEADERLESS_TICKS && this.isMember && !this.#isLoading)
+    if (this.#leaderlessTicks < MAX_LEADERLESS_TICKS && this.isMember && !this.isLoading)
       return undefined;
     const message = `node ${this.#options.pid} is not in step with a leader`;
     return { code: 'OMNIKV_NOT_LEADER', message, leader: 0 };
@@ -433,7 +448,7 @@ export class Replica {
 
   #buildLogClock(): LogClock {
     const { consensus, stateMachine, ports, wallMs = () => 0, tickMs } = this.#options;
-    const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.#isLoading;
+    const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.isLoading;
     return new LogClock({
       consensus,
       stateMachine,
@@ -515,12 +530,12 @@ export class Replica {
     for (const outcome of consensus.takeReadyReads()) this.#reader.handleOutcome(outcome);
     this.#reader.answerScans();
     this.#reader.answerConfirmed(nowMs);
-    if (!this.#isLoading) this.#longPolls.answer(nowMs);
+    if (!this.isLoading) this.#longPolls.answer(nowMs);
     const hasAppended = this.#levels.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
     const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting);
-    const hasPolls = this.#longPolls.hasDue && !this.#isLoading;
+    const hasPolls = this.#longPolls.hasDue && !this.isLoading;
     if (hasNext || hasAppended || hasPolls || this.#reader.hasScans || this.#logClock.hasWork)
       this.#scheduleTurn();
   }

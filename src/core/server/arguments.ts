@@ -1,5 +1,6 @@
 /**
  * The command line of the node process: `--dir CLUSTER --node PID [--recover] [--ipc]`.
+ * `omnikv run` adds `--supervised` and passes on its `--http`.
  *
  * Other commands build this command line, not people, so it has no defaults. The node ignores
  * `--place DEV:INODE`, which only helps commands to find the process later.
@@ -7,6 +8,7 @@
 
 import { parseArgs } from 'node:util';
 
+import { requireHttpAddress, type HttpAddress } from '../config/http-address.js';
 import { OmnikvError } from '../errors.js';
 import { MAX_PID } from '../limits.js';
 
@@ -18,6 +20,10 @@ export interface ServerArguments {
   readonly isRecovery: boolean;
   /** Whether the node has an IPC channel to its parent, and stops when that closes (S4). */
   readonly hasParentChannel: boolean;
+  /** Whether this process is `omnikv run`, whose standard error a supervisor collects. */
+  readonly isSupervised: boolean;
+  /** Replaces `listen` under `[http]` in the configuration. */
+  readonly http: HttpAddress | undefined;
 }
 
 export function parseServerArguments(args: readonly string[]): ServerArguments {
@@ -32,6 +38,8 @@ export function parseServerArguments(args: readonly string[]): ServerArguments {
     pid,
     isRecovery: values.recover === true,
     hasParentChannel: values.ipc === true,
+    isSupervised: values.supervised === true,
+    http: values.http === undefined ? undefined : requireHttpAddress(values.http),
   };
 }
 
@@ -44,6 +52,8 @@ function readValues(args: readonly string[]) {
         node: { type: 'string' },
         recover: { type: 'boolean' },
         ipc: { type: 'boolean' },
+        supervised: { type: 'boolean' },
+        http: { type: 'string' },
         place: { type: 'string' },
       },
     }).values;

@@ -17,11 +17,13 @@ import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-c
 import { isHandledBy, type RequestFor } from '../wire/requests.js';
 import type { Operation } from '../kv/operations/index.js';
 import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
+import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, OVER_QUOTA } from './older-clients.js';
 import { ticketBytes } from '../kv/locks.js';
 
 export interface ClientGatewayOptions {
   readonly replica: Pick<Replica, 'submit' | 'handOver'>;
+  readonly meter: RequestMeter;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
   /** Returns the `NodeStatus` as JSON. */
@@ -72,6 +74,7 @@ export class ClientGateway {
 
   /** Writes the queued responses. Called at the end of a turn. */
   flush(): void {
+    this.#options.meter.endTurn();
     if (this.#answered.length === 0) return;
     const answered = this.#answered;
     this.#answered = [];
@@ -86,8 +89,16 @@ export class ClientGateway {
     const { body } = request;
     if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
       connection.reply({ id: request.id, body: OVER_QUOTA });
-    } else if (isReplicaRequest(request)) this.#options.replica.submit(sink, request);
+    } else if (isReplicaRequest(request)) this.#options.replica.submit(this.#metered(sink, request), request);
     else if (isHandledBy(body, 'gateway')) this.#serve(connection, sink, { ...request, body });
+  }
+
+  /** Watches and lock waiters are not timed, because they wait on purpose. */
+  #metered(sink: ReplySink, { body }: ReceivedRequest): ReplySink {
+    const { meter } = this.#options;
+    if (body.kind === 'execute') return meter.writes.begin(sink);
+    const isRead = isHandledBy(body, 'reader') && body.kind !== 'snapshot';
+    return isRead ? meter.reads.begin(sink) : sink;
   }
 
   #exceedsQuota({ body }: ReceivedRequest): boolean {
@@ -146,6 +157,8 @@ export class ClientGateway {
       const isTooMuch = connection.areAllClogged && sizeOf(body) > LARGE_ANSWER_BYTES;
       if (isTooMuch || connection.isClogged) body = ANSWERS_WAIT;
     }
+    if (body.kind === 'refused') this.#options.meter.countRejection(body.code);
+    else if (body.kind === 'unknown') this.#options.meter.unknownCount += 1;
     if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
     connection.queue({ id, body });
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.

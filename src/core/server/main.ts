@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The node process, which the cluster commands spawn. It can also be run by hand: `node
- * dist/core/server/main.bundle.cjs --dir CLUSTER --node PID [--recover] [--ipc]`.
+ * The node's program, which the cluster commands spawn and `omnikv run` loads into its own process.
+ * It can also be run by hand: `node dist/core/server/main.bundle.cjs --dir CLUSTER --node PID`.
  *
  * It loads no command-line framework. All exits are in this file or in fatal.ts: a signal, the
  * parent's channel closing, or an error, which stops the process immediately (D17).
@@ -15,19 +15,25 @@ import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../limits.js';
 import { FileLogger } from '../platform/node/file-logger.js';
 import { machine } from '../platform/machine.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
+import { serveHealth } from './monitor/health-server.js';
+import { notifyWhenReady } from './monitor/systemd.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
 import { readVersion } from './version.js';
 import { requireOwner } from '../platform/node/ownership.js';
 
+let isSupervised = false;
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
 
 const fatal = new FatalHandler({
   report(failure, error) {
     process.stderr.write(`${failure.code}: ${failure.message}\n`);
+    // Without a command that waits for the node, nothing else would show the advice.
+    if (isSupervised) for (const line of failure.suggestions) process.stderr.write(`  ${line}\n`);
     logger?.error('fatal', { code: failure.code, exit: failure.exit, error });
     logger?.flushNow();
     runDirectory?.writeFailure(failure);
@@ -38,6 +44,10 @@ const fatal = new FatalHandler({
 async function run(): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid } = args;
+  isSupervised = args.isSupervised;
+  // `omnikv run` has already started the threads that write the log, and its supervisor decides
+  // what it inherits.
+  if (!isSupervised) isolateSpawnedProcess();
   const fileSystem = nodeFileSystem;
   const isRelative = fileSystem.status('.')?.identity === fileSystem.status(directory)?.identity;
   const layout = new ClusterLayout({ directory, fileSystem, isRelative });
@@ -53,7 +63,11 @@ async function run(): Promise<void> {
   checkOpenFileLimit();
   const { clusterId } = readClusterConfig({ fileSystem, path: layout.clusterFile });
   const config = loadNodeConfig({ fileSystem, layout, pid });
-  logger = new FileLogger({ path: layout.localPath(config.loggerFile), base: { node: pid } });
+  logger = new FileLogger({
+    path: layout.localPath(config.loggerFile),
+    base: { node: pid },
+    copyTo: isSupervised ? process.stderr : undefined,
+  });
   const version = readVersion();
   logger.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
   const node = await ServerNode.open({
@@ -65,10 +79,24 @@ async function run(): Promise<void> {
     logger,
     onFatal: fatal.end,
   });
+  const http = args.http;
+  if (http !== undefined) {
+    const { port } = await serveHealth(http, node.monitor);
+    logger.info('http-listening', { host: http.host, port });
+  }
   stopInGoodOrder(node, logger);
   process.on('SIGCONT', () => node.continued());
   await node.start();
   logger.info('started', { socket: layout.socketPath(pid) });
+  if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
+}
+
+function isolateSpawnedProcess(): void {
+  // A node inherits nothing from the command that starts it (S10).
+  machine.closeInheritedFiles();
+  // This must precede the first asynchronous call, which starts the threads that write the log.
+  // They must keep their priority (S14).
+  machine.lowerOtherThreads();
 }
 
 /** Throws if the limit on open files is so low that hardly any client could connect (R9). */
@@ -102,11 +130,6 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
   };
 }
 
-// A node inherits nothing from the process that starts it (S10).
-machine.closeInheritedFiles();
-// This must precede the first asynchronous call, which starts the threads that write the log. They
-// must keep their priority (S14).
-machine.lowerOtherThreads();
 // Set this before any file is created, so that other users cannot access the data (D1).
 process.umask(0o077);
 process.on('SIGTERM', () => stop('SIGTERM'));

@@ -25,6 +25,8 @@ export interface OpenNodeStorageOptions {
   readonly config: NodeConfig;
   readonly clusterId: string;
   readonly logger: Logger;
+  /** Called after each sync of the log. */
+  readonly onSync: (durationMs: number) => void;
 }
 
 /** Opens the storage, which holds the directory lock until it is closed (D29). */
@@ -49,7 +51,7 @@ export async function openNodeStorage(
       random: nodeRandom,
       scheduler: nodeScheduler,
       logger,
-      syncPace: new MeasuredSyncPace(nodeClock),
+      syncPace: new MeasuredSyncPace(nodeClock, options.onSync),
       directFiles: machine.newDirectFiles(),
       largeFiles: machine.largeFiles,
     },

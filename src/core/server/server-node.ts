@@ -35,6 +35,9 @@ import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { memoryBudget, readMemoryLimits } from './memory-budget.js';
+import { Histogram } from './monitor/exposition.js';
+import { NodeMonitor } from './monitor/node-monitor.js';
+import { RequestMeter } from './monitor/request-meter.js';
 import { openNodeStorage } from './node-storage.js';
 import {
   canRelayTo,
@@ -61,6 +64,7 @@ export interface ServerNodeOptions {
 }
 
 export class ServerNode {
+  readonly monitor: NodeMonitor;
   readonly #options: ServerNodeOptions;
   readonly #storage: PersistentStorage<Uint8Array>;
   readonly #stateMachine = new KvStateMachine((nodeRandom.fraction() * 2 ** 32) | 0);
@@ -73,6 +77,7 @@ export class ServerNode {
   readonly #watchdog: RunFileWatchdog;
   readonly #ticks: TickDriver;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
+  readonly #requests = new RequestMeter(nodeClock);
   readonly #loopDelay = new LoopDelay();
   readonly #startedAtMs = nodeClock.nowMs();
   /** Whether this node was added to a running cluster, as opposed to being an initial member. */
@@ -86,11 +91,13 @@ export class ServerNode {
   /** Opens and locks the data. The node neither sends nor listens until `start` is called. */
   static async open(options: ServerNodeOptions): Promise<ServerNode> {
     const { layout, config, logger, clusterId } = options;
-    const storage = await openNodeStorage({ layout, config, clusterId, logger });
-    return new ServerNode(options, storage);
+    const syncDurations = new Histogram();
+    const onSync = (durationMs: number): void => syncDurations.record(durationMs);
+    const storage = await openNodeStorage({ layout, config, clusterId, logger, onSync });
+    return new ServerNode(options, storage, syncDurations);
   }
 
-  private constructor(options: ServerNodeOptions, storage: PersistentStorage<Uint8Array>) {
+  private constructor(options: ServerNodeOptions, storage: PersistentStorage<Uint8Array>, syncDurations: Histogram) {
     const { config, logger } = options;
     this.#options = options;
     this.#storage = storage;
@@ -110,6 +117,7 @@ export class ServerNode {
     });
     this.#gateway = new ClientGateway({
       replica: this.#replica,
+      meter: this.#requests,
       exceedsQuota: (operation) =>
         this.#stateMachine.exceedsQuota(operation) && this.#replica.status().isServing,
       describeStatus: () => this.#describeStatus(),
@@ -136,11 +144,13 @@ export class ServerNode {
       onTicks: (count, lateMs) => {
         if (lateMs !== undefined) {
           this.#loopDelay.record(lateMs);
+          this.monitor.loopDelays.record(lateMs);
           this.#logPause(lateMs);
         }
         for (let i = 0; i < count; i++) this.#replica.tick();
       },
     });
+    this.monitor = this.#buildMonitor(syncDurations);
     logger.info('data-opened', { ...this.#recovered });
   }
 
@@ -242,11 +252,28 @@ export class ServerNode {
         },
         onEvent: (event) => {
           if (event.kind === 'configurationEntered') this.#updateLinks();
+          if (event.kind === 'leaderKnown') this.monitor.leaderKnown(event.ballot);
           const hasLearned = event.kind === 'decidedTransfer' && event.isLast;
           if (hasLearned || this.#replica.isMember) this.#lowPriorityStart.end();
         },
         onFatal,
       },
+    });
+  }
+
+  #buildMonitor(syncDurations: Histogram): NodeMonitor {
+    const { config, clusterId, version } = this.#options;
+    return new NodeMonitor({
+      pid: config.omniPaxos.pid,
+      clusterId,
+      version,
+      replica: this.#replica,
+      stateMachine: this.#stateMachine,
+      storage: this.#storage,
+      links: this.#links,
+      socketServer: this.#socketServer,
+      requests: this.#requests,
+      syncDurations,
     });
   }
 

@@ -107,7 +107,7 @@ async function readLoggerFiles(
 }
 
 /** A node whose data is gone must not start empty under its old id (P10). */
-function dataError(cluster: Cluster, pid: number): OmnikvError | undefined {
+export function dataError(cluster: Cluster, pid: number): OmnikvError | undefined {
   const path = cluster.layout.nodeDataDirectory(pid);
   if (cluster.fileSystem.status(`${path}/IDENTITY`) !== undefined) return undefined;
   const isThere = cluster.fileSystem.status(path) !== undefined;

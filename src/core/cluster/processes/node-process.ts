@@ -36,6 +36,8 @@ export interface LiveProcess {
   readonly osPid: number;
   readonly identity: ProcessIdentity;
   readonly runFile: RunFile | undefined;
+  /** Whether the process is `omnikv run`, which a supervisor such as systemd starts. */
+  readonly isSupervised: boolean;
 }
 
 /** Suggestions for a node in the `stale` state. */
@@ -108,8 +110,9 @@ async function findLive(
   if (process?.isExiting === true && (await waitUntilGone(identity, EXIT_TIMEOUT_MS))) {
     return undefined;
   }
-  if (process?.nodePid !== pid) return undefined;
-  return { kind: process.isStopped ? 'paused' : kind, osPid, identity, runFile };
+  const isSupervised = process?.nodePid === 'any';
+  if (process === undefined || (process.nodePid !== pid && !isSupervised)) return undefined;
+  return { kind: process.isStopped ? 'paused' : kind, osPid, identity, runFile, isSupervised };
 }
 
 export function isLive(process: NodeProcess): process is LiveProcess {
@@ -128,7 +131,8 @@ export async function signalProcess(
   if (living === undefined) return false;
   const { osPid } = identity;
   try {
-    process.kill(living.group === osPid ? -osPid : osPid, signal);
+    // A node in a container is process 1, and -1 would address every process.
+    process.kill(living.group === osPid && osPid !== 1 ? -osPid : osPid, signal);
     return true;
   } catch (error) {
     if (hasCode(error, 'ESRCH')) return false;

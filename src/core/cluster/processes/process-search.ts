@@ -31,7 +31,7 @@ export async function searchProcess(
   const held = await readHeld(cluster);
   if (held.isEmpty) return undefined;
   for (const node of await machine.processes.nodes()) {
-    const result = node.pid === pid ? classify(cluster, node, held) : undefined;
+    const result = classify(cluster, { node, pid }, held);
     if (result !== undefined) return result;
   }
   const data = identityOf(cluster, path);
@@ -49,22 +49,26 @@ export async function checkHolder(
   osPid: number,
 ): Promise<SearchResult | undefined> {
   const node = await machine.processes.nodeOf(osPid);
-  return node?.pid === pid ? classify(cluster, node, await readHeld(cluster)) : undefined;
+  return node && classify(cluster, { node, pid }, await readHeld(cluster));
 }
 
 function classify(
   cluster: Cluster,
-  node: NodeCommand,
+  { node, pid }: { readonly node: NodeCommand; readonly pid: number },
   directories: HeldDirectories,
 ): SearchResult | undefined {
-  const { identity, pid } = node;
+  if (node.pid !== pid && node.pid !== 'any') return undefined;
+  const { identity } = node;
   const { osPid } = identity;
   const held = directories.heldBy(osPid);
   if (held.length === 0) return undefined;
-  const place = placeOf(cluster, node);
-  if (place === 'elsewhere') return undefined;
   const path = cluster.layout.nodeDataDirectory(pid);
   const data = identityOf(cluster, path);
+  if (node.pid === 'any') {
+    return data !== undefined && held.includes(data) ? { kind: 'found', identity } : undefined;
+  }
+  const place = placeOf(cluster, node);
+  if (place === 'elsewhere') return undefined;
   // If the data is gone, the process that was started on it is still this node.
   if (data === undefined ? place === 'here' : held.includes(data)) {
     return { kind: 'found', identity };

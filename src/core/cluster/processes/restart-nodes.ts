@@ -17,6 +17,7 @@ import {
 } from './start-nodes.js';
 import { stopNodes } from './stop-nodes.js';
 import { requireValid } from '../directory/validate-cluster.js';
+import { inspectNodes, isLive } from './node-process.js';
 import { manage } from './local-cluster.js';
 
 export interface RestartOptions extends StartOptions {
@@ -37,6 +38,7 @@ export async function restartNodes(
   const { pids, onStep, onStopping } = options;
   // Validate first, so that a typo in a configuration file does not take a running node down.
   await requireValid(cluster, pids);
+  await requireUnsupervised(cluster, pids);
   if (options.mode === 'atOnce' || pids.length < 2) {
     await stopNodes(cluster, { pids, onStep, onStopping, needsSpace: true });
     return await startNodes(cluster, options);
@@ -51,6 +53,16 @@ export async function restartNodes(
     nodes.push(...report.nodes);
   }
   return { ...report!, nodes: nodes.sort((a, b) => a.pid - b.pid) };
+}
+
+/** A restart would replace a supervisor's process with one that the supervisor does not know. */
+async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): Promise<void> {
+  const nodes = await inspectNodes(cluster, pids);
+  const found = nodes.find(({ process }) => isLive(process) && process.isSupervised);
+  if (found === undefined) return;
+  throw new OmnikvError('OMNIKV_USAGE', `node ${found.pid} was started with omnikv run`, {
+    suggestions: ['Restart it where it was started, such as with systemctl restart omnikv.'],
+  });
 }
 
 async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<readonly number[]> {

@@ -141,9 +141,13 @@ function nodeEnvironment(): NodeJS.ProcessEnv {
   };
 }
 
+/** The path of the program that a node runs. */
+export function serverEntryOf({ environment }: Cluster): string {
+  return environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
+}
+
 function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
-  const entry = cluster.environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
-  const words = [...NODE_ARGUMENTS, entry];
+  const words = [...NODE_ARGUMENTS, serverEntryOf(cluster)];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
   // This identifies the directory even after a move. Not every platform reveals the working
   // directory of a process.

@@ -5,7 +5,7 @@
  * time the machine boots.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 
 import { nodeFileSystem } from '../node/node-file-system.js';
@@ -15,6 +15,7 @@ import type {
   ProcessIdentity,
   ProcessTable,
 } from '../ports/processes.js';
+import { isRunCommand } from '../ports/run-command.js';
 
 const UNKNOWN_BOOT_ID = 'unknown';
 
@@ -123,15 +124,16 @@ function countThreads(osPid: number): number {
 }
 
 function readNode(osPid: number): NodeCommand | undefined {
-  if (!readCommand(osPid).includes('--node')) return undefined;
+  if (numberIn(readCommand(osPid)) === undefined) return undefined;
   // Read the identity before the command line. If the pid is reused afterwards, the start time
   // differs and the new process is never signalled.
   const identity = identify(osPid);
   const words = readCommand(osPid);
-  const directory = wordAfter(words, '--dir');
   const pid = numberIn(words);
-  if (directory === undefined || pid === undefined) return undefined;
   const workingDirectory = `/proc/${osPid}/cwd`;
+  // `omnikv run` changes into its cluster directory, however that was named.
+  const directory = pid === 'any' ? targetOf(workingDirectory) : wordAfter(words, '--dir');
+  if (directory === undefined || pid === undefined) return undefined;
   return {
     identity,
     pid,
@@ -143,7 +145,17 @@ function readNode(osPid: number): NodeCommand | undefined {
   };
 }
 
-function numberIn(words: readonly string[]): number | undefined {
+function targetOf(link: string): string | undefined {
+  try {
+    return readlinkSync(link);
+  } catch {
+    // The process belongs to another user, or has just ended.
+    return undefined;
+  }
+}
+
+function numberIn(words: readonly string[]): number | 'any' | undefined {
+  if (isRunCommand(words.filter((word) => word !== '').join(' '))) return 'any';
   const pid = Number(wordAfter(words, '--node'));
   return Number.isSafeInteger(pid) ? pid : undefined;
 }

@@ -23,12 +23,15 @@ export interface FileLoggerOptions {
   /** Fields that are added to every line. */
   readonly base?: Fields;
   readonly maxBytes?: number;
+  /** A stream that also gets every line, except while too much is waiting to be written to it. */
+  readonly copyTo?: Pick<NodeJS.WriteStream, 'write' | 'writableLength'> | undefined;
 }
 
 export class FileLogger implements Logger {
   readonly #path: string;
   readonly #base: Fields;
   readonly #maxBytes: number;
+  readonly #copyTo: FileLoggerOptions['copyTo'];
   #descriptor: number;
   #fileBytes = 0;
   #waiting: string[] = [];
@@ -41,6 +44,7 @@ export class FileLogger implements Logger {
     this.#path = options.path;
     this.#base = options.base ?? {};
     this.#maxBytes = options.maxBytes ?? MAX_NODE_LOG_BYTES;
+    this.#copyTo = options.copyTo;
     fs.mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 });
     this.#descriptor = fs.openSync(this.#path, 'a', 0o600);
   }
@@ -78,6 +82,7 @@ export class FileLogger implements Logger {
 
   #log(level: Level, event: string, fields: Fields | undefined): void {
     const line = `${formatLine(level, event, this.#base, fields)}\n`;
+    if (this.#copyTo && this.#copyTo.writableLength < MAX_WAITING_BYTES) this.#copyTo.write(line);
     if (this.#waitingBytes + line.length > MAX_WAITING_BYTES) {
       this.#droppedCount += 1;
       return;

@@ -11,6 +11,7 @@ import type { Clock, SyncPace } from '../ports/index.js';
 
 export class MeasuredSyncPace implements SyncPace {
   readonly #clock: Clock;
+  readonly #onSync: ((durationMs: number) => void) | undefined;
   /**
    * The number of fast syncs minus the number of slow ones, from 0 to QUICK_SYNC_LEAD. A slow sync
    * at the maximum resets it to 0.
@@ -18,8 +19,9 @@ export class MeasuredSyncPace implements SyncPace {
   #lead = 0;
   #beganAtMs = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, onSync?: (durationMs: number) => void) {
     this.#clock = clock;
+    this.#onSync = onSync;
   }
 
   get isQuick(): boolean {
@@ -31,8 +33,9 @@ export class MeasuredSyncPace implements SyncPace {
   }
 
   syncEnded(): void {
-    const wasQuick = this.#clock.nowMs() - this.#beganAtMs <= LOOP_SYNC_LIMIT_MS;
-    if (wasQuick) this.#lead = Math.min(QUICK_SYNC_LEAD, this.#lead + 1);
+    const durationMs = this.#clock.nowMs() - this.#beganAtMs;
+    this.#onSync?.(durationMs);
+    if (durationMs <= LOOP_SYNC_LIMIT_MS) this.#lead = Math.min(QUICK_SYNC_LEAD, this.#lead + 1);
     else this.#lead = this.isQuick ? 0 : Math.max(0, this.#lead - 1);
   }
 }

@@ -16,6 +16,7 @@ import type {
   ProcessIdentity,
   ProcessTable,
 } from '../ports/processes.js';
+import { isRunCommand } from '../ports/run-command.js';
 import { ownStartTime } from './own-start-time.js';
 
 /** Stored in place of a boot id, to mark a start time as coming from this adapter. */
@@ -143,15 +144,21 @@ export function parseRows(text: string): readonly ProcessRow[] {
 /**
  * Recognises a node by its command line. `ps` joins arguments with spaces and mangles non-ASCII
  * characters, so paths are unreliable. A node therefore identifies its working directory with
- * `--place <dev>:<inode>`, and `--dir` is only a fallback.
+ * `--place <dev>:<inode>`, and `--dir` is only a fallback. The directory of `omnikv run` is unknown.
  */
 function nodeIn({ osPid, startTime, state, command }: ProcessRow): NodeCommand | undefined {
+  if (state === 'Z') return undefined;
+  const identity = { osPid, startTime, bootId: BOOT_ID };
+  if (isRunCommand(command)) {
+    const place = { identity: undefined, isCluster: false };
+    return { identity, pid: 'any', directory: undefined, place };
+  }
   const pid = / --node (\d+)(?= |$)/.exec(command)?.[1];
   const directory = / --dir (.*?)(?= --(?:node|place|recover|ipc)\b|$)/.exec(command)?.[1];
-  if (pid === undefined || directory === undefined || state === 'Z') return undefined;
+  if (pid === undefined || directory === undefined) return undefined;
   const place = / --place (\d+:\d+)(?= |$)/.exec(command)?.[1];
   return {
-    identity: { osPid, startTime, bootId: BOOT_ID },
+    identity,
     pid: Number(pid),
     directory: directory.startsWith('/') ? directory : undefined,
     place: { identity: place, isCluster: place !== undefined },

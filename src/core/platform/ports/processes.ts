@@ -19,14 +19,18 @@ export interface LivingProcess {
   readonly isExiting: boolean;
   /** The process group id, or undefined if the system does not report it. */
   readonly group: number | undefined;
-  /** The node id on the process's command line, or undefined if there is none. */
-  readonly nodePid: number | undefined;
+  /**
+   * The node id on the process's command line, `any` for `omnikv run`, or undefined if the process
+   * is not a node.
+   */
+  readonly nodePid: number | 'any' | undefined;
 }
 
 /** A process whose command line shows that it was started as a node. */
 export interface NodeCommand {
   readonly identity: ProcessIdentity;
-  readonly pid: number;
+  /** `any` for `omnikv run`, where only the data that the process holds tells the node. */
+  readonly pid: number | 'any';
   /** A usable path to the process's `--dir`, or undefined if none is known. */
   readonly directory: string | undefined;
   /**

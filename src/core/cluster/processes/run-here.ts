@@ -1,0 +1,77 @@
+/**
+ * Turns the calling process into a node, for `omnikv run`.
+ *
+ * A supervisor such as systemd or a container runtime then sees the node's own signals, memory and
+ * exit status. The process loads the same bundle that a spawned node runs. It takes no command lock
+ * and writes no spawn file, because it starts no other process.
+ */
+
+import { createRequire } from 'node:module';
+
+import { OmnikvError } from '../../errors.js';
+import { requireOwner } from '../../platform/node/ownership.js';
+import { ensureDirectory } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { prepareSocketDirectory } from '../directory/socket-directory.js';
+import { requireValid } from '../directory/validate-cluster.js';
+import { checkCopy } from './copied-cluster.js';
+import { dataError } from './launch-nodes.js';
+import { inspectNodes, isLive } from './node-process.js';
+import { serverEntryOf } from './spawn-node.js';
+
+export interface RunHereOptions {
+  /** May be omitted if the directory holds only one node. */
+  readonly pid: number | undefined;
+  /** Further arguments of the node's program. */
+  readonly words: readonly string[];
+}
+
+/** The node handles these itself. */
+const NODE_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
+
+/** Rejects if the node cannot be started. Otherwise the node ends the process. */
+export async function runHere(cluster: Cluster, options: RunHereOptions): Promise<never> {
+  const pid = chooseNode(cluster, options.pid);
+  await prepare(cluster, pid);
+  const { directory } = cluster.layout;
+  const entry = serverEntryOf(cluster);
+  process.chdir(directory);
+  process.argv = [process.execPath, entry, '--dir', directory, '--node', String(pid)];
+  process.argv.push('--supervised', ...options.words);
+  // Remove the command's listeners only once the node has added its own, because a signal without
+  // any listener has its default effect.
+  const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
+  createRequire(entry)(entry);
+  for (const [signal, listeners] of earlier) {
+    for (const listener of listeners) process.removeListener(signal, listener);
+  }
+  return await new Promise<never>(() => undefined);
+}
+
+function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number {
+  const chosen = pid ?? (pids.length === 1 ? pids[0] : undefined);
+  if (chosen !== undefined && pids.includes(chosen)) return chosen;
+  const problem = pid === undefined ? 'name the node to run' : `node ${pid} is not one of them`;
+  const message = `${layout.directory} holds the nodes ${pids.join(', ')}: ${problem}`;
+  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv run ${pids[0]}`] });
+}
+
+async function prepare(cluster: Cluster, pid: number): Promise<void> {
+  const { fileSystem, layout } = cluster;
+  requireOwner(layout, [pid]);
+  await requireValid(cluster, [pid]);
+  const missing = dataError(cluster, pid);
+  if (missing !== undefined) throw missing;
+  const nodes = await inspectNodes(cluster);
+  const own = nodes.find((node) => node.pid === pid)?.process;
+  if (own !== undefined && isLive(own)) {
+    const message = `node ${pid} is already running (process ${own.osPid})`;
+    throw new OmnikvError('OMNIKV_DATA_IN_USE', message, { suggestions: [`omnikv stop ${pid}`] });
+  }
+  const isAnyNodeRunning = nodes.some(({ process }) => process.kind !== 'down');
+  ensureDirectory(fileSystem, layout.runDirectory);
+  await prepareSocketDirectory(cluster, { isAnyNodeRunning });
+  // A single node has no other copy to disagree with, and a volume that is attached to another
+  // machine looks like a copy.
+  if (!isAnyNodeRunning && nodes.length > 1) await checkCopy(cluster);
+}

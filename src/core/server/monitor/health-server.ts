@@ -1,0 +1,90 @@
+/**
+ * Serves `/metrics`, `/livez` and `/readyz` over plain HTTP. No response contains a key or a value.
+ *
+ * `/livez` succeeds whenever the event loop runs. It ignores the leader, the quorum and the disk,
+ * because restarting the node would repair none of them and would prolong an outage.
+ */
+
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
+import { OmnikvError, reasonOf } from '../../errors.js';
+import type { HttpAddress } from '../../config/http-address.js';
+import { EXPOSITION_CONTENT_TYPE } from './exposition.js';
+
+export interface HealthSource {
+  /** Returns the metrics in the Prometheus text format. */
+  metrics(): string;
+  /** Returns why the node should get no requests now, or undefined if it is ready. */
+  whyNotReady(): string | undefined;
+}
+
+export interface HealthServer {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+/** Few enough to leave the node the file descriptors that it has reserved for its log (R9). */
+const MAX_CONNECTIONS = 16;
+/** A connection is closed if it sends no complete request in this time. */
+const REQUEST_TIMEOUT_MS = 2_000;
+
+/** Rejects with `OMNIKV_PORT_IN_USE`. */
+export async function serveHealth(
+  address: HttpAddress,
+  source: HealthSource,
+): Promise<HealthServer> {
+  // The module takes 2.6 MiB, which a node without this server does not spend.
+  const { createServer } = process.getBuiltinModule('node:http');
+  const server = createServer(
+    {
+      headersTimeout: REQUEST_TIMEOUT_MS,
+      requestTimeout: REQUEST_TIMEOUT_MS,
+      connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
+    },
+    (request, response) => respond(source, request, response),
+  );
+  server.maxConnections = MAX_CONNECTIONS;
+  server.timeout = REQUEST_TIMEOUT_MS;
+  try {
+    await once(server.listen(address.port, address.host), 'listening');
+  } catch (error) {
+    throw new OmnikvError('OMNIKV_PORT_IN_USE', `cannot serve HTTP: ${reasonOf(error)}`, {
+      suggestions: ['Choose another address with listen under [http], or with omnikv run --http.'],
+      cause: error,
+    });
+  }
+  // A failed accept, such as for lack of file descriptors, must not stop the node.
+  server.on('error', () => undefined);
+  return {
+    port: (server.address() as { port: number }).port,
+    async close() {
+      const closed = once(server.close(), 'close');
+      server.closeAllConnections();
+      await closed;
+    },
+  };
+}
+
+function respond(source: HealthSource, request: IncomingMessage, response: ServerResponse): void {
+  const send = (status: number, text: string, type = 'text/plain; charset=utf-8'): void => {
+    // One request per connection, so that idle or pipelining clients cannot occupy the server.
+    response.writeHead(status, { 'Content-Type': type, Connection: 'close' }).end(text);
+  };
+  if (response.socket === null) {
+    // Node queues the responses to pipelined requests, and the first one closes the connection.
+    return;
+  }
+  if (request.method !== 'GET' && request.method !== 'HEAD') {
+    response.setHeader('Allow', 'GET, HEAD');
+    send(405, 'only GET and HEAD are allowed\n');
+    return;
+  }
+  const [path] = (request.url ?? '').split('?');
+  if (path === '/metrics') send(200, source.metrics(), EXPOSITION_CONTENT_TYPE);
+  else if (path === '/livez') send(200, 'ok\n');
+  else if (path === '/readyz') {
+    const reason = source.whyNotReady();
+    send(reason === undefined ? 200 : 503, `${reason ?? 'ok'}\n`);
+  } else send(404, 'the paths are /metrics, /livez and /readyz\n');
+}

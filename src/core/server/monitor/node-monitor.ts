@@ -1,0 +1,179 @@
+/**
+ * A node's metrics and readiness.
+ *
+ * Most values are read from the node's parts when they are requested. Only the histograms and a few
+ * counters are updated as the node works. No label contains a key or identifies a client.
+ */
+
+import type { KvStateMachine } from '../../kv/index.js';
+import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
+import type { Replica } from '../../replica/replica.js';
+import type { PersistentStorage } from '../../storage/index.js';
+import type { PeerLinks } from '../../transport/peer-links.js';
+import type { SocketServer } from '../../transport/socket-server.js';
+import { Exposition, Histogram } from './exposition.js';
+import type { HealthSource } from './health-server.js';
+import { whyNotReady } from './readiness.js';
+import type { RequestMeter } from './request-meter.js';
+
+export interface MonitoredNode {
+  readonly pid: number;
+  readonly clusterId: string;
+  readonly version: string;
+  readonly replica: Replica;
+  readonly stateMachine: KvStateMachine;
+  readonly storage: PersistentStorage<Uint8Array>;
+  readonly links: PeerLinks;
+  readonly socketServer: SocketServer;
+  readonly requests: RequestMeter;
+  readonly syncDurations: Histogram;
+}
+
+export class NodeMonitor implements HealthSource {
+  readonly loopDelays = new Histogram();
+  readonly #node: MonitoredNode;
+  #leaderBallot = ZERO_BALLOT;
+  #leaderChangeCount = 0;
+
+  constructor(node: MonitoredNode) {
+    this.#node = node;
+  }
+
+  /** Counts a new leader, unless it is the same node that goes on after a membership change. */
+  leaderKnown(ballot: Ballot): void {
+    const last = this.#leaderBallot;
+    const goesOn = ballot.pid === last.pid && ballot.configurationId !== last.configurationId;
+    if (!goesOn && !ballotsEqual(ballot, last)) this.#leaderChangeCount += 1;
+    this.#leaderBallot = ballot;
+  }
+
+  whyNotReady(): string | undefined {
+    return whyNotReady(this.#node.replica);
+  }
+
+  metrics(): string {
+    const out = new Exposition();
+    this.#writeProcess(out);
+    this.#writeConsensus(out);
+    this.#writeLinks(out);
+    this.#writeRequests(out);
+    this.#writeStore(out);
+    this.#writeDisk(out);
+    return out.toString();
+  }
+
+  #writeProcess(out: Exposition): void {
+    const { pid: node, clusterId: cluster, version } = this.#node;
+    const { user, system } = process.cpuUsage();
+    out.gauge('omnikv_info', 'The version and identity of the node.', [
+      [{ version, cluster, node }, 1],
+    ]);
+    out.gauge('omnikv_uptime_seconds', 'Time since the process started.', process.uptime());
+    out.gauge('omnikv_is_ready', 'Whether /readyz succeeds.', this.whyNotReady() === undefined);
+    out.gauge('omnikv_memory_bytes', 'Resident memory of the process.', process.memoryUsage.rss());
+    out.counter('omnikv_cpu_seconds_total', 'CPU time of the process.', (user + system) / 1e6);
+    out.histogram('omnikv_event_loop_delay_seconds', 'How late the ticks ran.', this.loopDelays);
+  }
+
+  #writeConsensus(out: Exposition): void {
+    const { replica, stateMachine, storage } = this.#node;
+    const { role, isServing, election, promise, ...log } = replica.status();
+    const memberCount = replica.configuration?.members.length;
+    out.gauge('omnikv_is_leader', 'Whether this node leads and serves requests.', isServing);
+    out.gauge(
+      'omnikv_has_quorum',
+      'Whether this node leads a quorum, or hears a leader that does.',
+      role === 'leader' ? election.hasQuorum : election.isHappy,
+    );
+    out.counter(
+      'omnikv_leader_changes_total',
+      'Elections and hand-overs that this node has seen, including its first leader.',
+      this.#leaderChangeCount,
+    );
+    out.gauge('omnikv_members', 'Members of the cluster, as this node knows them.', memberCount);
+    out.gauge('omnikv_ballot', 'The number of the highest promised ballot.', promise.n);
+    out.gauge('omnikv_accepted_index', 'The length of the log.', log.acceptedIdx);
+    out.gauge('omnikv_decided_index', 'The length of the decided log.', log.decidedIdx);
+    out.gauge('omnikv_applied_index', 'Entries applied to the state.', stateMachine.appliedIdx);
+    out.gauge('omnikv_compacted_index', 'Entries removed from the log.', log.compactedIdx);
+    const { snapshotIdx } = storage.state();
+    out.gauge('omnikv_snapshot_index', 'Entries that the last snapshot covers.', snapshotIdx);
+    out.gauge('omnikv_is_loading_snapshot', 'Whether a snapshot is loading.', replica.isLoading);
+  }
+
+  #writeLinks(out: Exposition): void {
+    const { replica, links } = this.#node;
+    const { peers, acceptedIdx } = replica.status();
+    out.gauge(
+      'omnikv_link_up',
+      'Whether the peer is connected and answered the last heartbeat round.',
+      peers.map(({ pid, lastReply }) => [{ peer: pid }, links.isUp(pid) && lastReply !== undefined]),
+    );
+    out.gauge(
+      'omnikv_link_lag_entries',
+      'Entries that the peer has not accepted yet. Only the leader reports it.',
+      peers.map((peer) => [
+        { peer: peer.pid },
+        peer.acceptedIdx === undefined ? undefined : Math.max(0, acceptedIdx - peer.acceptedIdx),
+      ]),
+    );
+  }
+
+  #writeRequests(out: Exposition): void {
+    const { requests, socketServer } = this.#node;
+    const { reads, writes, rejections, unknownCount } = requests;
+    out.counter('omnikv_requests_total', 'Reads and writes that clients sent to this node.', [
+      [{ kind: 'read' }, reads.count],
+      [{ kind: 'write' }, writes.count],
+    ]);
+    out.histogram('omnikv_request_duration_seconds', 'Time from a request to its response.', [
+      [{ kind: 'read' }, reads.durations],
+      [{ kind: 'write' }, writes.durations],
+    ]);
+    out.counter(
+      'omnikv_requests_rejected_total',
+      'Requests that were rejected without effect, including redirects to the leader.',
+      [...rejections].map(([code, count]) => [{ code }, count]),
+    );
+    out.counter(
+      'omnikv_requests_unknown_total',
+      'Writes that were answered with an unknown outcome.',
+      unknownCount,
+    );
+    out.gauge('omnikv_clients', 'Open connections of clients.', socketServer.clientCount);
+    const counters = socketServer.counters();
+    out.counter('omnikv_connections_closed_total', 'Connections that this node turned away.', [
+      [{ reason: 'limit' }, counters.turnedAway],
+      [{ reason: 'handshake' }, counters.handshakeFailures],
+      [{ reason: 'rejected' }, counters.rejections],
+      [{ reason: 'malformed' }, counters.protocolErrors],
+      [{ reason: 'slow' }, counters.slowClients],
+    ]);
+  }
+
+  #writeStore(out: Exposition): void {
+    const { replica, stateMachine } = this.#node;
+    // A partly loaded state would look like a loss of data.
+    const state = replica.isLoading ? undefined : stateMachine;
+    out.gauge('omnikv_keys', 'Keys in the store.', state?.keyCount);
+    out.gauge('omnikv_expiring_keys', 'Keys that have a TTL.', state?.expiringKeyCount);
+    out.gauge('omnikv_state_bytes', 'The size that counts towards the quota.', state?.usedBytes);
+    out.gauge('omnikv_quota_bytes', 'The quota, if one is set.', state?.quotaBytes);
+    out.gauge('omnikv_sessions', 'Client sessions that the store remembers.', state?.sessionCount);
+    out.gauge('omnikv_lock_tickets', 'Holders and waiters of all locks.', state?.ticketCount);
+    out.gauge('omnikv_long_polls', 'Watches and lock waiters on this node.', replica.longPollCount);
+    out.gauge('omnikv_feature_level', 'The feature level of the log.', state?.level);
+  }
+
+  #writeDisk(out: Exposition): void {
+    const { storage, syncDurations } = this.#node;
+    const space = storage.diskSpace;
+    out.histogram('omnikv_log_sync_duration_seconds', 'Time to sync the log.', syncDurations);
+    out.gauge('omnikv_disk_free_bytes', 'Free space on the data disk.', space?.freeBytes);
+    out.gauge(
+      'omnikv_disk_reserve_bytes',
+      'The free space below which writes are rejected.',
+      space?.reserveBytes,
+    );
+  }
+}

@@ -1,0 +1,27 @@
+/** Decides whether a node should get requests, which also paces a rolling upgrade. */
+
+import type { Replica } from '../../replica/replica.js';
+
+export type ReadinessSource = Pick<
+  Replica,
+  'status' | 'isMember' | 'isStopping' | 'isLoading' | 'hasCaughtUp'
+>;
+
+/**
+ * Returns why the node is not ready, or undefined if it is. A ready node is a member that serves as
+ * the leader, or that keeps up with a leader that it hears directly or through a neighbour.
+ */
+export function whyNotReady(replica: ReadinessSource): string | undefined {
+  if (replica.isStopping) return 'the node is stopping';
+  if (replica.isLoading) return 'the node is loading a snapshot';
+  if (!replica.isMember) return 'the node is not a member';
+  const { role, isServing, election, peers } = replica.status();
+  if (isServing) return undefined;
+  const isHeardByPeer = peers.some(({ lastReply }) => lastReply?.isHappy === true);
+  if (role === 'leader') {
+    if (election.hasQuorum) return 'the node is becoming the leader';
+    // A leader that was replaced behind a cut link stays in its role, and relays requests (X7).
+    if (!isHeardByPeer) return 'the node leads, but reaches no quorum';
+  } else if (!election.isHappy && !isHeardByPeer) return 'the node knows no leader with a quorum';
+  return replica.hasCaughtUp ? undefined : 'the node is catching up';
+}
