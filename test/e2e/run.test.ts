@@ -86,7 +86,11 @@ describe.skipIf(!isRoot)('omnikv run in a container', () => {
     const asUser = ['setpriv', `--reuid=${user}`, `--regid=${user}`, '--clear-groups', 'env', '-i'];
     const inCluster = (...words: readonly string[]): string => {
       const [program = '', ...rest] = words;
-      return execFileSync(program, rest, { cwd: cluster.directory, encoding: 'utf8' });
+      return execFileSync(program, rest, {
+        cwd: cluster.directory,
+        encoding: 'utf8',
+        stdio: 'pipe',
+      });
     };
     inCluster(...asUser, ...OMNIKV, 'init', '--nodes', '1');
     inCluster('chmod', '-R', 'g+rwX', '.');

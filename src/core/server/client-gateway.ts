@@ -89,7 +89,8 @@ export class ClientGateway {
     const { body } = request;
     if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
       connection.reply({ id: request.id, body: OVER_QUOTA });
-    } else if (isReplicaRequest(request)) this.#options.replica.submit(this.#metered(sink, request), request);
+    } else if (isReplicaRequest(request))
+      this.#options.replica.submit(this.#metered(sink, request), request);
     else if (isHandledBy(body, 'gateway')) this.#serve(connection, sink, { ...request, body });
   }
 

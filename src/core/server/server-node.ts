@@ -97,7 +97,11 @@ export class ServerNode {
     return new ServerNode(options, storage, syncDurations);
   }
 
-  private constructor(options: ServerNodeOptions, storage: PersistentStorage<Uint8Array>, syncDurations: Histogram) {
+  private constructor(
+    options: ServerNodeOptions,
+    storage: PersistentStorage<Uint8Array>,
+    syncDurations: Histogram,
+  ) {
     const { config, logger } = options;
     this.#options = options;
     this.#storage = storage;

@@ -107,7 +107,10 @@ export class NodeMonitor implements HealthSource {
     out.gauge(
       'omnikv_link_up',
       'Whether the peer is connected and answered the last heartbeat round.',
-      peers.map(({ pid, lastReply }) => [{ peer: pid }, links.isUp(pid) && lastReply !== undefined]),
+      peers.map(({ pid, lastReply }) => [
+        { peer: pid },
+        links.isUp(pid) && lastReply !== undefined,
+      ]),
     );
     out.gauge(
       'omnikv_link_lag_entries',
