@@ -16,6 +16,10 @@ const LONG = ['test/long/**/*.test.ts'];
 /** Real clusters spend much of their time waiting for disks and timers. */
 const CLUSTER_WORKERS = 3;
 
+// With this variable, Node parses all root certificates at every start, which triples the time that
+// an empty program takes. The tests start thousands of processes and never leave the machine.
+delete process.env.NODE_EXTRA_CA_CERTS;
+
 const globalSetup = ['test/support/build-dist.ts'];
 
 export default defineConfig({
