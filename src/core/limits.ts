@@ -354,3 +354,25 @@ export const HAND_OVER_ATTEMPT_MS = 100;
 /** The longest time that `leader move` waits (E8). */
 export const HAND_OVER_TIMEOUT_MS = 1_000;
 export const MAX_NODE_LOG_BYTES = 16 * MiB;
+
+/** The limits on one command to the Redis gateway. The bytes are those of all its arguments (G2). */
+export const MAX_REDIS_ARGUMENTS = 65_536;
+export const MAX_REDIS_COMMAND_BYTES = 2 * MiB;
+export const MAX_REDIS_INLINE_BYTES = 64 * KiB;
+export const MAX_REDIS_CONNECTIONS = 10_000;
+/**
+ * A Redis connection with this many bytes of unread replies executes no further command. The limit
+ * is high because some clients write a whole pipeline before they read.
+ */
+export const MAX_REDIS_UNREAD_BYTES = 32 * MiB;
+/** What a Redis connection may buffer in each direction even when the gateway is short of memory. */
+export const REDIS_RESERVED_BYTES = 64 * KiB;
+/**
+ * Budgets for all Redis connections together. Above the first two, the connections that use more
+ * than their reserve wait. Above the third, the oldest incomplete command is rejected, and above the
+ * fourth, the connection with the most unread replies is closed.
+ */
+export const REDIS_UNANSWERED_BUDGET_BYTES = 64 * MiB;
+export const REDIS_UNREAD_BUDGET_BYTES = 128 * MiB;
+export const MAX_REDIS_INCOMPLETE_BYTES = 256 * MiB;
+export const MAX_REDIS_TOTAL_UNREAD_BYTES = 512 * MiB;
