@@ -16,7 +16,7 @@ function opened() {
     kv: cluster.connect(wire),
     other: cluster.connect(),
     until: <T>(call: Promise<T>) => cluster.until(call),
-    tickets: () => cluster.world.serving()!.stateMachine.listTickets('', 10_000),
+    tickets: () => cluster.world.serving()!.stateMachine.store.listTickets('', 10_000),
     disconnect: () => [1, 2, 3].forEach((pid) => wire.silent.add(pid)),
   };
 }

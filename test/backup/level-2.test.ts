@@ -52,7 +52,7 @@ it('the snapshot and log of a node, and its backup, have the recorded digest', a
   expect(verifyFiles({ fileSystem: nodeFileSystem, path }).verdict).toBe('clean');
   for (const source of [await nodeSource(path), await backupSource(BACKUP)]) {
     const state = load(source);
-    expect([state.digest(), state.level, state.ticketCount]).toEqual([DIGEST, 2, 3]);
+    expect([state.digest(), state.level, state.store.ticketCount]).toEqual([DIGEST, 2, 3]);
   }
 });
 
@@ -77,7 +77,7 @@ describe('a restore', () => {
     const state = load(source);
     state.apply(state.appliedIdx, { kind: 'clock', logMs: state.nowMs, wallMs: 1 });
     return ['minute', 'day', 'unstarted'].map(
-      (key) => state.get(key) && timeLeftMs(state.expiryOf(key), state.nowMs),
+      (key) => state.store.get(key) && timeLeftMs(state.store.expiryOf(key), state.nowMs),
     );
   }
 

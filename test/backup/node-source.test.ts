@@ -26,7 +26,7 @@ function valuesIn(source: StateSource): Record<string, string> {
   for (const part of source.parts()) stateMachine.load(part);
   stateMachine.endLoading(source.snapshotIdx);
   const range = { prefix: '', from: undefined, to: undefined, limit: 100 };
-  const { items } = stateMachine.scan({ ...range, isReverse: false, isKeysOnly: false });
+  const { items } = stateMachine.store.scan({ ...range, isReverse: false, isKeysOnly: false });
   return Object.fromEntries(items.map(({ key, value }) => [key, String(value.value)]));
 }
 

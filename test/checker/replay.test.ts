@@ -171,10 +171,10 @@ function recordRandomCalls(prng: Prng, count: number): string {
     tick();
     const { appliedIdx } = machine;
     if (request.kind === 'get')
-      return { kind: 'value', found: machine.get(request.key), appliedIdx };
+      return { kind: 'value', found: machine.store.get(request.key), appliedIdx };
     if (request.kind === 'getMany') {
       const values = request.keys
-        .map((key) => machine.get(key))
+        .map((key) => machine.store.get(key))
         .map((each) => each && { ...each, ttlMs: undefined });
       return { kind: 'values', found: values, appliedIdx };
     }
@@ -213,7 +213,7 @@ function randomRequest(prng: Prng, machine: KvStateMachine): ClientOperation {
       { kind: 'absent' },
       { kind: 'present' },
       { kind: 'equal', value: anyValue() },
-      { kind: 'version', version: machine.get(key)?.version ?? 1 },
+      { kind: 'version', version: machine.store.get(key)?.version ?? 1 },
     ]);
   const write = (): KeyOperation => {
     const key = anyKey();

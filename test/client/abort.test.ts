@@ -46,7 +46,7 @@ describe('an aborted call (C4)', () => {
     );
     for (const node of cluster.nodes.values()) node.state = 'up';
     await cluster.time.pass(10_000);
-    expect(cluster.machine.get('a')).toBeUndefined();
+    expect(cluster.machine.store.get('a')).toBeUndefined();
   });
 
   it('ends before older ones give their sessions back: what waited for one is never sent', async () => {
@@ -77,7 +77,7 @@ describe('an aborted call (C4)', () => {
     expect(error).toBeInstanceOf(UnknownOutcomeError);
     expect(error).toMatchObject({ cause: REASON });
     await cluster.time.pass(10_000);
-    expect(cluster.machine.get('n')?.value.value).toBe(1n);
+    expect(cluster.machine.store.get('n')?.value.value).toBe(1n);
   });
 
   it('has failed if it only read', async () => {

@@ -252,7 +252,7 @@ describe('the pool (K8)', () => {
     const sums = await cluster.time.until(Promise.all(calls));
     expect(new Set(sums).size).toBe(1_000);
     expect(registersOf(cluster.received)).toBe(256);
-    expect(cluster.machine.get('n')?.value).toEqual({ kind: 'u64', value: 1_000n });
+    expect(cluster.machine.store.get('n')?.value).toEqual({ kind: 'u64', value: 1_000n });
     const connectCount = [...cluster.nodes.values()].map((node) => node.connectCount);
     expect(connectCount.reduce((a, b) => a + b)).toBeLessThanOrEqual(2);
   });
@@ -265,7 +265,7 @@ describe('the pool (K8)', () => {
     await cluster.time.until(Promise.all(calls));
     expect(done).toEqual([0, 1, 2, 3, 4]);
     expect(registersOf(cluster.received)).toBe(1);
-    expect(cluster.machine.get('k')?.value).toEqual({ kind: 'u64', value: 4n });
+    expect(cluster.machine.store.get('k')?.value).toEqual({ kind: 'u64', value: 4n });
   });
 
   it('uses one session for calls that come one after another', async () => {
@@ -347,7 +347,7 @@ describe('a refusal that every node would repeat', () => {
       await expect(cluster.time.until(cluster.connect().increment('n'))).rejects.toMatchObject({
         code,
       });
-      expect(cluster.machine.get('n')).toBeUndefined();
+      expect(cluster.machine.store.get('n')).toBeUndefined();
     },
   );
 });

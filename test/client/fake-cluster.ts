@@ -171,7 +171,8 @@ export class FakeCluster {
     const isLocal = 'consistency' in body && body.consistency === 'local';
     if (!isLocal && node.pid !== this.leader) return refused('OMNIKV_NOT_LEADER', this.leader);
     const { appliedIdx } = machine;
-    if (body.kind === 'get') return { kind: 'value', found: machine.get(body.key), appliedIdx };
+    if (body.kind === 'get')
+      return { kind: 'value', found: machine.store.get(body.key), appliedIdx };
     if (body.kind === 'handOver') {
       this.leader = body.to === 0 ? (node.pid % this.nodes.size) + 1 : body.to;
       return { kind: 'handedOver', leader: this.leader };
@@ -181,7 +182,8 @@ export class FakeCluster {
     if (body.kind === 'snapshot') {
       return { kind: 'snapshotMade', node: node.pid, snapshotIdx: appliedIdx };
     }
-    if (body.kind === 'scan') return { kind: 'items', ...machine.scan(body.range), appliedIdx };
+    if (body.kind === 'scan')
+      return { kind: 'items', ...machine.store.scan(body.range), appliedIdx };
     return { kind: 'executed', reply: machine.apply(appliedIdx, structuredClone(body.command)) };
   }
 }

@@ -20,7 +20,7 @@ import {
 } from './fake-cluster.js';
 
 const add = { kind: 'increment', key: 'n', by: 1n } as const;
-const valueOf = (cluster: FakeCluster) => cluster.machine.get('n')?.value.value;
+const valueOf = (cluster: FakeCluster) => cluster.machine.store.get('n')?.value.value;
 const commandsOf = (bodies: readonly ClientRequestBody[], kind: Command['kind']) =>
   bodies.flatMap((body) =>
     body.kind === 'execute' && body.command.kind === kind ? [body.command] : [],
@@ -397,7 +397,7 @@ describe('whatever happens', () => {
           });
           const ended = await cluster.time.until(Promise.all(outcomes));
           for (const [at, outcome] of ended.entries()) {
-            const count = (cluster.machine.get(`k${at}`)?.value.value ?? 0n) as bigint;
+            const count = (cluster.machine.store.get(`k${at}`)?.value.value ?? 0n) as bigint;
             if (outcome === 'ok') expect(count).toBe(1n);
             else if (outcome === 'failed') expect(count).toBe(0n);
             else expect(count).toBeLessThanOrEqual(1n);

@@ -42,9 +42,9 @@ function serve(body: ClientRequestBody): ServerReplyBody {
     case 'execute':
       return { kind: 'executed', reply: machine.apply(appliedIdx, body.command) };
     case 'get':
-      return { kind: 'value', found: machine.get(body.key), appliedIdx };
+      return { kind: 'value', found: machine.store.get(body.key), appliedIdx };
     case 'scan':
-      return { kind: 'items', ...machine.scan(body.range), appliedIdx };
+      return { kind: 'items', ...machine.store.scan(body.range), appliedIdx };
     case 'status':
       return { kind: 'status', json: JSON.stringify(STATUS) };
     case 'ping':
@@ -110,7 +110,7 @@ it('does not lose its way when the connection is full', async () => {
   const large = { kind: 'bytes', value: new Uint8Array(1024 * 1024) } as const;
   const calls = Array.from({ length: 40 }, (_, at) => client.put(`k${at}`, large));
   await Promise.all(calls);
-  expect(machine.keyCount).toBe(40);
+  expect(machine.store.keyCount).toBe(40);
 });
 
 it('is refused by a node of another cluster', async () => {

@@ -91,9 +91,9 @@ describe('expiry', () => {
     machine.run(put('k', u64(1n), 100));
     machine.clock(3_600_000);
     machine.clock(3_600_100);
-    expect(machine.get('k')).toBeDefined();
+    expect(machine.store.get('k')).toBeDefined();
     machine.clock(3_600_101);
-    expect(machine.get('k')).toBeUndefined();
+    expect(machine.store.get('k')).toBeUndefined();
   });
 
   it.each<[string, Operation, boolean]>([
@@ -129,15 +129,15 @@ describe('expiry', () => {
     machine.clock(0);
     machine.run(operation);
     machine.clock(1_000);
-    expect(machine.get('k') !== undefined).toBe(survives);
+    expect(machine.store.get('k') !== undefined).toBe(survives);
   });
 
   it('keeps the version when only the TTL changes', () => {
     const machine = Machine.started();
     machine.run(put('k', u64(1n)));
-    const before = machine.get('k');
+    const before = machine.store.get('k');
     machine.run({ kind: 'touch', key: 'k', ttlMs: 5, condition: undefined });
-    expect(machine.get('k')).toEqual(before);
+    expect(machine.store.get('k')).toEqual(before);
   });
 
   it('removes a bounded number of keys with one entry, the earliest deadlines first', () => {
@@ -146,7 +146,7 @@ describe('expiry', () => {
     for (let i = 0; i < count; i++) machine.run(put(`k${i}`, u64(1n), count - i));
     machine.clock(0);
     machine.clock(10_000);
-    expect(machine.scan(ALL).items.map(({ key }) => key)).toEqual(['k0', 'k1']);
+    expect(machine.store.scan(ALL).items.map(({ key }) => key)).toEqual(['k0', 'k1']);
   });
 
   it('never moves log time backwards', () => {
@@ -164,7 +164,7 @@ describe('counters and conditional deletes', () => {
     expect(machine.run({ kind: 'decrement', key: 'n', by: MAX_U64 })).toMatchObject({ value: 0n });
     expect(machine.run({ kind: 'decrement', key: 'n', by: 1n })).toEqual({ kind: 'underflow' });
     expect(machine.run({ kind: 'decrement', key: 'none', by: 1n })).toEqual({ kind: 'underflow' });
-    expect(machine.keyCount).toBe(1);
+    expect(machine.store.keyCount).toBe(1);
   });
 
   it('deletes only the expected version', () => {
@@ -190,7 +190,7 @@ describe('a transaction', () => {
       txn([put('a', u64(1n)), { kind: 'increment', key: 'a', by: 1n }, put('b', u64(7n))]),
     );
     expect(reply).toMatchObject({ kind: 'committed', version: 2 });
-    expect([machine.get('a'), machine.get('b')]).toEqual([
+    expect([machine.store.get('a'), machine.store.get('b')]).toEqual([
       { value: u64(2n), version: 2 },
       { value: u64(7n), version: 2 },
     ]);
@@ -208,13 +208,13 @@ describe('a transaction', () => {
       at: 1,
       reply: { kind: 'underflow' },
     });
-    expect(machine.keyCount).toBe(0);
+    expect(machine.store.keyCount).toBe(0);
   });
 
   it('skips only the failed statement if it is told to continue', () => {
     const machine = Machine.started();
     machine.run(txn(failing, [], 'continue'));
-    expect(machine.scan(ALL).items.map(({ key }) => key)).toEqual(['a', 'c']);
+    expect(machine.store.scan(ALL).items.map(({ key }) => key)).toEqual(['a', 'c']);
   });
 
   it('returns one value of the largest size, but not two', () => {
@@ -261,7 +261,7 @@ describe('a lock', () => {
     expect(machine.run(acquire('job', 100, 1, false))).toEqual({ kind: 'busy' });
     const releasedAt = machine.appliedIdx;
     machine.run({ kind: 'release', tickets: [first!] });
-    expect([first!, second!, third!].map((id) => machine.stateOfTicket(id))).toEqual([
+    expect([first!, second!, third!].map((id) => machine.store.stateOfTicket(id))).toEqual([
       { kind: 'gone' },
       { kind: 'held', fence: releasedAt },
       { kind: 'waiting' },
@@ -274,7 +274,11 @@ describe('a lock', () => {
     machine.clock(0);
     machine.run({ kind: 'renew', tickets: [tickets[2]!] });
     machine.clock(101);
-    expect(tickets.map((id) => machine.stateOfTicket(id).kind)).toEqual(['gone', 'gone', 'held']);
+    expect(tickets.map((id) => machine.store.stateOfTicket(id).kind)).toEqual([
+      'gone',
+      'gone',
+      'held',
+    ]);
   });
 
   it('guards a transaction only while it is held', () => {
@@ -322,7 +326,7 @@ describe('the quota', () => {
     );
     machine.run({ kind: 'delete', keys: ['a', 'b'] });
     expect(machine.run(put('c', text('x'.repeat(53)))).kind).toBe('stored');
-    expect(machine.usedBytes).toBe(150);
+    expect(machine.store.usedBytes).toBe(150);
   });
 });
 
@@ -363,7 +367,7 @@ describe('any log', () => {
         loaded.endLoading(frozen.snapshotIdx);
         expect(loaded.digest()).toBe(digest);
         expect(after.map((step) => loaded.step(step))).toEqual(replies);
-        expect(loaded.usedBytes).toBe(replayed.usedBytes);
+        expect(loaded.store.usedBytes).toBe(replayed.store.usedBytes);
         expect(chunksOf(loaded.freeze())).toEqual(chunksOf(replayed.freeze()));
       }),
       { numRuns: 200 },
@@ -386,13 +390,13 @@ describe('any log', () => {
       fc.property(steps, (all) => {
         const machine = Machine.started();
         const view = new Map<string, { value: Value; version: number }>();
-        machine.observe({
+        machine.store.observe({
           ...NO_OBSERVER,
           onPut: (version, key, value) => view.set(key, { value, version }),
           onDelete: (_index, key) => expect(view.delete(key)).toBe(true),
         });
         all.forEach((step) => machine.step(step));
-        const { items } = machine.scan(ALL);
+        const { items } = machine.store.scan(ALL);
         expect(new Map(items.map(({ key, ...found }) => [key, found]))).toEqual(view);
         const sizes = [
           ...items.map(
@@ -401,11 +405,11 @@ describe('any log', () => {
               Buffer.byteLength(key) +
               (value.kind === 'u64' ? 0 : Buffer.byteLength(value.value)),
           ),
-          ...machine
+          ...machine.store
             .listTickets('', 100)
             .map(({ name, label }) => 256 + Buffer.byteLength(name + label)),
         ];
-        expect(machine.usedBytes).toBe(sizes.reduce((sum, size) => sum + size, 0));
+        expect(machine.store.usedBytes).toBe(sizes.reduce((sum, size) => sum + size, 0));
       }),
       { numRuns: 200 },
     );

@@ -143,7 +143,7 @@ describe('the digest of a state machine', () => {
       for (const command of [configure(2, 2), register(1), request(1, operation)]) {
         machine.apply(machine.appliedIdx, command);
       }
-      expect(machine.get('x')).toBeUndefined();
+      expect(machine.store.get('x')).toBeUndefined();
       return machine.digest();
     });
   });

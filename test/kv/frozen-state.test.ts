@@ -132,7 +132,7 @@ describe('a frozen state', () => {
         const [digest, frozen] = [source.digest(), source.freeze()];
         const operation = { kind: 'delete', keys: [key] } as const;
         fresh(source, [{ kind: 'oneShot', nonce: nonceOf(1), floorIdx: 0, operation }]);
-        expect(source.get(key)).toBeUndefined();
+        expect(source.store.get(key)).toBeUndefined();
         load(target, chunksOf(frozen), frozen.snapshotIdx);
         expect(target.digest()).toBe(digest);
       }
@@ -177,11 +177,11 @@ describe('a frozen state', () => {
     const target = new KvStateMachine();
     load(target, chunks, appliedIdx);
     expect(target.digest()).toBe(digest);
-    expect(target.keyCount).toBe(count);
+    expect(target.store.keyCount).toBe(count);
     const scan = { prefix: 'k2', from: undefined, to: undefined, limit: 2, isReverse: true };
-    const { items } = target.scan({ ...scan, isKeysOnly: true });
+    const { items } = target.store.scan({ ...scan, isKeysOnly: true });
     expect(items.map(({ key }) => key)).toEqual(['k29999', 'k29998']);
-    expect(target.get('k9999')?.value).toEqual(number(9_999));
+    expect(target.store.get('k9999')?.value).toEqual(number(9_999));
   });
 
   it('gives texts in small parts: each takes a turn of the event loop (R8)', () => {

@@ -23,7 +23,7 @@ const request = (sessionId: number, sequence: number, operation = add('n')): Com
   apply({ kind: 'request', sessionId, sequence, operation });
 const oneShot = (n: number, floorIdx: number, operation = add('n')): CommandReply =>
   apply({ kind: 'oneShot', nonce: nonceOf(n), floorIdx, operation });
-const count = (): bigint => (machine.get('n')?.value.value as bigint | undefined) ?? 0n;
+const count = (): bigint => (machine.store.get('n')?.value.value as bigint | undefined) ?? 0n;
 const numbered = (value: bigint, version: number): CommandReply => ({
   kind: 'executed',
   reply: { kind: 'number', value, version },
@@ -105,7 +105,7 @@ describe('a session', () => {
     expect(request(1, 1)).toEqual(first);
     expect(request(1, 1, add('other'))).toEqual(first);
     expect(count()).toBe(1n);
-    expect(machine.get('other')).toBeUndefined();
+    expect(machine.store.get('other')).toBeUndefined();
   });
 
   it('refuses an older request as stale and a later one as a gap (C2)', () => {
@@ -320,9 +320,9 @@ describe('properties over random logs', () => {
           }
         }
         for (const name of sent.keys()) {
-          expect((machine.get(name)?.value.value as bigint | undefined) ?? 0n).toBeLessThanOrEqual(
-            1n,
-          );
+          expect(
+            (machine.store.get(name)?.value.value as bigint | undefined) ?? 0n,
+          ).toBeLessThanOrEqual(1n);
         }
       }),
       { numRuns: 500 },
@@ -381,12 +381,12 @@ function firstSending(frame: Frame, name: string): Command {
 
 function readEverything(of: KvStateMachine): void {
   of.digest();
-  of.sortKeys(1);
+  of.store.sortKeys(1);
   of.findReply({ kind: 'request', sessionId: 1, sequence: 1, operation: add('a') });
 }
 
 function dataOf(of: KvStateMachine) {
-  return of.scan({
+  return of.store.scan({
     prefix: '',
     from: undefined,
     to: undefined,

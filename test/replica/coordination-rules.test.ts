@@ -39,10 +39,12 @@ describe('a lock waiter', () => {
   it('learns that a loaded snapshot has given it the lock (W6)', () => {
     const stateMachine = {
       appliedIdx: 5,
-      stateOfTicket: () =>
-        stateMachine.appliedIdx > 7
-          ? ({ kind: 'held', fence: 7 } as const)
-          : ({ kind: 'waiting' } as const),
+      store: {
+        stateOfTicket: () =>
+          stateMachine.appliedIdx > 7
+            ? ({ kind: 'held', fence: 7 } as const)
+            : ({ kind: 'waiting' } as const),
+      },
     };
     const polls = new LongPolls({ stateMachine });
     const replies: unknown[] = [];

@@ -61,6 +61,6 @@ describe('the delay of Decide', () => {
     world.settle();
     expect(leader.replies.get(id)?.kind).toBe('executed');
     world.tick();
-    for (const node of world.nodes) expect(node.stateMachine.get('key')).toBeDefined();
+    for (const node of world.nodes) expect(node.stateMachine.store.get('key')).toBeDefined();
   });
 });

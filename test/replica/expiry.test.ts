@@ -17,7 +17,7 @@ function started() {
     return node.replies.get(id);
   };
   write({ kind: 'setQuota', quotaBytes: undefined });
-  const exists = (key: string) => world.elect().stateMachine.get(key) !== undefined;
+  const exists = (key: string) => world.elect().stateMachine.store.get(key) !== undefined;
   /** How long the key lives from now on. */
   const lifeMs = (key: string) => {
     const fromMs = world.scheduler.nowMs();
@@ -130,7 +130,7 @@ describe('a key with a TTL', () => {
       write({ kind: 'transaction', checks: [], statements, onError: 'abort' });
     }
     world.ticks(6);
-    expect(leader.stateMachine.keyCount).toBe(0);
+    expect(leader.stateMachine.store.keyCount).toBe(0);
   });
 
   it('leaves an idle cluster that writes nothing once it is gone', () => {

@@ -54,7 +54,7 @@ describe('a replica that hands over (E8)', () => {
     world.ticks(40);
     const answered = [before, after].filter((id) => leader.replies.get(id)?.kind === 'executed');
     for (const node of world.nodes) {
-      expect(node.stateMachine.get('n')?.value).toEqual({
+      expect(node.stateMachine.store.get('n')?.value).toEqual({
         kind: 'u64',
         value: BigInt(answered.length),
       });

@@ -190,7 +190,9 @@ describe('a release', () => {
   it('answers exactly one of many waiters', () => {
     const { world, leader, write } = started();
     for (let i = 0; i < 100; i++) write(ACQUIRE);
-    const [holder, ...waiters] = leader.stateMachine.listTickets('job', 100).map(({ id }) => id);
+    const [holder, ...waiters] = leader.stateMachine.store
+      .listTickets('job', 100)
+      .map(({ id }) => id);
     const ids = waiters.map((ticket) => leader.ask({ kind: 'ticket', ticket, waitMs: 5_000 }));
     world.settle();
     const fence = write({ kind: 'release', tickets: [holder!] });

@@ -35,7 +35,9 @@ describe('a replica whose members change', () => {
     const [gone, staying] = world.followers(leader);
     leader.replica.reconfigure({ ends: 1, members: [leader.pid, staying!.pid], ...majorities });
     world.ticks(70);
-    const sorts = [gone!, staying!].map(({ stateMachine }) => vi.spyOn(stateMachine, 'sortKeys'));
+    const sorts = [gone!, staying!].map(({ stateMachine }) =>
+      vi.spyOn(stateMachine.store, 'sortKeys'),
+    );
     world.ticks(70);
     expect(sorts.map(({ mock }) => mock.calls.length > 0)).toEqual([false, true]);
   });

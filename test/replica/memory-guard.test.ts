@@ -58,7 +58,7 @@ it.each([
     const outcomes = run(Array.from({ length: count }, (__, i) => make(i)));
     expect(new Set(outcomes)).toEqual(new Set(['executed', 'OMNIKV_DISK_FULL']));
     world.ticks(3);
-    const { keyCount } = leader.stateMachine;
+    const { keyCount } = leader.stateMachine.store;
     expect(outcomes.indexOf('OMNIKV_DISK_FULL')).toBe(keyCount);
     for (const { stateMachine } of world.nodes) {
       const usedBytes = stateMachine.memoryUse[limit];

@@ -34,9 +34,13 @@ function keyOf(i: number): string {
 class CountingMachine extends KvStateMachine {
   sliceCount = 0;
 
-  override sortKeys(atMost: number): boolean {
-    this.sliceCount += 1;
-    return super.sortKeys(atMost);
+  constructor() {
+    super();
+    const sortKeys = this.store.sortKeys.bind(this.store);
+    this.store.sortKeys = (atMost) => {
+      this.sliceCount += 1;
+      return sortKeys(atMost);
+    };
   }
 }
 
@@ -165,7 +169,7 @@ it('a replica sorts new keys at rest, and answers a scan by itself', () => {
   world.settle();
   expect(leader.replies.get(scan)).toMatchObject({ kind: 'items', hasMore: true });
   write(2 * KEY_SORT_SLICE);
-  expect(leader.stateMachine.sortKeys(0)).toBe(true);
+  expect(leader.stateMachine.store.sortKeys(0)).toBe(true);
   world.ticks(IDLE_AFTER_TICKS + 3);
-  expect(leader.stateMachine.sortKeys(0)).toBe(false);
+  expect(leader.stateMachine.store.sortKeys(0)).toBe(false);
 });

@@ -148,7 +148,7 @@ describe('the chained cut (H18)', () => {
       kind: 'executed',
       reply: { reply: { value: 1n } },
     });
-    expect(leader.stateMachine.get('n')?.value).toEqual({ kind: 'u64', value: 1n });
+    expect(leader.stateMachine.store.get('n')?.value).toEqual({ kind: 'u64', value: 1n });
   });
 });
 
@@ -312,7 +312,7 @@ describe('what cannot be settled', () => {
     });
     world.settle();
     expect(cutOff.replies.get(id)).toMatchObject({ kind: 'unknown' });
-    expect(leader.stateMachine.get('key')?.value).toEqual({ kind: 'u64', value: 1n });
+    expect(leader.stateMachine.store.get('key')?.value).toEqual({ kind: 'u64', value: 1n });
   });
 
   it('an answer to the last life of a node finds nobody in this one', () => {

@@ -8,7 +8,7 @@ import { IDLE_AFTER_TICKS } from '../../src/core/limits.js';
 import { increment, put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
 
 function number(node: ReplicaNode, key: string): bigint | undefined {
-  const found = node.stateMachine.get(key);
+  const found = node.stateMachine.store.get(key);
   return found?.value.kind === 'u64' ? found.value.value : undefined;
 }
 
@@ -116,7 +116,7 @@ describe('a replica', () => {
     const world = new ReplicaWorld(1);
     const node = world.elect();
     world.ticks(IDLE_AFTER_TICKS);
-    const sorting = vi.spyOn(node.stateMachine, 'sortKeys');
+    const sorting = vi.spyOn(node.stateMachine.store, 'sortKeys');
     for (let i = 1; i <= 5; i++) {
       node.oneShot(i, put(`key-${i}`, 1n));
       world.settle();

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { increment, put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
 
 function counter(node: ReplicaNode): bigint | undefined {
-  const found = node.stateMachine.get('n');
+  const found = node.stateMachine.store.get('n');
   return found?.value.kind === 'u64' ? found.value.value : undefined;
 }
 

@@ -26,9 +26,9 @@ function beginLoading() {
 it('takes few keys a turn, and ends with the same state in every byte (R8)', () => {
   const { stateMachine, scheduler, done } = beginLoading();
   while (scheduler.hasDeferred) {
-    const before = stateMachine.keyCount;
+    const before = stateMachine.store.keyCount;
     scheduler.runDeferred();
-    expect(stateMachine.keyCount - before).toBeLessThanOrEqual(128);
+    expect(stateMachine.store.keyCount - before).toBeLessThanOrEqual(128);
   }
   expect(done).toHaveBeenCalledOnce();
   expect(stateMachine.digest()).toBe(source.digest());
@@ -37,16 +37,16 @@ it('takes few keys a turn, and ends with the same state in every byte (R8)', () 
 
 it('loads nothing more once it was ended in the middle of a chunk', () => {
   const { stateMachine, scheduler, loader, done } = beginLoading();
-  while (stateMachine.keyCount === 0) scheduler.runDeferred();
-  const { keyCount } = stateMachine;
+  while (stateMachine.store.keyCount === 0) scheduler.runDeferred();
+  const { keyCount } = stateMachine.store;
   loader.end();
   while (scheduler.hasDeferred) scheduler.runDeferred();
-  expect([stateMachine.keyCount, done.mock.calls]).toEqual([keyCount, []]);
+  expect([stateMachine.store.keyCount, done.mock.calls]).toEqual([keyCount, []]);
 });
 
 it('reports a failure in the middle of a chunk once (D17)', () => {
   const { stateMachine, scheduler, onFailure, done } = beginLoading();
-  while (stateMachine.keyCount === 0) scheduler.runDeferred();
+  while (stateMachine.store.keyCount === 0) scheduler.runDeferred();
   const error = new RangeError('Array buffer allocation failed');
   vi.spyOn(stateMachine, 'load').mockImplementation(() => {
     throw error;

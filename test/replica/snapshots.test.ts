@@ -152,7 +152,7 @@ describe('a replica', () => {
   it('answers what it was asked while it loaded its snapshot, and reads nothing before', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     fill(world, 150);
-    const { value } = world.node(1).stateMachine.get('key 1')!;
+    const { value } = world.node(1).stateMachine.store.get('key 1')!;
     world.crash(1);
     world.restart(1);
     const node = world.node(1);

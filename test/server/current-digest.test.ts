@@ -11,6 +11,7 @@ class State {
   appliedIdx = 1;
   isLoading = false;
   count = 0;
+  readonly store = this;
 
   constructor(
     public keyCount: number,

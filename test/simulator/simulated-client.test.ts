@@ -63,7 +63,7 @@ describe('a caller', () => {
     const sum = world.history.entries().reduce((total, { operation }) => {
       return total + (operation.kind === 'increment' ? operation.by : 0n);
     }, 0n);
-    expect(world.node(leaderOf(world)!).stateMachine.get('k0')?.value.value).toBe(sum);
+    expect(world.node(leaderOf(world)!).stateMachine.store.get('k0')?.value.value).toBe(sum);
   });
 
   test('settles what ended unknown by its request id, once a majority is back (K7)', () => {

@@ -54,33 +54,46 @@ export type StatePart =
   | StateHead
   | { readonly kind: 'sessions'; readonly sessions: readonly Session[] }
   | { readonly kind: 'oneShots'; readonly oneShots: readonly OneShot[] }
-  | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
-  | RowsPart;
+  | ContentPart;
+
+/** A piece of a snapshot that belongs to the application. */
+export type ContentPart =
+  { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] } | RowsPart;
+
+/** What the application contributes to the head of a snapshot. */
+type ContentHead = Pick<StateHead, 'rowCount' | 'firstFreeRow'> & Pick<Coordination, 'quotaBytes'>;
+
+/** The application's content at one index. */
+export interface FrozenContent extends ContentHead {
+  readonly parts: Iterable<ContentPart>;
+  /** The memory that is held only for this view. */
+  keptBytes(): number;
+  thaw(): void;
+}
 
 export interface FrozenParts {
   readonly head: StateHead;
   /** Copies of the sessions, because the table modifies its own in place. */
   readonly sessions: readonly Session[];
   readonly oneShots: readonly OneShot[];
-  readonly tickets: readonly Ticket[];
-  readonly rows: FrozenRows;
+  readonly content: FrozenContent;
 }
 
 export class FrozenState {
   /** The state reflects all entries below this index. */
   readonly snapshotIdx: number;
-  readonly #rows: FrozenRows;
+  readonly #content: FrozenContent;
   readonly #parts: Iterator<StatePart, undefined>;
 
   constructor(snapshotIdx: number, parts: FrozenParts) {
     this.snapshotIdx = snapshotIdx;
-    this.#rows = parts.rows;
+    this.#content = parts.content;
     this.#parts = partsOf(parts);
   }
 
   /** The memory for old versions of rows that have changed since the freeze. */
   get keptBytes(): number {
-    return this.#rows.keptBytes;
+    return this.#content.keptBytes();
   }
 
   /** Returns the next part, or undefined after the last. Takes a millisecond or two. */
@@ -90,8 +103,21 @@ export class FrozenState {
 
   /** Releases the view, so that the store stops preserving old rows for it. */
   thaw(): void {
-    this.#rows.thaw();
+    this.#content.thaw();
   }
+}
+
+/** The content of the key-value store. */
+export function frozenKeys(
+  head: ContentHead,
+  tickets: readonly Ticket[],
+  rows: FrozenRows,
+): FrozenContent {
+  function* parts(): Generator<ContentPart> {
+    for (const some of slicesOf(tickets, ticketBytes)) yield { kind: 'tickets', tickets: some };
+    for (let part = rows.next(); part !== undefined; part = rows.next()) yield part;
+  }
+  return { ...head, parts: parts(), keptBytes: () => rows.keptBytes, thaw: () => rows.thaw() };
 }
 
 /** Splits a part into equivalent smaller ones, each with at most `count` items. */
@@ -140,8 +166,7 @@ function* partsOf({
   head,
   sessions,
   oneShots,
-  tickets,
-  rows,
+  content,
 }: FrozenParts): Generator<StatePart, undefined> {
   yield head;
   for (const some of slicesOf(sessions, (session) => replySizeBytes(session.lastReply))) {
@@ -150,8 +175,7 @@ function* partsOf({
   for (const some of slicesOf(oneShots, (oneShot) => replySizeBytes(oneShot.reply))) {
     yield { kind: 'oneShots', oneShots: some };
   }
-  for (const some of slicesOf(tickets, ticketBytes)) yield { kind: 'tickets', tickets: some };
-  for (let part = rows.next(); part !== undefined; part = rows.next()) yield part;
+  yield* content.parts;
   return undefined;
 }
 

@@ -110,7 +110,7 @@ export class Replica {
     });
     this.#logClock = this.#buildLogClock();
     this.#longPolls = new LongPolls({ stateMachine, historySizes });
-    stateMachine.observe(this.#longPolls);
+    stateMachine.store.observe(this.#longPolls);
     this.#proposer = new Proposer({
       levels: this.#levels,
       consensus,
@@ -331,7 +331,7 @@ export class Replica {
       // node that is not a member yet) is excluded, because it only looks idle between the batches
       // of entries that it fetches.
       const maySort = this.isAtRest && this.isMember;
-      this.#isSorted = maySort && !this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
+      this.#isSorted = maySort && !this.#options.stateMachine.store.sortKeys(KEY_SORT_SLICE);
       this.#snapshots?.onTick(this.#diskRoom() === 'enough');
       this.#ticksSinceCheck += 1;
       if (this.#ticksSinceCheck < DEADLINE_CHECK_TICKS) return;

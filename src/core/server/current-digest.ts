@@ -11,10 +11,9 @@ import type { KvStateMachine } from '../kv/kv-state-machine.js';
 import type { Clock } from '../platform/ports/index.js';
 import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS, MAX_DIGEST_KEYS_AT_WORK } from '../limits.js';
 
-type State = Pick<
-  KvStateMachine,
-  'appliedIdx' | 'digest' | 'isLoading' | 'keyCount' | 'valueLength'
->;
+type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isLoading'> & {
+  readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'>;
+};
 
 /** After a digest, a busy node waits this many times its duration before computing the next. */
 const PAUSE_FACTOR = 999;
@@ -33,7 +32,8 @@ export class CurrentDigest {
   /** Undefined if the state is too large or still loading, or the last digest is too recent. */
   read(isAtRest: boolean): string | undefined {
     if (this.#stateMachine.isLoading) return undefined;
-    const { appliedIdx, keyCount, valueLength } = this.#stateMachine;
+    const { appliedIdx, store } = this.#stateMachine;
+    const { keyCount, valueLength } = store;
     if (this.#last.appliedIdx === appliedIdx) return this.#last.text;
     const maxKeys = isAtRest ? MAX_DIGEST_KEYS : MAX_DIGEST_KEYS_AT_WORK;
     if (keyCount > maxKeys || valueLength >= maxKeys * DIGEST_VALUE_LENGTH) return undefined;

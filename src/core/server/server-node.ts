@@ -123,7 +123,8 @@ export class ServerNode {
       replica: this.#replica,
       meter: this.#requests,
       exceedsQuota: (operation) =>
-        this.#stateMachine.exceedsQuota(operation) && this.#replica.status().isServing,
+        this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
+        this.#replica.status().isServing,
       describeStatus: () => this.#describeStatus(),
       reloadFaults: () => this.#faults.reload(),
       requestDigest: (atIdx) => this.#replica.snapshots?.digests.request(atIdx),
@@ -399,8 +400,8 @@ export class ServerNode {
   }
 
   #describeStore(): StoreStatus {
-    const { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } =
-      this.#stateMachine;
+    const { level, store } = this.#stateMachine;
+    const { keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } = store;
     const { longPollCount } = this.#replica;
     return {
       level,

@@ -33,7 +33,7 @@ async function codeOf(cluster: FakeCluster, call: Promise<unknown>): Promise<unk
   return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
-const counterOf = ({ machine }: FakeCluster): unknown => machine.get('n')?.value.value;
+const counterOf = ({ machine }: FakeCluster): unknown => machine.store.get('n')?.value.value;
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   {

@@ -55,7 +55,7 @@ async function clusterOf(load: Load) {
     const id = node.write(operation);
     world.until(() => node.replies.has(id));
   };
-  const exists = (key: string): boolean => world.elect().stateMachine.get(key) !== undefined;
+  const exists = (key: string): boolean => world.elect().stateMachine.store.get(key) !== undefined;
   return { world, leader, write, exists };
 }
 
@@ -68,7 +68,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       {
         file: 'src/core/kv/kv-state-machine.ts',
         find: 'this.#nowMs = Math.max(this.#nowMs, command.logMs);',
-        replace: `this.#store.expiries.start(this.#nowMs);
+        replace: `this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
         this.#nowMs = Math.max(this.#nowMs, command.logMs);`,
       },
     ],
@@ -76,7 +76,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       const { machine, execute, clock } = await machineOf(load);
       execute(put('k', 100));
       clock(5_000);
-      assert.notEqual(machine.get('k'), undefined);
+      assert.notEqual(machine.store.get('k'), undefined);
     },
   },
   {
@@ -160,7 +160,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       const { machine, execute } = await machineOf(load);
       const statements: Statement[] = [put('a'), { kind: 'decrement', key: 'b', by: 1n }];
       execute({ kind: 'transaction', checks: [], statements, onError: 'abort' });
-      assert.equal(machine.keyCount, 0);
+      assert.equal(machine.store.keyCount, 0);
     },
   },
   {
@@ -172,7 +172,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       const { machine, execute } = await machineOf(load);
       const [holder, waiter] = [execute(ACQUIRE), execute(ACQUIRE)];
       const fence = execute({ kind: 'release', tickets: [holder] });
-      assert.deepEqual(machine.stateOfTicket(waiter), { kind: 'held', fence });
+      assert.deepEqual(machine.store.stateOfTicket(waiter), { kind: 'held', fence });
     },
   },
   {
@@ -190,7 +190,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       const { machine, execute } = await machineOf(load);
       const [holder, , last] = [execute(ACQUIRE), execute(ACQUIRE), execute(ACQUIRE)];
       execute({ kind: 'release', tickets: [holder] });
-      assert.equal(machine.stateOfTicket(last).kind, 'waiting');
+      assert.equal(machine.store.stateOfTicket(last).kind, 'waiting');
     },
   },
   {
@@ -207,7 +207,10 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     ],
     async kill(load) {
       const { LongPolls } = await load<typeof LongPollsModule>(LONG_POLLS);
-      const stateMachine = { appliedIdx: 1, stateOfTicket: () => ({ kind: 'gone' }) as const };
+      const stateMachine = {
+        appliedIdx: 1,
+        store: { stateOfTicket: () => ({ kind: 'gone' }) as const },
+      };
       const polls = new LongPolls({ stateMachine });
       polls.onLoaded((stateMachine.appliedIdx = 9));
       const kinds: string[] = [];
@@ -270,7 +273,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       const { machine, execute } = await machineOf(load);
       execute({ kind: 'setQuota', quotaBytes: 50 });
       execute(put('k'));
-      assert.equal(machine.keyCount, 0);
+      assert.equal(machine.store.keyCount, 0);
     },
   },
 ];

@@ -24,7 +24,7 @@ async function counterAfter(
   const machine = new KvStateMachine();
   machine.apply(0, { kind: 'configure', sessionLimit, oneShotLimit: 8 });
   for (const command of commands) machine.apply(machine.appliedIdx, command);
-  const found = machine.get('n')?.value;
+  const found = machine.store.get('n')?.value;
   return found?.kind === 'u64' ? found.value : 0n;
 }
 
@@ -43,7 +43,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
         find: `const verdict = tables.sessions.classify(command.sessionId, command.sequence);`,
         replace: `const verdict = tables.sessions.classify(command.sessionId, command.sequence);
         if (verdict.kind === 'answered' && verdict.reply.kind === 'executed') {
-          this.#executor.execute(command.operation, index);
+          this.#application.execute(command.operation, index);
         }`,
       },
     ],

@@ -321,7 +321,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       world.crash(other!.pid);
       for (const file of leader.snapshots.files.values()) file[40]! ^= 1;
       world.restart(behind!.pid);
-      world.until(() => world.node(behind!.pid).stateMachine.keyCount === 40);
+      world.until(() => world.node(behind!.pid).stateMachine.store.keyCount === 40);
     },
   },
 ];

@@ -23,12 +23,12 @@ beforeEach(() => {
 });
 
 function respond(request: Request): unknown {
-  if (request.kind === 'get') return { found: state.get(request.key) };
+  if (request.kind === 'get') return { found: state.store.get(request.key) };
   if (request.kind === 'getMany') {
     if (isOldNode) throw new OmnikvError('OMNIKV_UPGRADE_PENDING', 'node 1 runs an older omnikv');
     const withTtl = (key: string) => {
-      const found = state.get(key);
-      return found && { ...found, ttlMs: timeLeftMs(state.expiryOf(key), state.nowMs) };
+      const found = state.store.get(key);
+      return found && { ...found, ttlMs: timeLeftMs(state.store.expiryOf(key), state.nowMs) };
     };
     return { found: request.keys.map(withTtl) };
   }
@@ -145,7 +145,7 @@ describe('a transaction', () => {
     ['put b 1; expire x 1s', '"x" has no value'],
   ])('%s fails with status 5, says why and changes nothing', async (script, message) => {
     const { stdout, stderr, exit } = await type(`transaction '${script}'`);
-    expect([stdout, exit, state.get('b')]).toEqual(['', 5, undefined]);
+    expect([stdout, exit, state.store.get('b')]).toEqual(['', 5, undefined]);
     expect(stderr).toContain(message);
   });
 
@@ -172,7 +172,7 @@ describe('a transaction', () => {
 
   it('whose quotes were forgotten does not run its statements one by one', async () => {
     expect((await type('transaction check a 9; put b 1')).exit).toBe(64);
-    expect(state.get('b')).toBeUndefined();
+    expect(state.store.get('b')).toBeUndefined();
   });
 
   it('warns about a dropped backslash', async () => {

@@ -24,21 +24,21 @@ export function readMany(
   const found: (ValueWithTtl | undefined)[] = [];
   let sizeBytes = 0;
   for (const key of keys) {
-    const stored = stateMachine.get(key);
+    const stored = stateMachine.store.get(key);
     const value = omitsValues || stored === undefined ? NO_VALUE : stored.value;
     sizeBytes += valueSizeBytes(value);
     if (sizeBytes > MAX_READ_BYTES) {
       const message = `the values of one read have more than ${MAX_READ_BYTES} bytes together; read fewer keys at a time`;
       return { kind: 'refused', code: 'OMNIKV_TRANSACTION_TOO_LARGE', message, leader: 0 };
     }
-    const ttlMs = logClock.timeLeftMs(stateMachine.expiryOf(key));
+    const ttlMs = logClock.timeLeftMs(stateMachine.store.expiryOf(key));
     found.push(stored && { version: stored.version, value, ttlMs });
   }
   return { kind: 'values', found, appliedIdx: stateMachine.appliedIdx };
 }
 
 export function listLocks({ stateMachine, logClock }: Sources, prefix: string): ServerReplyBody {
-  const all = stateMachine.listTickets(prefix, MAX_LISTED_TICKETS + 1);
+  const all = stateMachine.store.listTickets(prefix, MAX_LISTED_TICKETS + 1);
   const tickets = all
     .slice(0, MAX_LISTED_TICKETS)
     .map(({ expiry, ...ticket }) => ({ ...ticket, timeLeftMs: logClock.timeLeftMs(expiry)! }));

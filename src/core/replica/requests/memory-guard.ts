@@ -32,7 +32,7 @@ export interface MemoryBudget {
 
 export interface MemoryGuardOptions {
   readonly consensus: Pick<Consensus, 'getAcceptedIdx'>;
-  readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'memoryUse' | 'get'>;
+  readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'memoryUse' | 'store'>;
   readonly budget: () => MemoryBudget;
 }
 
@@ -159,14 +159,14 @@ export class MemoryGuard {
       return this.#storedBytesOf(operation.key) === undefined;
     if (operation.kind !== 'put' && operation.kind !== 'compareAndSet') return true;
     const value = operation.kind === 'put' ? operation.value : operation.replacement;
-    const stored = this.#options.stateMachine.get(operation.key)?.value;
+    const stored = this.#options.stateMachine.store.get(operation.key)?.value;
     // Replacing bytes with a string moves the value onto the V8 heap.
     if (stored === undefined || (value.kind === 'text' && stored.kind !== 'text')) return true;
     return valueMemoryBytes(value) > valueMemoryBytes(stored);
   }
 
   #storedBytesOf(key: string): number | undefined {
-    const stored = this.#options.stateMachine.get(key);
+    const stored = this.#options.stateMachine.store.get(key);
     return stored && valueMemoryBytes(stored.value);
   }
 

@@ -81,7 +81,7 @@ export class Reader {
 
   constructor(options: ReaderOptions) {
     this.#options = options;
-    this.#addedKeyCount = options.stateMachine.addedKeyCount;
+    this.#addedKeyCount = options.stateMachine.store.addedKeyCount;
   }
 
   get waitingCount(): number {
@@ -170,11 +170,11 @@ export class Reader {
   answerScans(): void {
     this.#scannedCount = 0;
     const { stateMachine, isLoading } = this.#options;
-    const addedCount = Math.max(0, stateMachine.addedKeyCount - this.#addedKeyCount);
-    this.#addedKeyCount = stateMachine.addedKeyCount;
+    const addedCount = Math.max(0, stateMachine.store.addedKeyCount - this.#addedKeyCount);
+    this.#addedKeyCount = stateMachine.store.addedKeyCount;
     if (!this.hasScans || isLoading()) return;
     // Sorting must outrun writing, so a turn also sorts as many keys as it added (R11).
-    if (stateMachine.sortKeys(KEY_SORT_SLICE + addedCount)) return;
+    if (stateMachine.store.sortKeys(KEY_SORT_SLICE + addedCount)) return;
     let count = 0;
     for (; count < this.#scans.length && this.#scannedCount < SCAN_SLICE; count++) {
       this.#reply(this.#scans[count]!);
@@ -232,7 +232,7 @@ export class Reader {
   /** Whether a new scan must wait. If scans are queued, this turn has already sorted its slice. */
   #mustWait(): boolean {
     if (this.hasScans || this.#scannedCount >= SCAN_SLICE) return true;
-    return this.#options.stateMachine.sortKeys(KEY_SORT_SLICE);
+    return this.#options.stateMachine.store.sortKeys(KEY_SORT_SLICE);
   }
 
   #reply(read: Read): void {
@@ -241,7 +241,11 @@ export class Reader {
     const { appliedIdx } = stateMachine;
     switch (body.kind) {
       case 'get':
-        sink.reply(requestId, { kind: 'value', found: stateMachine.get(body.key), appliedIdx });
+        sink.reply(requestId, {
+          kind: 'value',
+          found: stateMachine.store.get(body.key),
+          appliedIdx,
+        });
         return;
       case 'getMany':
         sink.reply(requestId, readMany(this.#options, body));
@@ -250,7 +254,7 @@ export class Reader {
         sink.reply(requestId, listLocks(this.#options, body.prefix));
         return;
       case 'scan': {
-        const { items, hasMore } = stateMachine.scan(body.range);
+        const { items, hasMore } = stateMachine.store.scan(body.range);
         // A scan that finds nothing still costs a search.
         this.#scannedCount += 1 + items.length;
         sink.reply(requestId, { kind: 'items', items, hasMore, appliedIdx });

@@ -49,7 +49,10 @@ interface WatchPoll extends Poll<RequestOf<'watch'>> {
 type TicketPoll = Poll<RequestOf<'ticket'>>;
 
 export interface LongPollsOptions {
-  readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'stateOfTicket'>;
+  readonly stateMachine: {
+    readonly appliedIdx: number;
+    readonly store: Pick<StateMachine['store'], 'stateOfTicket'>;
+  };
   readonly historySizes?: HistorySizes | undefined;
 }
 
@@ -221,7 +224,7 @@ export class LongPolls implements StateObserver {
     const { ticket } = poll.body;
     const isApplied = ticket < this.#stateMachine.appliedIdx;
     const state = isApplied
-      ? this.#stateMachine.stateOfTicket(ticket)
+      ? this.#stateMachine.store.stateOfTicket(ticket)
       : ({ kind: 'waiting' } as const);
     if (state.kind === 'waiting' && poll.endsAtMs > nowMs) {
       const polls = this.#parkedTickets.get(ticket);

@@ -158,12 +158,16 @@ export class NodeMonitor implements HealthSource {
     const { replica, stateMachine } = this.#node;
     // A partly loaded state would look like a loss of data.
     const state = replica.isLoading ? undefined : stateMachine;
-    out.gauge('omnikv_keys', 'Keys in the store.', state?.keyCount);
-    out.gauge('omnikv_expiring_keys', 'Keys that have a TTL.', state?.expiringKeyCount);
-    out.gauge('omnikv_state_bytes', 'The size that counts towards the quota.', state?.usedBytes);
-    out.gauge('omnikv_quota_bytes', 'The quota, if one is set.', state?.quotaBytes);
+    out.gauge('omnikv_keys', 'Keys in the store.', state?.store.keyCount);
+    out.gauge('omnikv_expiring_keys', 'Keys that have a TTL.', state?.store.expiringKeyCount);
+    out.gauge(
+      'omnikv_state_bytes',
+      'The size that counts towards the quota.',
+      state?.store.usedBytes,
+    );
+    out.gauge('omnikv_quota_bytes', 'The quota, if one is set.', state?.store.quotaBytes);
     out.gauge('omnikv_sessions', 'Client sessions that the store remembers.', state?.sessionCount);
-    out.gauge('omnikv_lock_tickets', 'Holders and waiters of all locks.', state?.ticketCount);
+    out.gauge('omnikv_lock_tickets', 'Holders and waiters of all locks.', state?.store.ticketCount);
     out.gauge('omnikv_long_polls', 'Watches and lock waiters on this node.', replica.longPollCount);
     out.gauge('omnikv_feature_level', 'The feature level of the log.', state?.level);
   }

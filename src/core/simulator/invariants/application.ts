@@ -257,7 +257,7 @@ export class Application {
 }
 
 /** Whether two state machines hold the same keys, values and versions. */
-function hasEqualItems(a: KvStateMachine, b: KvStateMachine): boolean {
+function hasEqualItems({ store: a }: KvStateMachine, { store: b }: KvStateMachine): boolean {
   if (a.keyCount !== b.keyCount) return false;
   const { items } = a.scan({
     prefix: '',

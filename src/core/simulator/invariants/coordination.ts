@@ -71,7 +71,7 @@ export class CoordinationCheck {
   constructor(machine: KvStateMachine, options: CoordinationOptions) {
     this.#machine = machine;
     this.#options = options;
-    machine.observe({
+    machine.store.observe({
       onPut: (index, key, value) => this.changes.push({ kind: 'put', index, key, value }),
       onDelete: (index, key, isExpired) =>
         this.changes.push({ kind: 'delete', index, key, isExpired }),
@@ -236,7 +236,7 @@ export class CoordinationCheck {
     const ids = [...this.#changedTickets].sort((a, b) => a - b);
     this.#changedTickets.clear();
     for (const id of ids) {
-      if (this.#machine.stateOfTicket(id).kind !== 'gone') continue;
+      if (this.#machine.store.stateOfTicket(id).kind !== 'gone') continue;
       const { lease, sizeBytes } = this.#tickets.get(id)!;
       if (operation?.kind !== 'release' || !operation.tickets.includes(id)) {
         this.#checkEnd(`ticket ${id}`, lease, index);
@@ -246,7 +246,7 @@ export class CoordinationCheck {
       this.#usedBytes -= sizeBytes;
     }
     for (const id of ids) {
-      const state = this.#machine.stateOfTicket(id);
+      const state = this.#machine.store.stateOfTicket(id);
       if (state.kind === 'held') this.#onHolding(id, state.fence, index);
     }
   }
@@ -282,8 +282,8 @@ export class CoordinationCheck {
 
   #checkUsage(index: number, usedBefore: number): void {
     const used = this.#usedBytes;
-    if (used !== this.#machine.usedBytes) {
-      const what = `counts ${this.#machine.usedBytes} bytes, its changes add up to ${used}`;
+    if (used !== this.#machine.store.usedBytes) {
+      const what = `counts ${this.#machine.store.usedBytes} bytes, its changes add up to ${used}`;
       throw new InvariantViolation(25, `the state after entry ${index} ${what}`);
     }
     if (used <= usedBefore || used <= this.#quotaBytes) return;

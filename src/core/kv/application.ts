@@ -1,0 +1,51 @@
+/**
+ * The part of the replicated state that executes operations: the key-value store, or a user's
+ * machine. Sessions, idempotency keys, the feature level, log time and the members are the same for
+ * both, and are kept by the state machine that owns the application.
+ *
+ * An application must depend only on the calls below, which are the same on every node (C2).
+ */
+
+import type { Digest } from './digest.js';
+import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
+import type { MemoryUse } from './memory-use.js';
+import type { Command, OperationReply } from './operations/command.js';
+import type { Operation } from './operations/index.js';
+
+/** The content of the last clock entry, by which the leader advances the replicated time. */
+export interface LogTime {
+  readonly nowMs: number;
+  /** The leader's Unix time. */
+  readonly wallMs: number;
+}
+
+export interface Application {
+  /** The earliest log time at which something expires; Infinity if nothing does. */
+  readonly nextDeadlineMs: number;
+  /** Whether a TTL may be waiting for the clock entry that starts it. */
+  readonly hasUnstartedTtls: boolean;
+
+  /** Executes the operation of the log entry at `index`. An exception stops the node. */
+  execute(operation: Operation, index: number): OperationReply;
+  /** Applies the clock entry at `index`. */
+  advance(time: LogTime, index: number): void;
+  /** May prefetch what the next commands need. Does not change the state. */
+  readAhead(commands: readonly Command[]): void;
+
+  /** The approximate size of the content in a snapshot of this feature level. */
+  contentBytes(level: number): number;
+  /** `replyBytes` is the memory of the replies that sessions store. */
+  memoryUse(replyBytes: number): MemoryUse;
+
+  /** Returns a view of the content that later operations do not change. */
+  freeze(): FrozenContent;
+  /** Discards the content, because the parts of a snapshot follow. */
+  beginLoading(head: StateHead): void;
+  load(part: ContentPart): void;
+  endLoading(appliedIdx: number): void;
+
+  /** Adds the content to the fingerprint of the state. */
+  digestContent(digest: Digest): void;
+  /** Adds what exists only from feature level 2 on, and so must not change older digests (O5). */
+  digestCoordination(digest: Digest): void;
+}

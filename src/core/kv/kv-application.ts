@@ -1,0 +1,216 @@
+/**
+ * The key-value store as an application of the state machine: keys, locks and the quota, with the
+ * queries on them. A ticket is one client's place in a lock's queue, as a holder or a waiter.
+ */
+
+import type { Application, LogTime } from './application.js';
+import type { Digest } from './digest.js';
+import { Executor } from './executor.js';
+import {
+  frozenKeys,
+  type ContentPart,
+  type FrozenContent,
+  type StateHead,
+} from './frozen-state.js';
+import { Locks } from './locks.js';
+import { estimateMemory, type MemoryUse } from './memory-use.js';
+import type { Expiry } from './model/expiry.js';
+import { BASE_LEVEL } from './model/format-constants.js';
+import { RECORD_BYTES } from './model/record.js';
+import type { ScanBounds, ScanResult } from './model/scan.js';
+import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
+import type { Ticket, TicketState } from './model/ticket.js';
+import type { VersionedValue } from './model/value.js';
+import type { Command, OperationReply } from './operations/command.js';
+import { keysOf, type Operation } from './operations/index.js';
+import { Store } from './store.js';
+
+/**
+ * The approximate size of a free row (the slot of a deleted key) in a snapshot, from feature level
+ * 2 on.
+ */
+const SPARSE_ROW_BYTES = 3;
+
+export class KvApplication implements Application {
+  #observer: StateObserver = NO_OBSERVER;
+  readonly #hashSeed: number | undefined;
+  #store!: Store;
+  #locks!: Locks;
+  #executor!: Executor;
+  #isLoading = false;
+
+  constructor(hashSeed: number | undefined) {
+    this.#hashSeed = hashSeed;
+    this.#reset(undefined);
+  }
+
+  get keyCount(): number {
+    return this.#store.size;
+  }
+
+  /** The size of all string and binary values in bytes, plus that of long keys in characters. */
+  get valueLength(): number {
+    return this.#store.rows.besideLength;
+  }
+
+  /** Grows with each key that is added. It is not replicated, and loading a snapshot resets it. */
+  get addedKeyCount(): number {
+    return this.#store.addedKeyCount;
+  }
+
+  get quotaBytes(): number | undefined {
+    return this.#executor.quotaBytes;
+  }
+
+  /** What the keys and tickets count under the quota. */
+  get usedBytes(): number {
+    return this.#executor.usedBytes;
+  }
+
+  get expiringKeyCount(): number {
+    return this.#store.expiries.size;
+  }
+
+  get ticketCount(): number {
+    return this.#locks.ticketCount;
+  }
+
+  /** Whether a TTL may be waiting for the clock entry that starts it. */
+  get hasUnstartedTtls(): boolean {
+    return this.#store.expiries.hasUnstarted || this.#locks.expiries.hasUnstarted;
+  }
+
+  /** The earliest deadline of a key or a ticket, in log time; Infinity if there is none. */
+  get nextDeadlineMs(): number {
+    const ofKeys = this.#store.expiries.nextDeadlineMs ?? Infinity;
+    return Math.min(ofKeys, this.#locks.expiries.nextDeadlineMs ?? Infinity);
+  }
+
+  /** Replaces the observer. */
+  observe(observer: StateObserver): void {
+    this.#observer = this.#store.observer = observer;
+  }
+
+  execute(operation: Operation, index: number): OperationReply {
+    return this.#executor.execute(operation, index);
+  }
+
+  advance({ nowMs }: LogTime, index: number): void {
+    this.#store.advance(nowMs, index);
+    this.#locks.advance(nowMs, index);
+  }
+
+  /** Prefetches the keys of the next commands into the CPU cache. Does not change the state. */
+  readAhead(commands: readonly Command[]): void {
+    if (!this.#store.isLarge) return;
+    const keys: string[] = [];
+    for (const command of commands) {
+      if (command.kind !== 'request' && command.kind !== 'oneShot') continue;
+      const { operation } = command;
+      if ('key' in operation) keys.push(operation.key);
+      else keys.push(...keysOf(operation));
+    }
+    this.#store.readAhead(keys);
+  }
+
+  /** The key's current value and version. */
+  get(key: string): VersionedValue | undefined {
+    return this.#store.get(key);
+  }
+
+  expiryOf(key: string): Expiry {
+    return this.#store.expiryOf(key);
+  }
+
+  /**
+   * A ticket's id is the index of the entry that creates it. If that entry is not applied yet, the
+   * ticket is reported as gone.
+   */
+  stateOfTicket(id: number): TicketState {
+    return this.#locks.stateOf(id);
+  }
+
+  /** At most `limit` tickets of the locks under a prefix, by name and then in order of arrival. */
+  listTickets(prefix: string, limit: number): readonly Ticket[] {
+    return this.#locks.list(prefix, limit);
+  }
+
+  /** Whether an operation on one key would exceed the quota as the next entry, at `index`. */
+  exceedsQuota(operation: Operation, index: number): boolean {
+    return !this.#isLoading && this.#executor.exceedsQuota(operation, index);
+  }
+
+  /** Returns items in the order of their keys' UTF-8 bytes, within the limits of one response. */
+  scan(bounds: ScanBounds): ScanResult {
+    return this.#store.scan(bounds);
+  }
+
+  /**
+   * Sorts at most this many keys into the order that scans need. Returns false if all are sorted.
+   */
+  sortKeys(atMost: number): boolean {
+    // One sort of the complete state is much faster than sorting it while it arrives.
+    return this.#isLoading || this.#store.sortKeys(atMost);
+  }
+
+  contentBytes(level: number): number {
+    const freeRowCount = this.#store.rows.rowCount - this.keyCount;
+    const freeRowBytes = level === BASE_LEVEL ? RECORD_BYTES : SPARSE_ROW_BYTES;
+    return this.keyCount * RECORD_BYTES + freeRowCount * freeRowBytes + this.valueLength;
+  }
+
+  memoryUse(replyBytes: number): MemoryUse {
+    return estimateMemory(this.#store, this.#locks, replyBytes);
+  }
+
+  freeze(): FrozenContent {
+    const { rowCount, firstFreeRow } = this.#store.rows;
+    const head = { rowCount, firstFreeRow, quotaBytes: this.quotaBytes };
+    return frozenKeys(head, this.#locks.copyTickets(), this.#store.rows.freeze());
+  }
+
+  beginLoading(head: StateHead): void {
+    this.#isLoading = true;
+    this.#reset(head.coordination?.quotaBytes);
+    this.#store.expect(head);
+  }
+
+  load(part: ContentPart): void {
+    if (part.kind === 'rows') this.#store.load(part);
+    else for (const ticket of part.tickets) this.#locks.add(ticket);
+  }
+
+  endLoading(appliedIdx: number): void {
+    this.#isLoading = false;
+    this.#observer.onLoaded(appliedIdx);
+  }
+
+  digestContent(digest: Digest): void {
+    digest.number(this.#store.size);
+    for (const { key, value, version } of this.#store.entries()) {
+      digest.text(key).versionedValue({ value, version });
+      digestExpiry(digest, this.#store.expiryOf(key));
+    }
+  }
+
+  digestCoordination(digest: Digest): void {
+    digest.number(this.quotaBytes ?? 0).number(this.#locks.ticketCount);
+    for (const { id, name, limit, ttlMs, label, expiry, fence = 0 } of this.#locks.copyTickets()) {
+      digest.number(id).text(name).number(limit).number(ttlMs).text(label).number(fence);
+      digestExpiry(digest, expiry);
+    }
+  }
+
+  /** Drops all keys and locks. */
+  #reset(quotaBytes: number | undefined): void {
+    this.#store = new Store(this.#hashSeed);
+    this.#store.observer = this.#observer;
+    this.#locks = new Locks((ticket) => this.#observer.onTicket(ticket));
+    this.#executor = new Executor(this.#store, this.#locks, quotaBytes);
+  }
+}
+
+/** A key without an expiry adds nothing, so that logs of level 1 keep their digests (O5). */
+function digestExpiry(digest: Digest, expiry: Expiry): void {
+  if (expiry !== 0) digest.text(expiry < 0 ? 'ttl' : 'deadline').number(Math.abs(expiry));
+}
