@@ -25,7 +25,7 @@ const MODULES = {
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, 'platform/node/node-file-system'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
   certificates: { imports: ['platform/node/node-file-system'], types: ['config'], node: ['child_process', 'crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'] },
-  transport: { imports: ['certificates/certificate-fields', 'wire', PORTS], types: ['omnipaxos'], node: ['dns', 'net', 'tls'] },
+  transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'net', 'tls'] },
   replica:   { imports: ['kv', 'omnipaxos', 'storage', 'wire', PORTS] },
   server:    { imports: ['certificates', 'config', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },

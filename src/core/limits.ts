@@ -331,6 +331,19 @@ export const RECONNECT_BACKOFF_MIN_MS = 10;
 export const RECONNECT_BACKOFF_MAX_MS = 1_000;
 /** If a connection lasted this long, its reconnect backoff restarts from the minimum. */
 export const STABLE_LINK_MS = 1_000;
+/** The time for a name lookup, the TCP and TLS handshakes and the hello together. */
+export const NETWORK_HANDSHAKE_TIMEOUT_MS = 5_000;
+/** How often a new TCP connection is attempted while a host does not answer (N17). */
+export const TCP_RETRY_MS = 250;
+/** The kernel probes a TCP connection that has been idle for this long. */
+export const TCP_KEEP_ALIVE_MS = 5_000;
+/** A connection to a peer that has been silent for this long is closed (N17). */
+export const DEAD_LINK_MS = 10_000;
+/** The largest request or response under a pre-shared key, and the time for both. */
+export const MAX_PSK_FRAME_BYTES = 64 * KiB;
+export const PSK_TIMEOUT_MS = 30_000;
+/** How often a node checks whether its certificate files have changed. */
+export const CREDENTIALS_CHECK_MS = 60_000;
 
 /** The most nodes that `init` creates. The protocol itself has no such limit. */
 export const MAX_INIT_NODES = 9;

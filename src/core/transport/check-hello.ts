@@ -2,9 +2,10 @@
  * Decides whether to accept a connection, from the hello frame that opens its handshake (N6). The
  * first matching condition on the left gives the result on the right:
  *
+ *     a peer with another's certificate certificate
  *     no protocol version in common     unsupportedVersion
  *     another cluster                   wrongCluster
- *     addressed to another node         wrongTarget
+ *     addressed to another node         wrongTarget (a client may address 0, any node)
  *     this node is stopping             shuttingDown
  *     a peer with this node's own pid   unknownPeer
  *     a client, and this node is full   tooManyConnections
@@ -16,6 +17,7 @@
  */
 
 import { hasEqualBytes } from '../bytes.js';
+import { describeIdentity, type Identity } from '../identity.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Hello, Rejection, RejectionReason } from '../wire/index.js';
 import { PROTOCOL_VERSIONS } from '../wire/index.js';
@@ -31,7 +33,13 @@ export interface Host {
 
 export type HelloResult = { readonly kind: 'accepted'; readonly version: number } | Rejection;
 
-export function checkHello(hello: Hello, host: Host): HelloResult {
+/** `identity` is that of the caller's certificate, and undefined on the Unix socket. */
+export function checkHello(hello: Hello, host: Host, identity?: Identity): HelloResult {
+  const isOwnCertificate = identity?.role === 'node' && identity.pid === hello.from;
+  if (hello.role === 'peer' && identity !== undefined && !isOwnCertificate) {
+    const claim = `${describeIdentity(identity)}, which claims to be node ${hello.from}`;
+    return rejected('certificate', `node ${host.pid} rejects ${claim}`);
+  }
   const { highest } = PROTOCOL_VERSIONS;
   const lowest = hello.role === 'peer' ? host.lowestPeerVersion : PROTOCOL_VERSIONS.lowest;
   const version = Math.min(hello.highestVersion, highest);
@@ -45,7 +53,7 @@ export function checkHello(hello: Hello, host: Host): HelloResult {
   if (!hasEqualBytes(hello.clusterId, host.clusterId)) {
     return rejected('wrongCluster', `node ${host.pid} belongs to another cluster`);
   }
-  if (hello.to !== host.pid) {
+  if (hello.to !== host.pid && (hello.to !== 0 || hello.role === 'peer')) {
     return rejected('wrongTarget', `this is node ${host.pid}, not ${hello.to}`);
   }
   if (host.isStopping) return rejected('shuttingDown', `node ${host.pid} is stopping`);

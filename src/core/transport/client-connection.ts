@@ -48,15 +48,19 @@ export class ClientConnection {
   readonly #requests = clientRequestBatch();
   #socket: FrameSocket | undefined;
   #version = 0;
+  /** The node at the other end, or 0 until a connection to any node is open. */
+  #pid: Pid;
   #isClosedHere = false;
   #isWaitingForDrain = false;
 
   /** Starts dialling immediately. Throws `OMNIKV_PATH_TOO_LONG`. */
   constructor(options: ClientConnectionOptions) {
     this.#options = options;
+    this.#pid = options.pid;
     this.#cancelDial = dial(
       {
         endpoint: options.endpoint,
+        credentials: options.credentials,
         hello: {
           lowestVersion: PROTOCOL_VERSIONS.lowest,
           highestVersion: PROTOCOL_VERSIONS.highest,
@@ -107,6 +111,7 @@ export class ClientConnection {
   #opened(socket: FrameSocket, server: Acceptance): void {
     this.#socket = socket;
     this.#version = server.version;
+    this.#pid = server.pid;
     // An idle connection must not keep the process alive. A pending request does so through its
     // deadline timer.
     socket.unref();
@@ -157,7 +162,7 @@ export class ClientConnection {
   #closeError(reason: CloseReason): OmnikvError {
     return new OmnikvError(
       reason.kind === 'protocolError' ? 'OMNIKV_PROTOCOL' : 'OMNIKV_UNREACHABLE',
-      `The connection to node ${this.#options.pid} ended (${describeCloseReason(reason)}).`,
+      `The connection to node ${this.#pid} ended (${describeCloseReason(reason)}).`,
     );
   }
 
@@ -165,11 +170,12 @@ export class ClientConnection {
     const { pid, endpoint } = this.#options;
     const isDown = failure.kind === 'unreachable' && NO_LISTENER.test(failure.detail);
     const reason = isDown ? 'nothing listens there' : failure.detail;
+    const address = endpoint.kind === 'unix' ? endpoint.path : formatEndpoint(endpoint);
     return new OmnikvError(
       failure.kind === 'rejected'
         ? ERROR_OF_REJECTION[failure.reason]
         : ERROR_OF_FAILURE[failure.kind],
-      `cannot connect to node ${pid} at ${endpoint.kind === 'unix' ? endpoint.path : formatEndpoint(endpoint)}: ${reason}`,
+      `cannot connect to ${pid === 0 ? address : `node ${pid} at ${address}`}: ${reason}`,
     );
   }
 }
@@ -181,6 +187,7 @@ const NO_LISTENER = /\b(?:ECONNREFUSED|ENOENT)\b/;
 
 const ERROR_OF_FAILURE = {
   unreachable: 'OMNIKV_UNREACHABLE',
+  certificate: 'OMNIKV_CERTIFICATE',
   wrongNode: 'OMNIKV_WRONG_CLUSTER',
   otherMembership: 'OMNIKV_WRONG_CLUSTER',
   protocolError: 'OMNIKV_PROTOCOL',

@@ -5,24 +5,38 @@
  * as the server validates the hello (N6), because a socket file may lead to another cluster or
  * another node. The kernel still accepts connections for a server that is suspended by a signal
  * (N4), so only a timely reply counts as success.
+ *
+ * Over TCP, the hello is sent only after the certificate has shown that the other end is the expected
+ * node of this cluster. An address is a hint and never an identity (N12).
  */
 
-import { createConnection } from 'node:net';
+import { createConnection, type Socket } from 'node:net';
 
-import { assert } from '../assert.js';
-import { hasEqualBytes } from '../bytes.js';
-import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES } from '../limits.js';
+import { hasEqualBytes, hexOf } from '../bytes.js';
+import { describeIdentity, type Credentials } from '../identity.js';
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  MAX_HANDSHAKE_BYTES,
+  NETWORK_HANDSHAKE_TIMEOUT_MS,
+} from '../limits.js';
 import { differenceOf, type Membership } from '../membership.js';
 import type { Scheduler } from '../platform/ports/index.js';
 import type { Acceptance, Hello, HelloReply, RejectionReason } from '../wire/index.js';
 import { decodeHelloReply, encodeHello, FRAME_KIND } from '../wire/index.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, TcpEndpoint } from '../endpoint.js';
 import type { CloseReason } from './close-reason.js';
 import { FrameSocket } from './frame-socket.js';
+import type { HostResolver } from './tls/host-resolver.js';
+import { connectTls, contextOf, describeTlsError, isNotTls } from './tls/tls-connect.js';
+import { authenticate } from './tls/tls-context.js';
 import { checkSocketPath } from './unix-address.js';
 
 export interface DialOptions {
   readonly endpoint: Endpoint;
+  /** Required for a TCP endpoint. */
+  readonly credentials?: Credentials | undefined;
+  /** Default: the system's resolver. */
+  readonly resolver?: HostResolver | undefined;
   readonly hello: Hello;
   /** The membership that the remote node must also have (M12). Undefined for clients. */
   readonly membership?: Membership | undefined;
@@ -34,6 +48,8 @@ export type DialFailure =
   | { readonly kind: 'unreachable'; readonly detail: string }
   /** Another cluster or another node answered. */
   | { readonly kind: 'wrongNode'; readonly detail: string }
+  /** This end has no certificate, or does not accept that of the other end. */
+  | { readonly kind: 'certificate'; readonly detail: string }
   | { readonly kind: 'otherMembership'; readonly detail: string }
   | { readonly kind: 'rejected'; readonly reason: RejectionReason; readonly detail: string }
   | { readonly kind: 'protocolError'; readonly detail: string };
@@ -53,43 +69,84 @@ export interface DialHandlers {
  * every other failure is reported through `onFailed`.
  */
 export function dial(options: DialOptions, handlers: DialHandlers): () => void {
-  assert(options.endpoint.kind === 'unix', 'only a Unix socket can be dialled');
-  const { path } = options.endpoint;
-  checkSocketPath(path);
-  const timeoutMs = options.timeoutMs ?? HANDSHAKE_TIMEOUT_MS;
-  let failure: DialFailure | undefined;
-  let isCancelled = false;
-  const socket = new FrameSocket(createConnection(path), {
-    maxBodyBytes: MAX_HANDSHAKE_BYTES,
-    maxSendBufferBytes: MAX_HANDSHAKE_BYTES,
-    scheduler: options.scheduler,
-  });
-  const timer = options.scheduler.after(timeoutMs, () => {
-    failure = { kind: 'unreachable', detail: `no answer within ${timeoutMs} ms` };
-    socket.close({ kind: 'handshakeFailed', detail: failure.detail });
-  });
-  socket.setHandlers({
-    onFrame(kind, body) {
-      const result = checkReply(options, kind, body);
-      timer.cancel();
-      if (result.kind === 'accepted') {
-        handlers.onOpen(socket, result);
-      } else {
-        failure = result;
-        socket.close({ kind: 'handshakeFailed', detail: result.detail });
-      }
-    },
-    onClose(reason) {
-      timer.cancel();
-      if (!isCancelled) handlers.onFailed(failure ?? fromCloseReason(reason));
-    },
-  });
-  socket.send(encodeHello(options.hello));
-  socket.flush();
-  return () => {
-    isCancelled = true;
-    socket.close({ kind: 'closedHere' });
+  const { endpoint, scheduler } = options;
+  if (endpoint.kind === 'unix') checkSocketPath(endpoint.path);
+  const timeoutMs =
+    options.timeoutMs ??
+    (endpoint.kind === 'unix' ? HANDSHAKE_TIMEOUT_MS : NETWORK_HANDSHAKE_TIMEOUT_MS);
+  let isOver = false;
+  /** Aborts the current stage: connecting, or waiting for the reply to the hello. */
+  let abort: () => void;
+  const cancel = (): void => {
+    isOver = true;
+    timer.cancel();
+    abort();
   };
+  const fail = (failure: DialFailure): void => {
+    if (isOver) return;
+    cancel();
+    handlers.onFailed(failure);
+  };
+  const timer = scheduler.after(timeoutMs, () => {
+    fail({ kind: 'unreachable', detail: `no answer within ${timeoutMs} ms` });
+  });
+  const greet = (raw: Socket, hello: Hello): void => {
+    const socket = new FrameSocket(raw, {
+      maxBodyBytes: MAX_HANDSHAKE_BYTES,
+      maxSendBufferBytes: MAX_HANDSHAKE_BYTES,
+      scheduler,
+    });
+    abort = () => socket.close({ kind: 'closedHere' });
+    socket.setHandlers({
+      onFrame(kind, body) {
+        const result = checkReply({ ...options, hello }, kind, body);
+        timer.cancel();
+        if (result.kind === 'accepted') handlers.onOpen(socket, result);
+        else fail(result);
+      },
+      onClose: (reason) => fail(fromCloseReason(reason)),
+    });
+    socket.send(encodeHello(hello));
+    socket.flush();
+  };
+  if (endpoint.kind === 'unix') greet(createConnection(endpoint.path), options.hello);
+  else abort = connectToNode({ ...options, endpoint }, greet, fail);
+  return cancel;
+}
+
+/** Opens a TLS connection, and passes it to `greet` with a hello for the node that answered. */
+function connectToNode(
+  options: DialOptions & { readonly endpoint: TcpEndpoint },
+  greet: (socket: Socket, hello: Hello) => void,
+  fail: (failure: DialFailure) => void,
+): () => void {
+  const { credentials, hello, scheduler } = options;
+  if (credentials === undefined) {
+    scheduler.defer(() => fail({ kind: 'certificate', detail: 'this end has no certificate' }));
+    return () => undefined;
+  }
+  return connectTls(
+    options,
+    { secureContext: contextOf(credentials) },
+    {
+      onSecure(socket) {
+        const found = authenticate(socket, hexOf(hello.clusterId));
+        if (!('problem' in found) && found.role === 'node' && [0, found.pid].includes(hello.to)) {
+          greet(socket, { ...hello, to: found.pid });
+          return;
+        }
+        // Let the handshake's last message leave, so that the other end can log who called.
+        socket.end(() => socket.destroy());
+        if ('problem' in found) fail({ kind: 'certificate', detail: found.detail });
+        else
+          fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
+      },
+      onFailed(error) {
+        if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });
+        else fail({ kind: 'unreachable', detail: describeTlsError(error) });
+      },
+    },
+  );
 }
 
 /** Validates the server's reply to our hello. */
@@ -111,7 +168,7 @@ function checkReply(
   if (!hasEqualBytes(reply.clusterId, hello.clusterId)) {
     return { kind: 'wrongNode', detail: 'the node belongs to another cluster' };
   }
-  if (reply.pid !== hello.to) {
+  if (reply.pid !== hello.to && hello.to !== 0) {
     return { kind: 'wrongNode', detail: `node ${reply.pid} answered in place of ${hello.to}` };
   }
   if (reply.version < hello.lowestVersion || reply.version > hello.highestVersion) {

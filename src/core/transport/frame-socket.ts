@@ -1,5 +1,5 @@
 /**
- * A Unix socket that carries frames, to either a peer or a client.
+ * A Unix or TLS socket that carries frames, to either a peer or a client.
  *
  * The frames that are sent in one event loop turn become one write. The send buffer is bounded, and
  * an overflow closes this connection without affecting others (R3, R4). Received bytes go through a
@@ -30,6 +30,8 @@ export interface FrameSocketHandlers {
   onDrain?(): void;
   /** Called when only part of a frame has arrived. `frameBytes` is the size of the whole frame. */
   onPartFrame?(frameBytes: number): void;
+  /** Called for each chunk of received bytes, after its frames have been delivered. */
+  onBytes?(): void;
   /** Called just before a flush. Frames that the handler queues are included in that flush. */
   onFlush?(): void;
 }
@@ -218,6 +220,7 @@ export class FrameSocket {
     // Use a plain Uint8Array, because subarrays of a Buffer are several times slower to create.
     this.#reader.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     this.#pump();
+    if (!this.isClosed) this.#handlers?.onBytes?.();
   }
 
   #pump(): void {

@@ -11,6 +11,8 @@
  *     peer connects, outbound is open       onUp
  *     peer connects, outbound is not open   dial now, since the peer is known to be running
  *     peer connects a second time (N8)      close the older connection; onDown; then as above
+ *     outbound TCP connection is silent     dial a replacement, and use the old one meanwhile (N17)
+ *     the replacement opens                 close the old connection; onDown; onUp
  *
  * While an injected fault cuts the link, nothing is dialled and a closed connection is not reported
  * until the cut ends. A real partition would also hide that the peer has died.
@@ -20,12 +22,17 @@
  */
 
 import {
+  DEAD_LINK_MS,
+  DEFAULT_ELECTION_TICK_TIMEOUT,
   MAX_PEER_FRAME_BYTES,
   MAX_PEER_SEND_BUFFER_BYTES,
   RECONNECT_BACKOFF_MAX_MS,
   RECONNECT_BACKOFF_MIN_MS,
   STABLE_LINK_MS,
+  TCP_RETRY_MS,
+  TICK_MS,
 } from '../limits.js';
+import type { Credentials } from '../identity.js';
 import type { Membership } from '../membership.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
@@ -37,11 +44,14 @@ import type { DialFailure } from './dial.js';
 import type { Endpoint } from '../endpoint.js';
 import { dial } from './dial.js';
 import type { FrameSocket } from './frame-socket.js';
+import { LinkProbe, ProbeResponder } from './link-probe.js';
 import type { LogThrottle } from './log-throttle.js';
 
 export interface PeerLinkOptions {
   /** Called for each dial, because the peer's address can change. Undefined means not known yet. */
   endpoint(): Endpoint | undefined;
+  readonly credentials?: (() => Credentials | undefined) | undefined;
+  readonly probeIntervalMs?: number | undefined;
   readonly hello: Omit<Hello, 'lowestVersion'>;
   readonly lowestVersion: () => number;
   readonly membership: Membership | undefined;
@@ -71,6 +81,8 @@ type Outbound =
       readonly socket: FrameSocket;
       readonly sinceMs: number;
       readonly version: number;
+      /** Undefined for a Unix socket, which cannot die silently. */
+      readonly probe: LinkProbe | undefined;
     };
 
 const PEER_LIMITS = {
@@ -83,6 +95,9 @@ export class PeerLink {
   readonly #pid: Pid;
   #outbound: Outbound = { kind: 'idle' };
   #inbound: FrameSocket | undefined;
+  /** Cancels the dial that is to replace a silent outbound connection. */
+  #cancelReplacement: (() => void) | undefined;
+  readonly #probeIntervalMs: number;
   #isReportedUp = false;
   /** A connection loss during a cut, which is reported when the cut ends. */
   #unreportedLoss: CloseReason | undefined;
@@ -92,6 +107,7 @@ export class PeerLink {
   constructor(options: PeerLinkOptions) {
     this.#options = options;
     this.#pid = options.hello.to;
+    this.#probeIntervalMs = options.probeIntervalMs ?? DEFAULT_ELECTION_TICK_TIMEOUT * TICK_MS;
   }
 
   get isUp(): boolean {
@@ -101,6 +117,10 @@ export class PeerLink {
   /** The negotiated protocol version, or 0 if the outbound connection is not open. */
   get version(): number {
     return this.#outbound.kind === 'open' ? this.#outbound.version : 0;
+  }
+
+  get rttMs(): number | undefined {
+    return this.#outbound.kind === 'open' ? this.#outbound.probe?.rttMs : undefined;
   }
 
   send(frame: Uint8Array): boolean {
@@ -127,21 +147,13 @@ export class PeerLink {
     if (this.#outbound.kind === 'waiting') this.#outbound.timer.cancel();
     this.#outbound = { kind: 'idle' };
     if (this.#options.isBlocked()) return;
-    const endpoint = this.#options.endpoint();
-    if (endpoint === undefined) {
-      this.#dialFailed({ kind: 'unreachable', detail: 'its address is not known' });
+    const cancel = this.#dial();
+    if (cancel !== undefined) {
+      this.#outbound = { kind: 'dialling', cancel };
       return;
     }
-    const { membership, scheduler, lowestVersion } = this.#options;
-    const hello = { ...this.#options.hello, lowestVersion: lowestVersion() };
-    const cancel = dial(
-      { endpoint, hello, membership, scheduler },
-      {
-        onOpen: (socket, { version }) => this.#opened(socket, version),
-        onFailed: (failure) => this.#dialFailed(failure),
-      },
-    );
-    this.#outbound = { kind: 'dialling', cancel };
+    this.#failureCount++;
+    this.#dialLater(TCP_RETRY_MS);
   }
 
   /** Called when the cut ends. Reports any loss that the cut hid, and reconnects. */
@@ -173,8 +185,18 @@ export class PeerLink {
       older.close({ kind: 'replaced' });
     }
     socket.setLimits(PEER_LIMITS);
+    // Only a peer that dialled over TCP sends probes, and it starts at once.
+    let responder: ProbeResponder | undefined;
     socket.setHandlers({
-      onFrame: (kind, body) => this.#received(socket, kind, body),
+      onFrame: (kind, body) => {
+        if (kind !== FRAME_KIND.alive) {
+          this.#received(socket, kind, body);
+          return;
+        }
+        responder ??= new ProbeResponder(socket, this.#probeIntervalMs, this.#options.clock);
+        responder.probed(body);
+      },
+      onBytes: () => responder?.received(),
       onClose: (reason) => {
         if (this.#inbound !== socket) return;
         this.#inbound = undefined;
@@ -195,7 +217,11 @@ export class PeerLink {
     this.#isClosed = true;
     if (this.#outbound.kind === 'waiting') this.#outbound.timer.cancel();
     if (this.#outbound.kind === 'dialling') this.#outbound.cancel();
-    if (this.#outbound.kind === 'open') this.#outbound.socket.close({ kind: 'closedHere' });
+    if (this.#outbound.kind === 'open') {
+      this.#outbound.probe?.stop();
+      this.#outbound.socket.close({ kind: 'closedHere' });
+    }
+    this.#stopReplacing();
     this.#inbound?.close({ kind: 'closedHere' });
     this.#outbound = { kind: 'idle' };
     this.#inbound = undefined;
@@ -220,33 +246,89 @@ export class PeerLink {
     this.#options.onFrame(from, body);
   }
 
-  #opened(socket: FrameSocket, version: number): void {
+  /** Returns the function that cancels the dial, or undefined if the peer's address is not known. */
+  #dial(): (() => void) | undefined {
+    const endpoint = this.#options.endpoint();
+    if (endpoint === undefined) return undefined;
+    const { membership, scheduler, lowestVersion } = this.#options;
+    const hello = { ...this.#options.hello, lowestVersion: lowestVersion() };
+    const credentials = this.#options.credentials?.();
+    return dial(
+      { endpoint, credentials, hello, membership, scheduler },
+      {
+        onOpen: (socket, { version }) => this.#opened(socket, version, endpoint),
+        onFailed: (failure) => this.#dialFailed(failure, endpoint),
+      },
+    );
+  }
+
+  #opened(socket: FrameSocket, version: number, endpoint: Endpoint): void {
+    this.#cancelReplacement = undefined;
+    const older = this.#outbound;
+    if (older.kind === 'open') {
+      older.probe?.stop();
+      older.socket.close({ kind: 'replaced' });
+      // The frames that were buffered in the old connection are lost.
+      this.#reportDown({ kind: 'replaced' });
+    }
     if (this.#options.isBlocked()) {
       // The link was cut while the dial was in progress.
       socket.close({ kind: 'closedHere' });
       this.#outbound = { kind: 'idle' };
       return;
     }
-    this.#outbound = { kind: 'open', socket, sinceMs: this.#options.clock.nowMs(), version };
     socket.setLimits(PEER_LIMITS);
+    const probe = endpoint.kind === 'tcp' ? this.#startProbe(socket) : undefined;
+    const sinceMs = this.#options.clock.nowMs();
+    this.#outbound = { kind: 'open', socket, sinceMs, version, probe };
     socket.setHandlers({
-      onFrame: (kind) => {
-        // The outbound connection is send-only: a peer sends on the connection that it dialled.
+      onFrame: (kind, body) => {
+        if (kind === FRAME_KIND.alive && probe !== undefined) {
+          probe.answered(body);
+          return;
+        }
+        // A peer sends everything else on the connection that it dialled.
         const detail = `a frame of kind ${kind} on our own connection`;
         socket.close({ kind: 'protocolError', detail });
       },
-      onClose: (reason) => this.#outboundClosed(reason),
+      onClose: (reason) => this.#outboundClosed(socket, reason),
     });
     this.#reportUp();
   }
 
-  #outboundClosed(reason: CloseReason): void {
-    if (this.#isClosed || this.#outbound.kind !== 'open') return;
+  #startProbe(socket: FrameSocket): LinkProbe {
+    const { clock, scheduler } = this.#options;
+    return new LinkProbe({
+      socket,
+      intervalMs: this.#probeIntervalMs,
+      clock,
+      scheduler,
+      onHeard: () => this.#stopReplacing(),
+      onSilent: (silentMs) => {
+        if (silentMs >= DEAD_LINK_MS) {
+          socket.close({ kind: 'disconnected', detail: `no answer for ${silentMs} ms` });
+        } else if (!this.#options.isBlocked()) this.#cancelReplacement ??= this.#dial();
+      },
+    });
+  }
+
+  #stopReplacing(): void {
+    this.#cancelReplacement?.();
+    this.#cancelReplacement = undefined;
+  }
+
+  #outboundClosed(socket: FrameSocket, reason: CloseReason): void {
+    if (this.#isClosed || this.#outbound.kind !== 'open' || this.#outbound.socket !== socket)
+      return;
+    this.#outbound.probe?.stop();
     const openMs = this.#options.clock.nowMs() - this.#outbound.sinceMs;
     this.#failureCount = openMs >= STABLE_LINK_MS ? 0 : this.#failureCount + 1;
-    this.#outbound = { kind: 'idle' };
+    // A replacement that is under way becomes the ordinary dial.
+    const cancel = this.#cancelReplacement;
+    this.#cancelReplacement = undefined;
+    this.#outbound = cancel === undefined ? { kind: 'idle' } : { kind: 'dialling', cancel };
     this.#logLoss(reason);
-    this.#dialLater();
+    if (cancel === undefined) this.#dialLater();
     this.#reportDown(reason);
   }
 
@@ -256,25 +338,31 @@ export class PeerLink {
     this.#reportDown(reason);
   }
 
-  #dialFailed(failure: DialFailure): void {
+  #dialFailed(failure: DialFailure, endpoint: Endpoint): void {
     if (this.#isClosed) return;
     this.#failureCount++;
     if (failure.kind !== 'unreachable') {
       this.#options.log.warn(`peer ${this.#pid}`, 'peer-refused', { peer: this.#pid, ...failure });
     }
-    this.#outbound = { kind: 'idle' };
-    this.#dialLater();
+    // After a failed replacement, the probe starts another one if the connection is still silent.
+    this.#cancelReplacement = undefined;
+    if (this.#outbound.kind !== 'open') {
+      this.#outbound = { kind: 'idle' };
+      // Nothing announces the end of a partition, so an unreachable host is tried often.
+      const isPartitioned = endpoint.kind === 'tcp' && failure.kind === 'unreachable';
+      this.#dialLater(isPartitioned ? TCP_RETRY_MS : RECONNECT_BACKOFF_MAX_MS);
+    }
     if (failure.kind === 'rejected') this.#options.onRejected?.(failure.reason, failure.detail);
   }
 
   /** Backs off exponentially, with jitter because all nodes notice a restart at the same moment. */
-  #dialLater(): void {
+  #dialLater(maxMs: number = RECONNECT_BACKOFF_MAX_MS): void {
     const { random, scheduler } = this.#options;
     // Always redial a peer that is still connected to us. Such a peer sees no failure, and would
     // wait for responses forever.
     if (!this.#options.isKept() && this.#inbound === undefined) return;
     const exponent = Math.min(this.#failureCount, 16);
-    const fullMs = Math.min(RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS * 2 ** exponent);
+    const fullMs = Math.min(maxMs, RECONNECT_BACKOFF_MIN_MS * 2 ** exponent);
     const delayMs = fullMs * (0.5 + random.fraction() / 2);
     const timer = scheduler.after(delayMs, () => {
       this.#outbound = { kind: 'idle' };

@@ -14,6 +14,7 @@
  */
 
 import type { Endpoint } from '../endpoint.js';
+import type { Credentials } from '../identity.js';
 import type { Membership } from '../membership.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Clock, Logger, Random, Scheduler } from '../platform/ports/index.js';
@@ -54,6 +55,10 @@ export interface PeerLinksOptions {
   readonly lowestVersion: () => number;
   /** Called for each dial, because a peer's address can change. Undefined means not known yet. */
   readonly endpointOf: (pid: Pid) => Endpoint | undefined;
+  /** Returns this node's current credentials, which a TCP endpoint requires. */
+  readonly credentials?: () => Credentials | undefined;
+  /** How often a link over TCP is probed (N17). Default: the default heartbeat round. */
+  readonly probeIntervalMs?: number;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -157,6 +162,11 @@ export class PeerLinks {
     return this.#links.get(pid)?.isUp ?? false;
   }
 
+  /** Returns the last round trip to this peer, or undefined unless it is connected over TCP. */
+  rttMs(pid: Pid): number | undefined {
+    return this.#links.get(pid)?.rttMs;
+  }
+
   /** Returns the negotiated protocol version, or 0 if there is no outbound connection. */
   versionOf(pid: Pid): number {
     return this.#links.get(pid)?.version ?? 0;
@@ -195,6 +205,8 @@ export class PeerLinks {
     const { clock, scheduler, random, pid: from } = this.#options;
     return new PeerLink({
       endpoint: () => endpointOf(pid),
+      credentials: this.#options.credentials,
+      probeIntervalMs: this.#options.probeIntervalMs,
       hello: {
         highestVersion: PROTOCOL_VERSIONS.highest,
         clusterId,

@@ -1,6 +1,7 @@
 /**
  * The listening socket of a node. It accepts connections, performs the handshake, and passes peers
- * to `PeerLinks` and clients to `onClient`.
+ * to `PeerLinks` and clients to `onClient`. It also takes over the TCP connections that a
+ * `TlsListener` has authenticated.
  *
  * Until its hello (the first frame of the handshake) is accepted, a connection may use at most 4
  * KiB and two seconds (N6). Malformed input closes that connection, is counted, and is logged at
@@ -16,7 +17,7 @@ import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
 import { hexOf } from '../bytes.js';
-import type { Caller } from '../identity.js';
+import type { Caller, Identity } from '../identity.js';
 import {
   ACCEPT_PAUSE_MS,
   HANDSHAKE_TIMEOUT_MS,
@@ -77,6 +78,12 @@ export interface SocketServerCounters {
   protocolErrors: number;
   /** Clients that were disconnected for not reading, or for stalling in mid-request (R4). */
   slowClients: number;
+}
+
+/** Where a connection over TCP comes from. */
+interface TlsOrigin {
+  readonly identity: Identity;
+  readonly address: string | undefined;
 }
 
 export class SocketServer {
@@ -191,7 +198,12 @@ export class SocketServer {
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
-  #accept(raw: Socket): void {
+  /** Takes over a TLS connection whose certificate is valid, and waits for its hello. */
+  acceptAuthenticated(socket: Socket, identity: Identity): void {
+    this.#accept(socket, { identity, address: socket.remoteAddress });
+  }
+
+  #accept(raw: Socket, origin?: TlsOrigin): void {
     this.#tally.accepted++;
     const { limits } = this.#options;
     const isFull =
@@ -226,7 +238,7 @@ export class SocketServer {
     socket.setHandlers({
       onFrame: (kind, body) => {
         settle();
-        this.#shakeHands(socket, kind, body);
+        this.#shakeHands(socket, kind, body, origin);
       },
       onClose: (reason) => {
         settle();
@@ -235,7 +247,7 @@ export class SocketServer {
     });
   }
 
-  #shakeHands(socket: FrameSocket, kind: number, body: Uint8Array): void {
+  #shakeHands(socket: FrameSocket, kind: number, body: Uint8Array, origin?: TlsOrigin): void {
     // Replace the handlers, so that a later frame or close does not settle the handshake twice.
     socket.setHandlers({
       onFrame: () => undefined,
@@ -251,25 +263,21 @@ export class SocketServer {
       socket.close({ kind: 'protocolError', detail: hello.error.reason });
       return;
     }
-    const result = checkHello(hello.value, {
-      pid: this.#options.pid,
-      clusterId: this.#options.clusterId,
+    const { pid, clusterId, links } = this.#options;
+    const caller = callerOf(hello.value, clusterId, origin);
+    const denial = this.#askGate(caller);
+    // A caller that the gate rejects must not evict an idle client.
+    const needsCapacity = hello.value.role === 'client' && denial === undefined;
+    const host = {
+      pid,
+      clusterId,
       isStopping: this.#isStopping,
-      isFull: hello.value.role === 'client' && !this.#hasCapacityForClient(),
-      lowestPeerVersion: this.#options.links.lowestVersion,
-    });
-    if (result.kind === 'rejected') {
-      this.#rejectHello(socket, hello.value, result);
-      return;
-    }
-    const { role, from } = hello.value;
-    const local = { clusterId: hexOf(this.#options.clusterId), serial: 0, isLocal: true };
-    const caller: Caller =
-      role === 'peer'
-        ? { ...local, role: 'node', pid: from }
-        : { ...local, role: 'admin', name: 'local' };
-    const rejection = this.#askGate(caller);
-    if (rejection !== undefined) this.#rejectHello(socket, hello.value, rejection);
+      isFull: needsCapacity && !this.#hasCapacityForClient(),
+      lowestPeerVersion: links.lowestVersion,
+    };
+    const checked = checkHello(hello.value, host, origin?.identity);
+    const result = checked.kind === 'rejected' ? checked : (denial ?? checked);
+    if (result.kind === 'rejected') this.#rejectHello(socket, hello.value, result, origin);
     else this.#acceptHello(socket, hello.value, { version: result.version, caller });
   }
 
@@ -288,12 +296,13 @@ export class SocketServer {
     return idle !== undefined;
   }
 
-  #rejectHello(socket: FrameSocket, hello: Hello, rejection: Rejection): void {
+  #rejectHello(socket: FrameSocket, hello: Hello, rejection: Rejection, origin?: TlsOrigin): void {
     this.#tally.rejections++;
     this.#log.warn(`rejected ${rejection.reason}`, 'connection-rejected', {
       role: hello.role,
       from: hello.from,
       reason: rejection.reason,
+      ...(origin && { address: origin.address, detail: rejection.message }),
     });
     socket.send(encodeHelloReply(rejection));
     socket.closeAfterFlush({ kind: 'closedHere' });
@@ -358,4 +367,12 @@ export class SocketServer {
       this.#isAcceptPaused = false;
     });
   };
+}
+
+/** A caller on the Unix socket is trusted to be who it says, as only the owner can connect (N7). */
+function callerOf(hello: Hello, clusterId: Uint8Array, origin: TlsOrigin | undefined): Caller {
+  if (origin !== undefined) return { ...origin.identity, isLocal: false };
+  const local = { clusterId: hexOf(clusterId), serial: 0, isLocal: true };
+  if (hello.role === 'peer') return { ...local, role: 'node', pid: hello.from };
+  return { ...local, role: 'admin', name: 'local' };
 }

@@ -1,0 +1,126 @@
+/**
+ * The part of a node that other hosts reach: its credentials and its TCP port. A node without
+ * `[network] listen` has none of this, and never loads `node:tls`.
+ */
+
+import { existsSync } from 'node:fs';
+
+import {
+  ensureAuthority,
+  ensureNodeCredentials,
+  readNodeCredentials,
+} from '../certificates/index.js';
+import type { ClusterLayout } from '../config/cluster-layout.js';
+import type { NetworkConfig } from '../config/network-config.js';
+import { formatEndpoint } from '../endpoint.js';
+import { reasonOf } from '../errors.js';
+import type { Credentials } from '../identity.js';
+import { CREDENTIALS_CHECK_MS } from '../limits.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import type { Logger, Timer } from '../platform/ports/index.js';
+import type { SocketServer } from '../transport/socket-server.js';
+import type { PskService } from '../transport/tls/psk-service.js';
+import { contextOf } from '../transport/tls/tls-connect.js';
+import { TlsListener, type TlsListenerCounters } from '../transport/tls/tls-listener.js';
+
+export interface NodeNetworkOptions {
+  readonly layout: ClusterLayout;
+  readonly clusterId: string;
+  readonly pid: number;
+  readonly config: NetworkConfig;
+  readonly pskServices: readonly PskService[];
+  /** The most connections that may be open without a valid certificate. */
+  readonly handshakeLimit: number;
+  readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
+  readonly logger: Logger;
+}
+
+export class NodeNetwork {
+  readonly #options: NodeNetworkOptions;
+  #credentials: Credentials | undefined;
+  #listener: TlsListener | undefined;
+  #timer: Timer | undefined;
+  /** The last problem that was logged, so that it is not repeated at every check. */
+  #lastProblem = '';
+
+  constructor(options: NodeNetworkOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined until `loadCredentials` has resolved. */
+  get credentials(): Credentials | undefined {
+    return this.#credentials;
+  }
+
+  /**
+   * Reads the node's credentials, and first creates them if they are missing. An authority is created
+   * only if all members are in this directory, because otherwise the cluster already has one.
+   */
+  async loadCredentials(members: readonly number[]): Promise<void> {
+    const { layout, clusterId, pid } = this.#options;
+    if (!existsSync(layout.nodeCredentialsFile(pid))) {
+      const isLocal = members.every((member) => existsSync(layout.nodeDataDirectory(member)));
+      if (isLocal) await ensureAuthority(layout, clusterId);
+      await ensureNodeCredentials(layout, clusterId, [pid]);
+    }
+    this.#credentials = readNodeCredentials(layout, clusterId, pid);
+  }
+
+  async listen(): Promise<void> {
+    const { config, pskServices, handshakeLimit, socketServer, logger } = this.#options;
+    this.#listener = new TlsListener({
+      endpoint: config.listen,
+      node: {
+        credentials: this.#credentials!,
+        onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
+      },
+      pskServices,
+      handshakeLimit,
+      clock: nodeClock,
+      scheduler: nodeScheduler,
+      logger,
+    });
+    const address = formatEndpoint(await this.#listener.listen());
+    logger.info('listening', { address, advertise: formatEndpoint(config.advertise) });
+    this.#checkLater();
+  }
+
+  /** Reads the files again. If they are unusable, the node keeps the credentials that it has. */
+  reload(): void {
+    const { layout, clusterId, pid, logger } = this.#options;
+    if (this.#listener === undefined) return;
+    try {
+      const credentials = readNodeCredentials(layout, clusterId, pid);
+      this.#lastProblem = '';
+      if (JSON.stringify(credentials.pem()) === JSON.stringify(this.#credentials?.pem())) return;
+      // This throws for a key that OpenSSL rejects, before the listener is changed.
+      contextOf(credentials);
+      this.#listener.setCredentials(credentials);
+      this.#credentials = credentials;
+      logger.info('certificates-reloaded');
+    } catch (error) {
+      const problem = reasonOf(error);
+      if (problem !== this.#lastProblem) logger.warn('certificates-not-reloaded', { problem });
+      this.#lastProblem = problem;
+    }
+  }
+
+  counters(): TlsListenerCounters | undefined {
+    return this.#listener?.counters();
+  }
+
+  /** Frees the port. The `SocketServer` closes the authenticated connections. */
+  close(): void {
+    this.#timer?.cancel();
+    this.#listener?.close();
+  }
+
+  /** Polls, because Kubernetes replaces a mounted secret without sending a signal. */
+  #checkLater(): void {
+    this.#timer = nodeScheduler.after(CREDENTIALS_CHECK_MS, () => {
+      this.reload();
+      this.#checkLater();
+    });
+  }
+}

@@ -1,0 +1,57 @@
+/** The TLS settings that both ends use, and the check of the other end's certificate. */
+
+import type * as Tls from 'node:tls';
+
+import { identityOfCertificate } from '../../certificates/certificate-fields.js';
+import { describeIdentity, type Credentials, type Identity } from '../../identity.js';
+
+/** Loads `node:tls` on first use, so that a local cluster never pays for it. */
+export function loadTls(): typeof Tls {
+  return process.getBuiltinModule('node:tls');
+}
+
+/** Without credentials, a context trusts no authority and is good only for a pre-shared key. */
+export function contextOptions(credentials: Credentials | undefined): Tls.SecureContextOptions {
+  const { key, cert, ca = [] } = credentials?.pem() ?? {};
+  // Without tickets no session can be resumed. Every connection then presents a certificate anew,
+  // and a "reused" session can only mean a pre-shared key (N15).
+  const secureOptions = process.getBuiltinModule('node:crypto').constants.SSL_OP_NO_TICKET;
+  return { key, cert, ca: [...ca], minVersion: 'TLSv1.3', secureOptions };
+}
+
+export interface CertificateProblem {
+  readonly problem: 'missing' | 'untrusted' | 'unnamed' | 'otherCluster';
+  /** A clause whose subject is the other end, such as "it has no certificate". */
+  readonly detail: string;
+}
+
+/**
+ * Returns the identity of the other end of a completed handshake. `authorized` alone proves nothing:
+ * Node also sets it for a connection by a pre-shared key, which has no certificate (N15).
+ */
+export function authenticate(
+  socket: Tls.TLSSocket,
+  clusterId: string,
+): Identity | CertificateProblem {
+  // The object is empty if there is no certificate, and null if the socket has been destroyed.
+  const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
+  if (certificate?.serialNumber === undefined) {
+    return { problem: 'missing', detail: 'it has no certificate' };
+  }
+  const identity = identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
+  if (identity === undefined) {
+    return { problem: 'unnamed', detail: 'its certificate is not one of omnikv' };
+  }
+  const whose = `its certificate (${describeIdentity(identity)})`;
+  if (identity.clusterId !== clusterId) {
+    const [theirs, ours] = [identity.clusterId.slice(0, 8), clusterId.slice(0, 8)];
+    const detail = `${whose} belongs to another cluster, ${theirs} instead of ${ours}`;
+    return { problem: 'otherCluster', detail };
+  }
+  if (socket.authorized) return identity;
+  const code = String(socket.authorizationError);
+  const fault = /^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)$/.test(code)
+    ? 'is not valid at this time'
+    : "was not issued by this cluster's authority for this purpose";
+  return { problem: 'untrusted', detail: `${whose} ${fault} (${code})` };
+}

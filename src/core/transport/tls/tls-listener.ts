@@ -1,0 +1,220 @@
+/**
+ * The TCP port of a node. Every TLS handshake may finish and is checked afterwards, so that both
+ * ends can learn why a caller is rejected (N14):
+ *
+ *     the caller has                        what happens
+ *     a valid certificate of this cluster   the connection goes to `onAuthenticated`
+ *     the key of a `PskService`             one request is answered, and nothing else
+ *     neither                               its first frame is answered with a rejection
+ */
+
+import { createServer, type AddressInfo, type Server } from 'node:net';
+import type { Server as TlsServer, TLSSocket } from 'node:tls';
+
+import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import { OmnikvError } from '../../errors.js';
+import type { Credentials, Identity } from '../../identity.js';
+import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../limits.js';
+import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
+import { systemError } from '../../system-error.js';
+import { encodeHelloReply } from '../../wire/index.js';
+import { FrameSocket } from '../frame-socket.js';
+import { LogThrottle } from '../log-throttle.js';
+import { HandshakeQueue } from './handshake-queue.js';
+import { servePskRequest, type PskService } from './psk-service.js';
+import { TCP_OPTIONS } from './tcp-connect.js';
+import { describeTlsError } from './tls-connect.js';
+import { authenticate, contextOptions, loadTls, type CertificateProblem } from './tls-context.js';
+
+export interface TlsListenerOptions {
+  readonly endpoint: TcpEndpoint;
+  /** Undefined for a process that is not a node yet, and serves only pre-shared keys. */
+  readonly node?: {
+    readonly credentials: Credentials;
+    onAuthenticated(socket: TLSSocket, identity: Identity): void;
+  };
+  /** The first service that knows a name serves it. The list is read for each connection. */
+  readonly pskServices: readonly PskService[];
+  /** The most connections that may be open without a valid certificate. */
+  readonly handshakeLimit: number;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+}
+
+/** The connections that were not handed on, by cause. */
+export type TlsListenerCounters = Record<
+  'full' | 'timeout' | 'notTls' | 'handshake' | 'certificate',
+  number
+>;
+
+export class TlsListener {
+  readonly #options: TlsListenerOptions;
+  readonly #log: LogThrottle;
+  readonly #server: Server;
+  /** This server never listens. It gets its connections from the queue. */
+  readonly #tls: TlsServer;
+  readonly #queue: HandshakeQueue;
+  /** The last key name that each connection has offered, and the service that knew it. */
+  readonly #offers = new WeakMap<TLSSocket, { name: string; service: PskService | undefined }>();
+  readonly #tally: TlsListenerCounters = {
+    full: 0,
+    timeout: 0,
+    notTls: 0,
+    handshake: 0,
+    certificate: 0,
+  };
+
+  constructor(options: TlsListenerOptions) {
+    this.#options = options;
+    this.#log = new LogThrottle(options.logger, options.clock);
+    this.#tls = loadTls().createServer({
+      ...contextOptions(options.node?.credentials),
+      requestCert: true,
+      rejectUnauthorized: false,
+      pskCallback: (socket, name) => this.#keyOf(socket, name),
+    });
+    this.#tls.on('secureConnection', (socket) => this.#secured(socket));
+    this.#tls.on('tlsClientError', (error, socket) => this.#handshakeFailed(socket, error));
+    this.#queue = new HandshakeQueue({
+      limit: options.handshakeLimit,
+      scheduler: options.scheduler,
+      start: (raw) => void this.#tls.emit('connection', raw),
+      onDropped: (address, cause, detail) => this.#dropped(address, cause, detail),
+    });
+    this.#server = createServer(TCP_OPTIONS, (raw) => this.#queue.add(raw));
+  }
+
+  /** Resolves to the bound address. Rejects with an `OmnikvError`, such as `OMNIKV_PORT_IN_USE`. */
+  async listen(): Promise<TcpEndpoint> {
+    const { endpoint } = this.#options;
+    const server = this.#server;
+    await new Promise<void>((resolve, reject) => {
+      const onError = (error: Error): void => reject(listenError(endpoint, error));
+      server.once('error', onError);
+      server.listen({ host: endpoint.host, port: endpoint.port }, () => {
+        server.off('error', onError);
+        resolve();
+      });
+    });
+    server.on('error', ({ message }) =>
+      this.#log.warn('accept', 'accept-failed', { error: message }),
+    );
+    const { address, port } = server.address() as AddressInfo;
+    return { kind: 'tcp', host: address, port };
+  }
+
+  /** New connections use these credentials. Open ones are not affected. */
+  setCredentials(credentials: Credentials): void {
+    this.#tls.setSecureContext(contextOptions(credentials));
+  }
+
+  counters(): TlsListenerCounters {
+    return { ...this.#tally };
+  }
+
+  /** Frees the port at once, and closes the connections that were not handed on. */
+  close(): void {
+    this.#server.close();
+    this.#queue.close();
+  }
+
+  #keyOf(socket: TLSSocket, name: string): Uint8Array | null {
+    for (const service of this.#options.pskServices) {
+      const key = service.keyOf(name);
+      if (key === undefined) continue;
+      this.#offers.set(socket, { name, service });
+      return key;
+    }
+    this.#offers.set(socket, { name, service: undefined });
+    return null;
+  }
+
+  #secured(socket: TLSSocket): void {
+    const { node, scheduler, logger } = this.#options;
+    const offer = this.#offers.get(socket);
+    // Offering a name proves nothing, because OpenSSL can skip the key and finish the handshake
+    // without it. Only a "reused" session shows that the caller proved the key (N15).
+    if (offer?.service !== undefined && socket.isSessionReused()) {
+      this.#queue.holdFor(socket, PSK_TIMEOUT_MS);
+      servePskRequest(socket, { name: offer.name, service: offer.service, scheduler, logger });
+      return;
+    }
+    if (node === undefined) {
+      socket.destroy();
+      return;
+    }
+    const result = authenticate(socket, node.credentials.identity.clusterId);
+    if (!('problem' in result)) {
+      this.#queue.release(socket, { isNode: result.role === 'node' });
+      node.onAuthenticated(socket, result);
+    } else if (offer === undefined) {
+      this.#reject(socket, result);
+    } else {
+      this.#reject(socket, {
+        problem: 'unknownKey',
+        detail: 'its invitation or token is not known',
+      });
+    }
+  }
+
+  #reject(
+    socket: TLSSocket,
+    why: { problem: CertificateProblem['problem'] | 'unknownKey'; detail: string },
+  ): void {
+    this.#tally.certificate++;
+    const message = `the node rejects this caller: ${why.detail}`;
+    const fields = { address: socket.remoteAddress, reason: 'certificate', detail: why.detail };
+    this.#log.warn(why.problem, 'connection-rejected', fields);
+    this.#queue.holdFor(socket, HANDSHAKE_TIMEOUT_MS);
+    const frames = new FrameSocket(socket, {
+      maxBodyBytes: MAX_HANDSHAKE_BYTES,
+      maxSendBufferBytes: MAX_HANDSHAKE_BYTES,
+      scheduler: this.#options.scheduler,
+    });
+    frames.setHandlers({
+      // Closing before the hello has arrived would reset the connection, and lose the rejection.
+      onFrame: () => {
+        frames.send(encodeHelloReply({ kind: 'rejected', reason: 'certificate', message }));
+        frames.closeAfterFlush({ kind: 'closedHere' });
+      },
+      onClose: () => undefined,
+    });
+  }
+
+  #handshakeFailed(socket: TLSSocket, error: NodeJS.ErrnoException): void {
+    const { remoteAddress } = socket;
+    socket.destroy();
+    // A connection that merely closes may be a health check, or a dial that was cancelled.
+    if (error.code?.startsWith('ERR_SSL_') !== true) return;
+    const isWrongKey = error.code.includes('BINDER');
+    const detail = isWrongKey
+      ? 'its invitation or token has the wrong key'
+      : describeTlsError(error);
+    this.#dropped(remoteAddress, 'handshake', detail);
+  }
+
+  #dropped(address: string | undefined, cause: keyof TlsListenerCounters, detail: string): void {
+    this.#tally[cause]++;
+    this.#log.warn(cause, 'connection-dropped', { source: 'tls', address, reason: detail });
+  }
+}
+
+function listenError(endpoint: TcpEndpoint, error: NodeJS.ErrnoException): OmnikvError {
+  const what = `cannot listen at ${formatEndpoint(endpoint)}`;
+  if (error.code === 'EADDRINUSE' || error.code === 'EACCES') {
+    const why = error.code === 'EACCES' ? 'the port is reserved for root' : 'the port is in use';
+    return new OmnikvError('OMNIKV_PORT_IN_USE', `${what}: ${why}`, {
+      suggestions: ["Stop the other program, or change listen in the node's configuration file."],
+    });
+  }
+  if (error.code !== 'EADDRNOTAVAIL' && error.syscall !== 'getaddrinfo') {
+    return systemError(error, what);
+  }
+  const message = `${what}: ${endpoint.host} is not an address of this machine (${error.code})`;
+  return new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+    suggestions: [
+      `Set listen = "0.0.0.0:${endpoint.port}" and advertise = "${formatEndpoint(endpoint)}" in the node's configuration file.`,
+    ],
+  });
+}
