@@ -85,6 +85,7 @@ async function run(): Promise<void> {
     logger.info('http-listening', { host: http.host, port });
   }
   stopInGoodOrder(node, logger);
+  process.on('SIGHUP', () => node.reloadCertificates());
   process.on('SIGCONT', () => node.continued());
   await node.start();
   logger.info('started', { socket: layout.socketPath(pid) });

@@ -23,9 +23,10 @@ import { LoopDelay } from '../replica/loop-delay.js';
 import { Replica } from '../replica/replica.js';
 import { TickDriver } from '../replica/tick-driver.js';
 import { readMembershipFile, type PersistentStorage } from '../storage/index.js';
-import { connectionLimits } from '../transport/connection-limits.js';
+import { connectionLimits, tlsHandshakeLimit } from '../transport/connection-limits.js';
 import { PeerLinks } from '../transport/peer-links.js';
 import { SocketServer } from '../transport/socket-server.js';
+import type { PskService } from '../transport/tls/psk-service.js';
 import type { Refusal } from '../replica/requests/request.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
@@ -38,6 +39,7 @@ import { memoryBudget, readMemoryLimits } from './memory-budget.js';
 import { Histogram } from './monitor/exposition.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
 import { RequestMeter } from './monitor/request-meter.js';
+import { NodeNetwork } from './node-network.js';
 import { openNodeStorage } from './node-storage.js';
 import {
   canRelayTo,
@@ -74,6 +76,10 @@ export class ServerNode {
   readonly #faults: FaultLoader;
   readonly #gateway: ClientGateway;
   readonly #socketServer: SocketServer;
+  /** Undefined if the node opens no port. */
+  readonly #network: NodeNetwork | undefined;
+  /** The services that the port offers to callers without a certificate. */
+  readonly #pskServices: PskService[] = [];
   readonly #watchdog: RunFileWatchdog;
   readonly #ticks: TickDriver;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
@@ -94,7 +100,13 @@ export class ServerNode {
     const syncDurations = new Histogram();
     const onSync = (durationMs: number): void => syncDurations.record(durationMs);
     const storage = await openNodeStorage({ layout, config, clusterId, logger, onSync });
-    return new ServerNode(options, storage, syncDurations);
+    const node = new ServerNode(options, storage, syncDurations);
+    const members = node.#replica.configuration?.members ?? [];
+    await node.#network?.loadCredentials([
+      ...members,
+      ...(node.#replica.isMember ? [] : config.omniPaxos.peers),
+    ]);
+    return node;
   }
 
   private constructor(
@@ -131,6 +143,7 @@ export class ServerNode {
       reconfigure: (change) => this.#reconfigure(change),
     });
     this.#socketServer = this.#buildSocketServer();
+    this.#network = this.#buildNetwork();
     this.#watchdog = new RunFileWatchdog({
       layout: options.layout,
       pid: config.omniPaxos.pid,
@@ -163,6 +176,8 @@ export class ServerNode {
     this.#replica.start();
     // Load the faults before listening, so that a restart does not bypass an injected fault (N11).
     this.#faults.reload();
+    // Open the port first, because commands take an answer on the socket for a successful start.
+    await this.#network?.listen();
     await this.#socketServer.listen();
     if (this.#isStopping) return;
     this.#updateLinks();
@@ -170,6 +185,11 @@ export class ServerNode {
     this.#ticks.start();
     this.#writeRunFile();
     this.#watchdog.start();
+  }
+
+  /** Reads the certificate files again, for new connections. */
+  reloadCertificates(): void {
+    this.#network?.reload();
   }
 
   /** Notes that the process received SIGCONT, which ends a pause. */
@@ -196,6 +216,7 @@ export class ServerNode {
     await this.#drained();
     this.#replica.stop();
     this.#ticks.stop();
+    this.#network?.close();
     await this.#socketServer.close();
     this.#options.runDirectory.removeRunFile();
     await this.#storage.close();
@@ -290,6 +311,8 @@ export class ServerNode {
       membership: this.#firstMembership,
       lowestVersion: () => this.#lowestPeerVersion,
       endpointOf: (peer) => this.#watchdog.endpointOf(peer),
+      credentials: () => this.#network?.credentials,
+      probeIntervalMs: config.omniPaxos.electionTickTimeout * config.tickMs,
       clock: nodeClock,
       scheduler: nodeScheduler,
       random: nodeRandom,
@@ -316,6 +339,8 @@ export class ServerNode {
     const { pid, peers } = config.omniPaxos;
     // Allow for more peers than are configured, because members may be added at run time.
     const peerCount = Math.max(peers.length, MAX_INIT_NODES);
+    const fileLimit = machine.openFileLimit();
+    const forPort = config.network === undefined ? 0 : tlsHandshakeLimit(fileLimit);
     return new SocketServer({
       path: layout.socketPath(pid),
       pid,
@@ -326,7 +351,7 @@ export class ServerNode {
       scheduler: nodeScheduler,
       logger,
       links: this.#links,
-      limits: connectionLimits(machine.openFileLimit(), peerCount),
+      limits: connectionLimits(fileLimit - forPort, peerCount),
       describe: () => ({
         appliedIdx: this.#replica.appliedIdx,
         leader: this.#replica.leaderHint,
@@ -334,6 +359,21 @@ export class ServerNode {
       onClient: (connection) => {
         this.#gateway.accept(connection);
       },
+    });
+  }
+
+  #buildNetwork(): NodeNetwork | undefined {
+    const { config, layout, clusterId, logger } = this.#options;
+    if (config.network === undefined) return undefined;
+    return new NodeNetwork({
+      layout,
+      clusterId,
+      pid: config.omniPaxos.pid,
+      config: config.network,
+      pskServices: this.#pskServices,
+      handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
+      socketServer: this.#socketServer,
+      logger,
     });
   }
 

@@ -31,3 +31,11 @@ export function connectionLimits(openFileLimit: number, peerCount: number): Conn
   const clients = Math.min(MAX_CLIENT_CONNECTIONS, free - handshakes);
   return { connections: free, handshakes, clients };
 }
+
+/**
+ * The limit on TCP connections that have not authenticated (N16). A node with a port sets these
+ * files aside first, so that strangers cannot use up those of its Unix socket.
+ */
+export function tlsHandshakeLimit(openFileLimit: number): number {
+  return Math.min(MAX_PENDING_HANDSHAKES, Math.ceil(openFileLimit / 8));
+}
