@@ -7,7 +7,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { format } from 'prettier';
+import { format } from 'oxfmt';
 import { COMMAND_GROUPS } from '../build/src/cli/base/command-groups.js';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -156,7 +156,7 @@ function render() {
   return parts.join('\n\n');
 }
 
-const page = await format(render(), { parser: 'markdown', printWidth: 100, proseWrap: 'always' });
+const { code: page } = await format(PAGE, render(), { printWidth: 100, proseWrap: 'always' });
 if (!process.argv.includes('--check')) writeFileSync(inRoot(PAGE), page);
 else if (readFileSync(inRoot(PAGE), 'utf8') !== page) {
   process.stderr.write(

@@ -27,7 +27,8 @@ export type ParsedOperation =
   | BadLine;
 
 type SplitOperations =
-  { readonly kind: 'statements'; readonly statements: readonly (Statement | 'object')[] } | BadLine;
+  | { readonly kind: 'statements'; readonly statements: readonly (Statement | 'object')[] }
+  | BadLine;
 
 /** Parses a line with one operation. Returns undefined if the line is blank or a comment. */
 export function parseOperationLine(line: string): ParsedOperation | undefined {

@@ -139,4 +139,6 @@ export type Change<V> =
  * follow as puts, whose `next` is 0. At `synced`, the events add up to one consistent state.
  */
 export type StateChange<V> =
-  Change<V> | { readonly type: 'reset' } | { readonly type: 'synced'; readonly next: number };
+  | Change<V>
+  | { readonly type: 'reset' }
+  | { readonly type: 'synced'; readonly next: number };

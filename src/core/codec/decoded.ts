@@ -15,7 +15,8 @@ export interface ProtocolError {
 }
 
 export type Decoded<T> =
-  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: ProtocolError };
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly error: ProtocolError };
 
 export function protocolError(reason: string): ProtocolError {
   return { code: 'OMNIKV_PROTOCOL', reason };

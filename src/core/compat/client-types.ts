@@ -131,7 +131,13 @@ export type OperationReply = Extract<
   Commands.OperationReply,
   {
     kind:
-      'stored' | 'deleted' | 'number' | 'swapped' | 'conditionFailed' | 'notANumber' | 'overflow';
+      | 'stored'
+      | 'deleted'
+      | 'number'
+      | 'swapped'
+      | 'conditionFailed'
+      | 'notANumber'
+      | 'overflow';
   }
 >;
 /** @deprecated Use `omnikv status --json`. */

@@ -20,7 +20,8 @@ export interface OneShot {
 }
 
 export type OneShotVerdict =
-  { readonly kind: 'execute' } | { readonly kind: 'answered'; readonly reply: CommandReply };
+  | { readonly kind: 'execute' }
+  | { readonly kind: 'answered'; readonly reply: CommandReply };
 
 const EXECUTE: OneShotVerdict = { kind: 'execute' };
 const EXPIRED: OneShotVerdict = { kind: 'answered', reply: { kind: 'requestExpired' } };

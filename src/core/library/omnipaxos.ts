@@ -7,7 +7,7 @@
  * releases.
  */
 
-/* eslint-disable no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
+/* eslint-disable eslint-js/no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
 
 import { addBothNames, type LegacyMessage, type Message } from '../compat/messages.js';
 import { withOldStatusFields, type OmniPaxosStatus } from '../compat/protocol-status.js';

@@ -23,7 +23,11 @@ export interface ChaosOptions {
 
 /** A condition for `waitFor`, in the syntax of `omnikv wait --for`. */
 export type WaitTarget =
-  'leader' | 'quorum' | 'synced' | `decided=${number}` | `node=${number}:${'up' | 'down'}`;
+  | 'leader'
+  | 'quorum'
+  | 'synced'
+  | `decided=${number}`
+  | `node=${number}:${'up' | 'down'}`;
 
 /**
  * A cluster of real processes. Nodes are named as on the command line: `'2'`, `'1,3'`, `'all'`,

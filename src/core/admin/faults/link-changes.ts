@@ -16,7 +16,8 @@ import { linkKey, type DirectedLink } from './link-spec.js';
 export type LinkShape = Omit<LinkFault, 'isCut'>;
 
 export type LinkChange =
-  { readonly kind: 'cut' } | { readonly kind: 'shape'; readonly shape: LinkShape };
+  | { readonly kind: 'cut' }
+  | { readonly kind: 'shape'; readonly shape: LinkShape };
 
 export interface NewFaults {
   readonly links: readonly DirectedLink[];

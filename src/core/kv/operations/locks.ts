@@ -37,7 +37,12 @@ export type Renew = OnTickets<'renew'>;
 export type Release = OnTickets<'release'>;
 
 export type AcquireReply =
-  'held' | 'waiting' | 'busy' | 'limitDiffers' | 'tooManyTickets' | 'quotaExceeded';
+  | 'held'
+  | 'waiting'
+  | 'busy'
+  | 'limitDiffers'
+  | 'tooManyTickets'
+  | 'quotaExceeded';
 export type RenewReply = 'renewed';
 export type ReleaseReply = 'released';
 

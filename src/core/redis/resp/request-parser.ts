@@ -44,7 +44,15 @@ const MINUS = 0x2d;
 const ZERO = 0x30;
 
 type State =
-  'start' | 'inline' | 'arrayLength' | 'dollar' | 'bulkLength' | 'bulk' | 'cr' | 'lf' | 'failed';
+  | 'start'
+  | 'inline'
+  | 'arrayLength'
+  | 'dollar'
+  | 'bulkLength'
+  | 'bulk'
+  | 'cr'
+  | 'lf'
+  | 'failed';
 
 export class RequestParser {
   /** While this is false, Redis's much smaller limits for unauthenticated clients apply. */

@@ -3,7 +3,15 @@
 import type { FileSystemError } from '../../platform/ports/index.js';
 
 export type DiskErrorCode =
-  'EBADF' | 'EEXIST' | 'EINVAL' | 'EIO' | 'EISDIR' | 'ENOENT' | 'ENOSPC' | 'ENOTDIR' | 'ENOTEMPTY';
+  | 'EBADF'
+  | 'EEXIST'
+  | 'EINVAL'
+  | 'EIO'
+  | 'EISDIR'
+  | 'ENOENT'
+  | 'ENOSPC'
+  | 'ENOTDIR'
+  | 'ENOTEMPTY';
 
 export function diskError(code: DiskErrorCode, action: string, path: string): FileSystemError {
   return Object.assign(new Error(`${code}: ${action} '${path}'`), { code });

@@ -90,7 +90,7 @@ export class SegmentPreparer {
   /** Removes the spare once no write is in flight. After `halt`, the file is only closed. */
   stop(done: () => void): void {
     this.#stopped = done;
-    if (this.#spare === undefined || !this.#spare.isBusy) this.#finishStop();
+    if (this.#spare?.isBusy !== true) this.#finishStop();
   }
 
   /** Fills and syncs one piece at a time, so that a log flush never waits for a whole segment. */
