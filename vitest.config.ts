@@ -35,6 +35,7 @@ export default defineConfig({
     // Loading the modules again for each file would cost more than most files do, so tests must clean up.
     isolate: false,
     sequence: { sequencer: SlowestFirst },
+    setupFiles: ['test/support/compare-bytes.ts'],
     coverage: {
       provider: 'v8',
       include: ['src/core/**/*.ts'],

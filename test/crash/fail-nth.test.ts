@@ -79,13 +79,13 @@ function checkAfter({ run, failure, callsAfter }: Attempt, label: string): numbe
   return count + 2;
 }
 
-/** A part of the sweep takes every eighth call, another one for each way to fail. */
-const STEP = sweep({ part: 16, whole: 1 });
+/** A part of the sweep takes every STEP-th call, starting at another one for each way to fail. */
+const STEP = sweep({ part: 16, ci: 2, whole: 1 });
 
 describe.each([
   ['EIO', 'once', 0],
-  ['EIO', 'forever', 2],
-  ['ENOSPC', 'once', 4],
+  ['EIO', 'forever', 3],
+  ['ENOSPC', 'once', 5],
   ['ENOSPC', 'forever', 6],
 ] as const)(
   '%s %s at any call loses nothing that was acknowledged',
