@@ -10,7 +10,13 @@ import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/errors.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
-import { initIfEmpty, runInForeground, startNodes, type Cluster } from '../core/cluster/index.js';
+import {
+  initIfEmpty,
+  rejoinIfPassedOver,
+  runInForeground,
+  startNodes,
+  type Cluster,
+} from '../core/cluster/index.js';
 import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Start extends ClusterCommand {
@@ -50,7 +56,15 @@ export default class Start extends ClusterCommand {
     }
     const report = await this.step(describeWork('starting', pids), async (onStep) => {
       const readiness = flags.wait ? 'leader' : 'none';
-      return await startNodes(cluster, { pids, readiness, timeoutMs: flags.timeout, onStep });
+      const options = { readiness, timeoutMs: flags.timeout, onStep } as const;
+      return await startNodes(cluster, { ...options, pids }).catch(async (error: unknown) => {
+        const joined = await rejoinIfPassedOver(cluster);
+        if (joined?.pid === undefined) throw error;
+        this.output.note(
+          `a later node entered first, so this one joined again, as node ${joined.pid}`,
+        );
+        return await startNodes(cluster, { ...options, pids: [joined.pid] });
+      });
     });
     if (pids.length === 0) this.output.note('no node is down');
     renderStart(this.output, report);

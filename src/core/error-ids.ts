@@ -67,6 +67,30 @@ const registry = {
       'The command acts on the process or the files of a node, and that node is on another host.',
     next: "Run the command in the cluster directory on the node's host; omnikv member list shows the addresses.",
   },
+  OMNIKV_NOT_ALLOWED: {
+    exit: EXIT.notAllowed,
+    meaning:
+      'The role or the prefix of the credential does not allow the request, or the credential was revoked. Nothing was changed.',
+    next: 'An admin sees the credentials with omnikv access list, and issues another with omnikv invite.',
+  },
+  OMNIKV_INVITATION_REJECTED: {
+    exit: EXIT.notAllowed,
+    meaning:
+      'The invitation was already used, has expired, was revoked, or belongs to another cluster.',
+    next: 'Ask an admin for a new one: omnikv invite prints it.',
+  },
+  OMNIKV_ACCESS_UNCHANGED: {
+    exit: EXIT.failed,
+    meaning:
+      'The name is taken or unknown, or the limit on invitations, credentials or nodes is reached.',
+    next: 'omnikv access list shows the credentials and invitations; omnikv access revoke ends one.',
+  },
+  OMNIKV_NODE_REMOVED: {
+    exit: EXIT.invalidConfig,
+    meaning:
+      'The node is no longer part of its cluster, so the members reject it. Its id is never used again.',
+    next: 'To use the host again, run omnikv invite node on a member, and the printed omnikv join here.',
+  },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
     meaning: 'init found a cluster here and did not touch it.',

@@ -20,6 +20,7 @@ export const EXIT = {
   ioError: 74,
   /** The command may have taken effect, partly or fully. Check before repeating it. */
   unknownOutcome: 75,
+  notAllowed: 77,
   invalidConfig: 78,
   waitTimedOut: 124,
   interrupted: 130,

@@ -26,7 +26,7 @@ function decoded(bytes: Uint8Array): readonly KeyChange[] {
 }
 
 function started() {
-  const world = new ReplicaWorld(3, undefined, { historySizes: SMALL, versionOf: () => 8 });
+  const world = new ReplicaWorld(3, undefined, { historySizes: SMALL, versionOf: () => Infinity });
   const leader = world.elect();
   world.ticks(2);
   const write = (operation: Operation) => {

@@ -63,6 +63,11 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['member list', 'member add', 'member remove', 'member replace'],
   },
   {
+    title: 'Other hosts',
+    about: 'Let nodes and clients on other hosts join, and take their access away.',
+    commands: ['invite', 'join', 'access list', 'access revoke'],
+  },
+  {
     title: 'Keep a copy',
     about: 'Back up and restore a cluster, and move keys in and out.',
     commands: ['backup', 'restore', 'export', 'import'],

@@ -2,6 +2,7 @@
 
 import { assert } from '../../core/assert.js';
 import type { Operation } from '../../core/kv/operations/index.js';
+import { ACCESS } from './access-form.js';
 import { EXPIRE } from './expire.js';
 import { formatRequest } from '../syntax/format-request.js';
 import { GET } from './get.js';
@@ -35,6 +36,7 @@ const ROWS: Record<Operation['kind'] | Exclude<KeyOperation['kind'], 'change'>, 
   acquire: ACQUIRE,
   renew: RENEW,
   release: RELEASE,
+  access: ACCESS,
 };
 
 const NAMED_VERBS = [...new Set(Object.values(ROWS))].filter(isVerb);

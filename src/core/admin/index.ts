@@ -4,6 +4,12 @@
  * This module reaches the nodes only through `ManagedCluster`, and prints nothing.
  */
 
+export {
+  createInvitation,
+  revokeAccess,
+  stateOfInvitation,
+  type CreatedInvitation,
+} from './access.js';
 export { refusedWrites } from './diagnosis/describe-diagnosis.js';
 export {
   collectOverview,

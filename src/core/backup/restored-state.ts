@@ -1,5 +1,6 @@
 /**
- * Converts an old cluster's state for a new cluster: drops locks (D40) and ages deadlines (D41).
+ * Converts an old cluster's state for a new cluster: drops locks and access (D40), and ages
+ * deadlines (D41).
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old
@@ -66,6 +67,8 @@ export class RestoredState {
       clusterId,
       // The members of the old cluster are not those of the new one.
       configuration: undefined,
+      // A credential that was revoked after the backup must not return (D40).
+      access: undefined,
       coordination: coordination && {
         ...coordination,
         nowMs: this.ageing.logMs,

@@ -9,6 +9,16 @@ export {
   readNodeCredentials,
 } from './credential-files.js';
 export { parseCredentials, readCredentials } from './credentials.js';
+export type { InvitationToken } from './invitation.js';
+export {
+  formatInvitation,
+  idOfPskName,
+  invitationKey,
+  parseInvitation,
+  pskNameOf,
+} from './invitation.js';
+export type { RedeemRequest, Welcome } from './redemption.js';
+export { redeemRequestCodec, welcomeCodec } from './redemption.js';
 export type { Authority, CertificateRequest, KeyPair } from './issue.js';
 export {
   createAuthority,

@@ -14,6 +14,7 @@ export { removeGroupAccess } from './directory/group-access.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
 export { DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';
+export { joinCluster, rejoinIfPassedOver, type JoinReport } from './join-cluster.js';
 export { localProvisioner } from './local-members.js';
 export { runInForeground } from './processes/foreground.js';
 export { manage, openCluster, type LocalCluster } from './processes/local-cluster.js';

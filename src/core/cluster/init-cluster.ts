@@ -201,7 +201,10 @@ function statusOf(fileSystem: Cluster['fileSystem'], path: string): boolean {
 }
 
 /** Returns the paths that init would overwrite, relative to the cluster directory. */
-function findRemains(layout: ClusterLayout, fileSystem: Cluster['fileSystem']): readonly string[] {
+export function findRemains(
+  layout: ClusterLayout,
+  fileSystem: Cluster['fileSystem'],
+): readonly string[] {
   const data = listIfThere(fileSystem, layout.dataDirectory).filter((name) => /^node\d/.test(name));
   const config = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
   const keys = authorityFiles(layout).map((path) => relative(layout.directory, path));
@@ -216,7 +219,8 @@ function isConfigName(name: string): boolean {
   return name === 'cluster.toml' || /^node\d+\.toml$/.test(name);
 }
 
-async function replaceExisting(cluster: Cluster): Promise<string | undefined> {
+/** Moves a stopped cluster aside, and returns where to; undefined if the directory has none. */
+export async function replaceExisting(cluster: Cluster): Promise<string | undefined> {
   const { layout, fileSystem } = cluster;
   requireLinkTarget(layout.dataDirectory);
   await requireNoneRunning(cluster);
@@ -226,7 +230,7 @@ async function replaceExisting(cluster: Cluster): Promise<string | undefined> {
 }
 
 /** Checks every node that has a file in `data/`, `config/` or `run/`, since any may be missing. */
-async function requireNoneRunning(cluster: Cluster): Promise<void> {
+export async function requireNoneRunning(cluster: Cluster): Promise<void> {
   const { dataDirectory, configDirectory, runDirectory } = cluster.layout;
   const names = [dataDirectory, configDirectory, runDirectory].flatMap((directory) => {
     return listIfThere(cluster.fileSystem, directory);

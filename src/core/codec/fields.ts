@@ -52,6 +52,14 @@ export function uintUpTo(max: number, what: string): Field<number> {
   };
 }
 
+/** A string of at most `maxBytes` of UTF-8. `what` names the field in error messages. */
+export function text(maxBytes: number, what: string): Field<string> {
+  return {
+    write: (writer, value) => writer.text(value),
+    read: (reader) => reader.text(maxBytes, what),
+  };
+}
+
 /** An enumeration, encoded as one byte. `numbers` maps each name to its byte. */
 export function oneOf<Name extends string>(
   numbers: Readonly<Record<Name, number>>,

@@ -94,6 +94,11 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'node.pem');
   }
 
+  /** The node's cache of the other nodes' addresses. See `addresses-file.ts`. */
+  addressesFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'addresses.json');
+  }
+
   /** The node's log file, unless its configuration names another (Z8). */
   defaultLogFile(pid: number): string {
     return join(this.logDirectory, `node${pid}.log`);

@@ -34,9 +34,17 @@ export interface RenderNodeFileOptions {
   readonly storage?: StorageSettings | undefined;
   /** Another node of the cluster, whose timing, batch and storage settings are copied. */
   readonly like?: NodeConfig | undefined;
+  /** The timeouts of the other nodes, if none of them is on this host. */
+  readonly timing?: Timing | undefined;
   /** Without this, the node opens no port. */
   readonly network?: NetworkConfig | undefined;
 }
+
+export type Timing = Pick<NodeConfig, 'tickMs'> &
+  Pick<
+    NodeConfig['omniPaxos'],
+    'electionTickTimeout' | 'resendMessageTickTimeout' | 'flushBatchTickTimeout'
+  >;
 
 export interface StorageSettings {
   readonly sync?: 'always' | 'never';
@@ -49,6 +57,7 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
     segment_bytes: segmentBytes === undefined ? undefined : String(segmentBytes),
     sync: sync === undefined ? undefined : `"${sync}"`,
     ...(options.like && settingsOf(options.like)),
+    ...(options.timing && timingSettings(options.timing)),
     ...(options.network && networkSettings(options.network)),
   };
   return Object.entries(settings).reduce((text, [key, value]) => {
@@ -63,7 +72,22 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
 function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed }: NodeConfig) {
   const { electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout, batchSize } =
     omniPaxos;
-  const changed = (value: number, usual: number) => (value === usual ? undefined : String(value));
+  return {
+    ...timingSettings({
+      tickMs,
+      electionTickTimeout,
+      resendMessageTickTimeout,
+      flushBatchTickTimeout,
+    }),
+    batch_size: changed(batchSize, DEFAULT_BATCH_SIZE),
+    segment_bytes: changed(segmentBytes, DEFAULT_SEGMENT_BYTES),
+    sync: sync === 'always' ? undefined : `"${sync}"`,
+    allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
+  };
+}
+
+function timingSettings(timing: Timing) {
+  const { tickMs, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout } = timing;
   return {
     tick_ms: changed(tickMs, TICK_MS),
     election_tick_timeout: changed(electionTickTimeout, DEFAULT_ELECTION_TICK_TIMEOUT),
@@ -72,11 +96,11 @@ function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowe
       DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
     ),
     flush_batch_tick_timeout: changed(flushBatchTickTimeout, DEFAULT_FLUSH_BATCH_TICK_TIMEOUT),
-    batch_size: changed(batchSize, DEFAULT_BATCH_SIZE),
-    segment_bytes: changed(segmentBytes, DEFAULT_SEGMENT_BYTES),
-    sync: sync === 'always' ? undefined : `"${sync}"`,
-    allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
   };
+}
+
+function changed(value: number, usual: number): string | undefined {
+  return value === usual ? undefined : String(value);
 }
 
 function networkSettings(network: NetworkConfig) {

@@ -10,7 +10,7 @@ import type { Digest } from './digest.js';
 import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
 import type { MemoryUse } from './memory-use.js';
 import type { Command, OperationReply } from './operations/command.js';
-import type { Operation } from './operations/index.js';
+import type { ApplicationOperation } from './operations/index.js';
 
 /** The content of the last clock entry, by which the leader advances the replicated time. */
 export interface LogTime {
@@ -26,7 +26,7 @@ export interface Application {
   readonly hasUnstartedTtls: boolean;
 
   /** Executes the operation of the log entry at `index`. An exception stops the node. */
-  execute(operation: Operation, index: number): OperationReply;
+  execute(operation: ApplicationOperation, index: number): OperationReply;
   /** Applies the clock entry at `index`. */
   advance(time: LogTime, index: number): void;
   /** May prefetch what the next commands need. Does not change the state. */

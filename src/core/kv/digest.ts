@@ -7,6 +7,7 @@
  */
 
 import { ByteWriter } from '../codec/byte-writer.js';
+import type { Field } from '../codec/fields.js';
 import { operationReply } from './operations/reply-codec.js';
 import type { CommandReply, OperationReply } from './operations/command.js';
 import type { VersionedValue, Value } from './model/value.js';
@@ -40,6 +41,13 @@ export class Digest {
     this.number(bytes.byteLength);
     for (const byte of bytes) this.#word(byte);
     return this;
+  }
+
+  /** Adds a value by its encoding. */
+  encoded<T>(field: Field<T>, value: T): this {
+    const writer = new ByteWriter(new Uint8Array(64));
+    field.write(writer, value);
+    return this.bytes(writer.finish());
   }
 
   value(value: Value): this {
@@ -88,13 +96,10 @@ export class Digest {
       case 'notANumber':
       case 'overflow':
         return;
-      default: {
+      default:
         // All other replies are hashed by their encoding. The cases above must hash as they do on
         // older nodes.
-        const writer = new ByteWriter(new Uint8Array(64));
-        operationReply.write(writer, reply);
-        this.bytes(writer.finish());
-      }
+        this.encoded(operationReply, reply);
     }
   }
 

@@ -8,6 +8,7 @@ import type { Locks } from './locks.js';
 import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
 import {
   mayGrow,
+  type ApplicationOperation,
   type KeyOperation,
   type Operation,
   type Transaction,
@@ -40,7 +41,7 @@ export class Executor {
     return this.#store.usedBytes + this.#locks.usedBytes;
   }
 
-  execute(operation: Operation, index: number): OperationReply {
+  execute(operation: ApplicationOperation, index: number): OperationReply {
     switch (operation.kind) {
       case 'put':
       case 'delete':

@@ -9,6 +9,7 @@
 
 import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
 import type { Configuration } from '../membership.js';
+import type { AccessState } from './model/access.js';
 import type { Ticket } from './model/ticket.js';
 import { replySizeBytes } from './operations/replies.js';
 import type { FrozenRows, RowsPart } from './table/frozen-rows.js';
@@ -35,6 +36,8 @@ export interface StateHead {
    * older nodes (O10).
    */
   readonly coordination?: Coordination | undefined;
+  /** Absent if the cluster has never used the network. */
+  readonly access?: AccessState | undefined;
 }
 
 export interface Coordination {
@@ -58,7 +61,8 @@ export type StatePart =
 
 /** A piece of a snapshot that belongs to the application. */
 export type ContentPart =
-  { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] } | RowsPart;
+  | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
+  | RowsPart;
 
 /** What the application contributes to the head of a snapshot. */
 type ContentHead = Pick<StateHead, 'rowCount' | 'firstFreeRow'> & Pick<Coordination, 'quotaBytes'>;

@@ -22,7 +22,7 @@ import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
 import type { Ticket, TicketState } from './model/ticket.js';
 import type { VersionedValue } from './model/value.js';
 import type { Command, OperationReply } from './operations/command.js';
-import { keysOf, type Operation } from './operations/index.js';
+import { keysOf, type ApplicationOperation, type Operation } from './operations/index.js';
 import { Store } from './store.js';
 
 /**
@@ -91,7 +91,7 @@ export class KvApplication implements Application {
     this.#observer = this.#store.observer = observer;
   }
 
-  execute(operation: Operation, index: number): OperationReply {
+  execute(operation: ApplicationOperation, index: number): OperationReply {
     return this.#executor.execute(operation, index);
   }
 
@@ -128,6 +128,11 @@ export class KvApplication implements Application {
    */
   stateOfTicket(id: number): TicketState {
     return this.#locks.stateOf(id);
+  }
+
+  /** The name of the ticket's lock; undefined if the ticket is gone. */
+  lockOfTicket(id: number): string | undefined {
+    return this.#locks.nameOf(id);
   }
 
   /** At most `limit` tickets of the locks under a prefix, by name and then in order of arrival. */

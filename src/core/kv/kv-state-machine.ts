@@ -13,9 +13,12 @@
 
 import { assert, unreachable } from '../assert.js';
 import type { Configuration } from '../membership.js';
-import type { Command, CommandReply } from './operations/command.js';
+import type { Command, CommandReply, OperationReply } from './operations/command.js';
 import type { Application } from './application.js';
 import { Digest } from './digest.js';
+import { afterStopSign, executeAccess } from './execute/execute-access.js';
+import { accessStateField, NO_ACCESS, type AccessState } from './model/access.js';
+import type { Operation } from './operations/index.js';
 import { FrozenState, type Coordination, type StatePart } from './frozen-state.js';
 import { KvApplication } from './kv-application.js';
 import type { MemoryUse } from './memory-use.js';
@@ -46,6 +49,7 @@ export class KvStateMachine {
    * The configuration from the last effective stop sign; undefined if the members never changed.
    */
   #configuration: Configuration | undefined;
+  #access = NO_ACCESS;
 
   /**
    * `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state.
@@ -77,6 +81,11 @@ export class KvStateMachine {
   /** The feature level that the log has reached. */
   get level(): number {
     return this.#level;
+  }
+
+  /** The nodes, credentials and invitations. Every change replaces the object. */
+  get access(): AccessState {
+    return this.#access;
   }
 
   /** The log time: the latest time of all clock entries that were applied. */
@@ -119,6 +128,11 @@ export class KvStateMachine {
       : undefined;
   }
 
+  /** The nonce with which a session was registered; undefined if there is no such session. */
+  nonceOfSession(sessionId: number): string | undefined {
+    return this.#tables?.sessions.nonceOf(sessionId);
+  }
+
   /** Canonical fingerprint of the whole state and `appliedIdx`: 16 hex digits. */
   digest(): string {
     const digest = new Digest().number(this.#appliedIdx);
@@ -128,6 +142,7 @@ export class KvStateMachine {
       digest.number(this.#level).number(this.#nowMs).number(this.#wallMs);
       this.#application.digestCoordination(digest);
     }
+    if (this.#access !== NO_ACCESS) digest.encoded(accessStateField, this.#access);
     return digest.hex();
   }
 
@@ -151,6 +166,7 @@ export class KvStateMachine {
         firstFreeRow: content.firstFreeRow,
         configuration: this.#configuration,
         ...(coordination && { coordination }),
+        ...(this.#access !== NO_ACCESS && { access: this.#access }),
       },
       sessions: Array.from(sessions.sessions(), (session) => ({ ...session })),
       oneShots: [...oneShots.oneShots()],
@@ -172,6 +188,7 @@ export class KvStateMachine {
       const { sessionLimit, oneShotLimit, evictedIdx } = part;
       this.#isLoading = true;
       this.#configuration = part.configuration;
+      this.#access = part.access ?? NO_ACCESS;
       this.#level = part.coordination?.level ?? BASE_LEVEL;
       this.#nowMs = part.coordination?.nowMs ?? 0;
       this.#wallMs = part.coordination?.wallMs ?? 0;
@@ -221,6 +238,7 @@ export class KvStateMachine {
         // (H23).
         const inForce = this.#configuration?.configurationId ?? command.ends;
         if (command.ends === inForce) this.#configuration = command.next;
+        this.#access = afterStopSign(this.#access, this.#configuration!);
         return CONFIGURED;
       }
       case 'level':
@@ -236,7 +254,7 @@ export class KvStateMachine {
       case 'request': {
         const verdict = tables.sessions.classify(command.sessionId, command.sequence);
         if (verdict.kind === 'answered') return verdict.reply;
-        const reply = this.#application.execute(command.operation, index);
+        const reply = this.#execute(command.operation, index);
         const answer: CommandReply = { kind: 'executed', reply };
         tables.sessions.executed(verdict.session, answer, index);
         if (this.#level > BASE_LEVEL) tables.sessions.limitReplies(MAX_SESSION_REPLY_BYTES);
@@ -246,12 +264,20 @@ export class KvStateMachine {
         const nonce = nonceKey(command.nonce);
         const verdict = tables.oneShots.classify(nonce, command.floorIdx, index);
         if (verdict.kind === 'answered') return verdict.reply;
-        const reply = this.#application.execute(command.operation, index);
+        const reply = this.#execute(command.operation, index);
         return tables.oneShots.executed(nonce, reply, index);
       }
       default:
         return unreachable(command);
     }
+  }
+
+  #execute(operation: Operation, index: number): OperationReply {
+    if (operation.kind !== 'access') return this.#application.execute(operation, index);
+    const context = { index, configuration: this.#configuration };
+    const { state, reply } = executeAccess(this.#access, operation.change, context);
+    this.#access = state;
+    return reply;
   }
 
   /**

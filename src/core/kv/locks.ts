@@ -64,6 +64,10 @@ export class Locks {
     return stateOfTicket(this.#byId.get(id));
   }
 
+  nameOf(id: number): string | undefined {
+    return this.#byId.get(id)?.name;
+  }
+
   /** Adds a ticket to the lock's queue. `freeBytes` is the remaining quota. */
   acquire(operation: Acquire, index: number, freeBytes: number): ReplyTo<Acquire> {
     const { name, limit, ttlMs, label, waits } = operation;

@@ -128,6 +128,10 @@ export class SessionTable {
     return session?.lastSequence === sequence ? session.lastReply : undefined;
   }
 
+  nonceOf(sessionId: number): string | undefined {
+    return this.#byId.get(sessionId)?.nonce;
+  }
+
   /** The sessions in order of id, which is the same on all nodes. */
   sessions(): Iterable<Session> {
     return this.#byId.values();

@@ -48,8 +48,9 @@ import {
   type ReplySink,
   type Waiter,
 } from './requests/request.js';
-import type { Reconfiguration } from '../wire/client-messages.js';
-import { isHandledBy } from '../wire/requests.js';
+import type { ClientRequest, Reconfiguration } from '../wire/client-messages.js';
+import { Authorizer } from './access/authorizer.js';
+import { isForLeader, isHandledBy } from '../wire/requests.js';
 import { FeatureLevels } from './requests/feature-levels.js';
 import { LogClock } from './requests/log-clock.js';
 import { LongPolls } from './watch/long-polls.js';
@@ -67,6 +68,7 @@ export class Replica {
   readonly #snapshots: Snapshots | undefined;
   readonly #handOver: HandOver;
   readonly #relay: Relay;
+  readonly #authorizer: Authorizer;
   readonly #messageGate: MessageGate;
   readonly #protocolLog: ProtocolLog;
   readonly #decideDelay = new DecideDelay();
@@ -144,6 +146,7 @@ export class Replica {
       send: (to, message) => options.handlers.onRelay(to, message),
       serve: (sink, request) => this.submit(sink, request),
     });
+    this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#messageGate = new MessageGate({
       consensus,
       proposer: this.#proposer,
@@ -279,12 +282,18 @@ export class Replica {
       refuse(waiter, { ...SHUTTING_DOWN, leader: this.leaderHint });
       return;
     }
-    const { body } = request;
+    const { body, serial } = request;
     try {
+      const denial = this.checkRights(request);
+      if (denial !== undefined) {
+        refuse(waiter, denial);
+        return;
+      }
       if (this.#relay.relay(waiter, request)) return;
       if (body.kind === 'execute') {
-        const entry = request.commandBytes ?? encodeCommand(body.command);
-        this.#proposer.submit(waiter, body.command, entry);
+        const command = this.#authorizer.confine(serial, body.command);
+        const given = command === body.command ? request.commandBytes : undefined;
+        this.#proposer.submit(waiter, command, given ?? encodeCommand(command));
       } else if (isHandledBy(body, 'longPolls')) {
         const refusal = this.#longPollRefusal();
         if (refusal === undefined) this.#longPolls.submit(waiter, body);
@@ -295,6 +304,27 @@ export class Replica {
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  /** Returns why the request's credential does not allow it, or undefined if it does (N19, N23). */
+  checkRights({ serial, body }: ClientRequest): Refusal | undefined {
+    if (serial === undefined) return undefined;
+    const permission = this.#authorizer.check(serial, body);
+    if (permission.kind === 'allowed') return undefined;
+    if (permission.kind === 'denied') {
+      return { code: 'OMNIKV_NOT_ALLOWED', message: permission.message, leader: 0 };
+    }
+    const { pid } = this.#options;
+    const leader = this.leaderHint;
+    const message = `node ${pid} has not applied the entries that this request refers to`;
+    return isForLeader(body) && leader !== pid
+      ? { code: 'OMNIKV_NOT_LEADER', message, leader }
+      : { code: 'OMNIKV_OVERLOADED', message, leader: 0 };
+  }
+
+  /** The rights of the certificate with this serial number, as far as this node knows. */
+  grantOf(serial: number): ReturnType<Authorizer['grantOf']> {
+    return this.#authorizer.grantOf(serial);
   }
 
   /**

@@ -12,17 +12,22 @@ import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
-import type { Reconfiguration, ServerReplyBody } from '../wire/client-messages.js';
+import type { NewInvitation, Reconfiguration, ServerReplyBody } from '../wire/client-messages.js';
 import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
-import { isHandledBy, type RequestFor } from '../wire/requests.js';
+import { isHandledBy, type AnswerTo, type RequestFor } from '../wire/requests.js';
 import type { Operation } from '../kv/operations/index.js';
 import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
+import type { Invited } from './access/invitations.js';
+import { refusalOf } from './access/own-requests.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, OVER_QUOTA } from './older-clients.js';
 import { ticketBytes } from '../kv/locks.js';
 
 export interface ClientGatewayOptions {
-  readonly replica: Pick<Replica, 'submit' | 'handOver'>;
+  readonly replica: Pick<Replica, 'submit' | 'handOver' | 'checkRights'>;
+  readonly members: () => AnswerTo<'members'>;
+  /** Rejects with an `OmnikvError` if no invitation was created. */
+  readonly invite: (invitation: NewInvitation) => Promise<Invited>;
   readonly meter: RequestMeter;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
@@ -64,9 +69,16 @@ export class ClientGateway {
         this.#send(connection, requestId, body);
       },
     };
+    const { caller } = connection;
+    // Commands on a node's host use its Unix socket or its certificate, and have all rights.
+    const serial = caller.isLocal || caller.role === 'node' ? undefined : caller.serial;
     connection.setHandlers({
       onRequest: (request) => {
-        this.#handleRequest(connection, sink, request);
+        this.#handleRequest(
+          connection,
+          sink,
+          serial === undefined ? request : withSerial(request, serial),
+        );
       },
       onClose: () => undefined,
     });
@@ -110,11 +122,27 @@ export class ClientGateway {
   #serve(
     connection: ClientGatewayConnection,
     sink: ReplySink,
-    { id, body, deadlineMs }: ReceivedRequest<RequestFor<'gateway'>>,
+    request: ReceivedRequest<RequestFor<'gateway'>>,
   ): void {
+    const { id, body, deadlineMs } = request;
     const reply = (answer: ServerReplyBody): void => connection.reply({ id, body: answer });
     const options = this.#options;
+    const denial = options.replica.checkRights(request);
+    if (denial !== undefined) {
+      options.meter.countRejection(denial.code);
+      reply({ kind: 'refused', ...denial });
+      return;
+    }
     switch (body.kind) {
+      case 'members':
+        reply(options.members());
+        return;
+      case 'invite':
+        void options.invite(body).then(
+          (invited) => reply({ kind: 'invited', ...invited }),
+          (error: unknown) => reply({ kind: 'refused', ...refusalOf(error) }),
+        );
+        return;
       case 'ping':
         reply({ kind: 'pong' });
         return;
@@ -165,6 +193,11 @@ export class ClientGateway {
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
   }
+}
+
+function withSerial(request: ReceivedRequest, serial: number): ReceivedRequest {
+  const { id, deadlineMs, body, isRelayable = false, commandBytes } = request;
+  return { id, deadlineMs, body, isRelayable, commandBytes, serial };
 }
 
 function isAnswerOfRead(body: ServerReplyBody): body is AnswerOfRead {

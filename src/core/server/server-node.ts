@@ -9,6 +9,7 @@
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { NodeConfig } from '../config/node-config.js';
+import { OmnikvError } from '../errors.js';
 import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../limits.js';
 import type { Membership } from '../membership.js';
 import { KvStateMachine } from '../kv/index.js';
@@ -31,6 +32,8 @@ import type { Refusal } from '../replica/requests/request.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../wire/node-status.js';
+import { NodeAccess } from './access/node-access.js';
+import type { AdmissionPolicy } from './access/roster-plan.js';
 import { ClientGateway } from './client-gateway.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
@@ -63,10 +66,13 @@ export interface ServerNodeOptions {
   readonly version: string;
   readonly logger: Logger;
   readonly onFatal: (error: unknown) => never;
+  /** Decides when invited nodes enter, and which members they replace. */
+  readonly admission?: AdmissionPolicy | undefined;
 }
 
 export class ServerNode {
   readonly monitor: NodeMonitor;
+  readonly access: NodeAccess;
   readonly #options: ServerNodeOptions;
   readonly #storage: PersistentStorage<Uint8Array>;
   readonly #stateMachine = new KvStateMachine((nodeRandom.fraction() * 2 ** 32) | 0);
@@ -123,6 +129,8 @@ export class ServerNode {
     this.#replica = this.#buildReplica();
     if (!this.#replica.isMember) this.#lowPriorityStart.begin();
     this.#links = this.#buildLinks();
+    this.access = this.#buildAccess();
+    this.#pskServices.push(this.access.invitations);
     this.#faults = new FaultLoader({
       pid: config.omniPaxos.pid,
       path: options.layout.linksFile,
@@ -134,6 +142,8 @@ export class ServerNode {
     this.#gateway = new ClientGateway({
       replica: this.#replica,
       meter: this.#requests,
+      members: () => this.access.members(),
+      invite: (invitation) => this.access.invitations.create(invitation),
       exceedsQuota: (operation) =>
         this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
         this.#replica.status().isServing,
@@ -274,6 +284,7 @@ export class ServerNode {
         onTurnEnd: () => {
           this.#gateway.flush();
           this.#ticks.review();
+          this.access.onTurnEnd();
           if (this.#level !== this.#stateMachine.level) this.#closeOlderLinks();
         },
         onEvent: (event) => {
@@ -284,6 +295,21 @@ export class ServerNode {
         },
         onFatal,
       },
+    });
+  }
+
+  #buildAccess(): NodeAccess {
+    const { layout, clusterId, config, admission, logger } = this.#options;
+    return new NodeAccess({
+      layout,
+      clusterId,
+      config,
+      replica: this.#replica,
+      stateMachine: this.#stateMachine,
+      links: this.#links,
+      admission,
+      onChange: () => this.#socketServer.recheck(),
+      logger,
     });
   }
 
@@ -310,7 +336,7 @@ export class ServerNode {
       clusterId: Buffer.from(clusterId, 'hex'),
       membership: this.#firstMembership,
       lowestVersion: () => this.#lowestPeerVersion,
-      endpointOf: (peer) => this.#watchdog.endpointOf(peer),
+      endpointOf: (peer) => this.access.endpointOf(peer) ?? this.#watchdog.endpointOf(peer),
       credentials: () => this.#network?.credentials,
       probeIntervalMs: config.omniPaxos.electionTickTimeout * config.tickMs,
       clock: nodeClock,
@@ -324,7 +350,15 @@ export class ServerNode {
         onRelay: (from, kind, body) => {
           receiveRelay({ links: this.#links, replica: this.#replica }, from, { kind, body });
         },
+        onAnnouncement: (from, body) => {
+          this.access.receiveAnnouncement(from, body);
+        },
+        onRejected: (_peer, reason, message) => {
+          if (reason !== 'removed') return;
+          this.#options.onFatal(new OmnikvError('OMNIKV_NODE_REMOVED', message));
+        },
         onUp: (peer) => {
+          this.access.linkUp(peer);
           this.#replica.linkUp(peer);
         },
         onDown: (peer) => {
@@ -352,6 +386,7 @@ export class ServerNode {
       logger,
       links: this.#links,
       limits: connectionLimits(fileLimit - forPort, peerCount),
+      gate: (caller) => this.access.gate(caller),
       describe: () => ({
         appliedIdx: this.#replica.appliedIdx,
         leader: this.#replica.leaderHint,
@@ -386,7 +421,9 @@ export class ServerNode {
         peer !== pid && this.#links.isUp(peer) && this.#links.versionOf(peer) < MEMBERS_VERSION
       );
     });
-    if (older === undefined) return this.#replica.reconfigure(change);
+    if (older === undefined) {
+      return this.access.checkNextMembers(change.members) ?? this.#replica.reconfigure(change);
+    }
     const message = `node ${older} runs an earlier version, which does not support membership changes`;
     return { code: 'OMNIKV_UNSUPPORTED_FORMAT', message, leader: pid };
   }

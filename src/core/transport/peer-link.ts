@@ -67,6 +67,7 @@ export interface PeerLinkOptions {
   isBlocked(): boolean;
   onFrame(from: Pid, body: Uint8Array): void;
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
+  onAnnouncement(body: Uint8Array): void;
   onRejected?(reason: RejectionReason, message: string): void;
   onUp(pid: Pid): void;
   onDown(pid: Pid, reason: string): void;
@@ -228,6 +229,10 @@ export class PeerLink {
   }
 
   #received(socket: FrameSocket, kind: number, body: Uint8Array): void {
+    if (kind === FRAME_KIND.announcement) {
+      this.#options.onAnnouncement(body);
+      return;
+    }
     if (isRelayFrameKind(kind)) {
       this.#options.onRelay(this.#pid, kind, body);
       return;

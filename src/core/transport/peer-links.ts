@@ -36,6 +36,8 @@ export interface PeerLinksHandlers {
    * snapshot chunk, or the response to either (X7).
    */
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
+  /** Delivers a body for `decodeAnnouncement`, in which the peer says where it listens. */
+  onAnnouncement?(from: Pid, body: Uint8Array): void;
   /**
    * The peer is reachable, but earlier frames may be lost. Maps to the protocol's `reconnected()`.
    */
@@ -225,6 +227,7 @@ export class PeerLinks {
       isBlocked: () => this.#faults.isBlocked(pid),
       onFrame: (sender, body) => handlers.onFrame(sender, body),
       onRelay: (sender, kind, body) => handlers.onRelay(sender, kind, body),
+      onAnnouncement: (body) => handlers.onAnnouncement?.(pid, body),
       onRejected: (reason, message) => handlers.onRejected?.(pid, reason, message),
       onUp: (peer) => {
         logger.info('peer-up', { peer });

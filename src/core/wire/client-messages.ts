@@ -10,6 +10,7 @@ import type { ErrorId } from '../errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../membership.js';
+import type { AccessState, Offer } from '../kv/model/access.js';
 import type { KeySelector } from '../kv/model/change.js';
 import type { Ticket, TicketState } from '../kv/model/ticket.js';
 
@@ -72,6 +73,12 @@ export type ClientRequestBody =
    * reports it.
    */
   | { readonly kind: 'digest'; readonly atIdx: number }
+  /** Asks any node which nodes it knows of, and where they are. */
+  | { readonly kind: 'members' }
+  /** Reads the credentials, the invitations and the nodes. */
+  | { readonly kind: 'accessState' }
+  /** Creates an invitation. A repeated request with the same id returns the same invitation. */
+  | ({ readonly kind: 'invite' } & NewInvitation)
   /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 
@@ -86,6 +93,21 @@ export interface Reconfiguration {
   readonly flexibleQuorum: FlexibleQuorum | undefined;
 }
 
+export interface NewInvitation {
+  /** 16 random hex digits. */
+  readonly id: string;
+  readonly offer: Offer;
+  readonly validForMs: number;
+}
+
+export interface MemberAddress {
+  readonly pid: number;
+  /** The `HOST:PORT` that other hosts dial; undefined if the node has none, or it is not known. */
+  readonly address: string | undefined;
+  /** True if the node is not a member yet. */
+  readonly isJoining: boolean;
+}
+
 export interface ClientRequest {
   readonly id: number;
   readonly deadlineMs: number;
@@ -95,6 +117,11 @@ export interface ClientRequest {
    * protocol version 4.
    */
   readonly isRelayable?: boolean;
+  /**
+   * The serial number of the client's certificate, which determines its rights. Undefined for full
+   * rights. Clients do not send it: the node that holds their connection sets it (N19).
+   */
+  readonly serial?: number | undefined;
 }
 
 export interface ScanItem extends VersionedValue {
@@ -155,6 +182,19 @@ export type ServerReplyBody =
    * The change was proposed. The client polls the configuration to learn whether it was decided.
    */
   | { readonly kind: 'reconfiguring' }
+  /**
+   * The members and the joining nodes, in order of id. Of two responses, the one with the higher
+   * `idx` is more recent. `leader` is 0 if the node knows of none.
+   */
+  | {
+      readonly kind: 'members';
+      readonly idx: number;
+      readonly leader: number;
+      readonly members: readonly MemberAddress[];
+    }
+  | { readonly kind: 'accessState'; readonly state: AccessState }
+  /** `invitation` is the argument of `omnikv join`, and is secret. `expiresAtMs` is a Unix time. */
+  | { readonly kind: 'invited'; readonly invitation: string; readonly expiresAtMs: number }
   /**
    * The request was rejected and definitely had no effect. `leader` is the node to try next, or 0
    * if no leader is known.

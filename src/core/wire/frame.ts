@@ -33,6 +33,7 @@ export const FRAME_KIND = {
   alive: 10,
   pskRequest: 11,
   pskReply: 12,
+  announcement: 13,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];

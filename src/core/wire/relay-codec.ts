@@ -5,7 +5,8 @@
  *
  * Encoding, with `|` between consecutive fields:
  *
- *     relayed request: hops left (0 or 1) | a request as a client sends it
+ *     relayed request: hops left (0 or 1), plus 2 if a serial follows | the serial of the client's
+ *                      certificate | a request as a client sends it
  *     relayed reply:   a response as a server sends it
  *     chunk request:   snapshotIdx | digest | chunk number
  *     chunk:           the same fields | 0 if the sender lacks the chunk, otherwise 1 | the chunk
@@ -71,8 +72,9 @@ export type ReceivedRelay =
 export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage;
 export type ReceivedSideMessage = ReceivedRelay | ChunkRequest | ChunkMessage;
 
+const HAS_SERIAL = 2;
 const TYPICAL_BYTES = 112;
-/** Allows for the hop count, and for an id and a deadline that are longer than the client's own. */
+/** Allows for the hop count, the serial, and an id and a deadline longer than the client's own. */
 const MAX_BODY_BYTES = MAX_CLIENT_FRAME_BYTES + 32;
 
 export function encodeRelay(message: SideMessage): Uint8Array {
@@ -82,10 +84,13 @@ export function encodeRelay(message: SideMessage): Uint8Array {
     case 'reply':
       writeReply(writer, message.reply);
       return endFrame(writer, FRAME_KIND.relayedReply, MAX_BODY_BYTES);
-    case 'request':
-      writer.u8(message.hopsLeft);
+    case 'request': {
+      const { serial } = message.request;
+      writer.u8(message.hopsLeft + (serial === undefined ? 0 : HAS_SERIAL));
+      if (serial !== undefined) writer.uint(serial);
       writeRequest(writer, message.request, MAX_BODY_BYTES);
       return endFrame(writer, FRAME_KIND.relayedRequest, MAX_BODY_BYTES);
+    }
     case 'chunkRequest':
       writeChunkName(writer, message);
       return endFrame(writer, FRAME_KIND.chunkRequest, MAX_BODY_BYTES);
@@ -121,13 +126,19 @@ export function decodeRelay(
       const bytes = reader.bool() ? reader.view(MAX_CLIENT_FRAME_BYTES, 'chunk') : undefined;
       return { kind: 'chunk', ...name, bytes };
     }
-    const hopsLeft = reader.u8();
+    const first = reader.u8();
+    const hopsLeft = first & ~HAS_SERIAL;
     if (hopsLeft !== 0 && hopsLeft !== 1) throw new DecodeFailure(`${hopsLeft} hops left`);
+    const serial = first === hopsLeft ? undefined : reader.uint();
     const request = readRequest(reader);
     const { kind } = request.body;
     if (!isReplicaRequest(request) || !REQUESTS[kind].isRelayable) {
       throw new DecodeFailure(`a relayed ${kind}`);
     }
-    return { kind: 'request', hopsLeft, request };
+    return {
+      kind: 'request',
+      hopsLeft,
+      request: serial === undefined ? request : { ...request, serial },
+    };
   });
 }

@@ -1,5 +1,6 @@
 /**
- * The table of request kinds: how each is encoded, routed, relayed and dispatched.
+ * The table of request kinds: how each is encoded, routed, relayed and dispatched, and which rights
+ * it needs.
  *
  * To add a kind, add its body to `ClientRequestBody`. The compiler then asks for its entry here,
  * and for its implementation in the component that the entry names as `handler`.
@@ -31,6 +32,7 @@ import type {
   ClientCommand,
   ClientRequestBody,
   Consistency,
+  NewInvitation,
   Reconfiguration,
   ScanRange,
 } from './client-messages.js';
@@ -39,6 +41,7 @@ import {
   DIGEST_VERSION,
   HAND_OVER_VERSION,
   MEMBERS_VERSION,
+  NETWORK_VERSION,
   PROTOCOL_VERSIONS,
   RELAY_VERSION,
   SNAPSHOT_VERSION,
@@ -46,7 +49,9 @@ import {
 } from './handshake-codec.js';
 import type { KeySelector } from '../kv/model/change.js';
 import { isClientCommand } from '../kv/operations/command.js';
-import { levelOf } from '../kv/operations/index.js';
+import { invitationIdField, offerField } from '../kv/model/access.js';
+import { ALL_DATA, NO_DATA, type Reach, type Role } from '../kv/model/rights.js';
+import { levelOf, reachOf, roleOf } from '../kv/operations/index.js';
 
 export type RequestKind = ClientRequestBody['kind'];
 export type RequestOf<Kind extends RequestKind> = Extract<ClientRequestBody, { kind: Kind }>;
@@ -70,6 +75,10 @@ export type RequestSpec<Body> = {
   readonly route: 'leader' | 'anyNode' | (Body extends HasConsistency ? 'byConsistency' : never);
   /** The kind of a successful response. */
   readonly reply: AnswerBody['kind'];
+  /** The least role that may send the request. The operation of a write may need a higher one. */
+  readonly role: Role;
+  /** The data that the request reads or changes, which a credential's prefix must cover (N23). */
+  reachOf(body: Body): Reach;
   /** Writes the fields that follow the code. */
   write(writer: ByteWriter, body: Body): void;
   /** Reads the fields that follow the code. Throws `DecodeFailure`. */
@@ -137,6 +146,11 @@ const reconfiguration = record<Reconfiguration>({
   flexibleQuorum: optional(record<FlexibleQuorum>({ readQuorumSize: uint, writeQuorumSize: uint })),
 });
 
+const invitation = record<NewInvitation>({
+  id: invitationIdField,
+  offer: offerField,
+  validForMs: uint,
+});
 const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
 const prefix = bound('prefix');
 const keys = list(keyField, MAX_KEYS_PER_READ);
@@ -149,6 +163,8 @@ export const REQUESTS = {
     isRelayable: true,
     handler: 'proposer',
     reply: 'executed',
+    role: 'writer',
+    reachOf: ({ command }) => (command.kind === 'register' ? NO_DATA : reachOf(command.operation)),
     write: (writer, body) => writeCommand(writer, body.command),
     read: (reader) => ({ kind: 'execute', command: readClientCommand(reader) }),
   },
@@ -159,6 +175,8 @@ export const REQUESTS = {
     isRelayable: true,
     handler: 'reader',
     reply: 'value',
+    role: 'reader',
+    reachOf: ({ key }) => ({ names: [key] }),
     write: (writer, body) => {
       consistency.write(writer, body.consistency);
       writeKey(writer, body.key);
@@ -176,6 +194,8 @@ export const REQUESTS = {
     isRelayable: true,
     handler: 'reader',
     reply: 'items',
+    role: 'reader',
+    reachOf: (body) => ({ names: [body.range.prefix] }),
     write: (writer, body) => {
       consistency.write(writer, body.consistency);
       range.write(writer, body.range);
@@ -193,6 +213,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'gateway',
     reply: 'status',
+    role: 'reader',
+    reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'status' }),
   },
@@ -203,6 +225,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'gateway',
     reply: 'pong',
+    role: 'reader',
+    reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'ping' }),
   },
@@ -213,6 +237,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'gateway',
     reply: 'handedOver',
+    role: 'admin',
+    reachOf: () => NO_DATA,
     write: (writer, body) => pid.write(writer, body.to),
     read: (reader) => ({ kind: 'handOver', to: pid.read(reader) }),
   },
@@ -223,6 +249,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'gateway',
     reply: 'faultsReloaded',
+    role: 'admin',
+    reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'reloadFaults' }),
   },
@@ -233,6 +261,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'reader',
     reply: 'snapshotMade',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
     write: noFields,
     read: () => ({ kind: 'snapshot' }),
   },
@@ -243,6 +273,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'gateway',
     reply: 'reconfiguring',
+    role: 'admin',
+    reachOf: () => NO_DATA,
     write: (writer, body) => reconfiguration.write(writer, body),
     read: (reader) => ({ kind: 'reconfigure', ...reconfiguration.read(reader) }),
   },
@@ -253,6 +285,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'gateway',
     reply: 'pong',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
     write: (writer, body) => writer.uint(body.atIdx),
     read: (reader) => ({ kind: 'digest', atIdx: reader.uint() }),
   },
@@ -263,6 +297,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'longPolls',
     reply: 'changes',
+    role: 'reader',
+    reachOf: (body) => ({ names: [body.selector.key] }),
     write: (writer, body) => {
       selector.write(writer, body.selector);
       writer.uint(body.since);
@@ -282,6 +318,8 @@ export const REQUESTS = {
     isRelayable: false,
     handler: 'longPolls',
     reply: 'ticket',
+    role: 'reader',
+    reachOf: ({ ticket }) => ({ names: [], tickets: [ticket] }),
     write: (writer, body) => {
       writer.uint(body.ticket);
       writer.uint(body.waitMs);
@@ -295,6 +333,8 @@ export const REQUESTS = {
     isRelayable: true,
     handler: 'reader',
     reply: 'values',
+    role: 'reader',
+    reachOf: (body) => ({ names: body.keys }),
     write: (writer, body) => {
       if (body.keys.length > MAX_KEYS_PER_READ) {
         const message = `one read names at most ${MAX_KEYS_PER_READ} keys, not ${body.keys.length}`;
@@ -318,6 +358,8 @@ export const REQUESTS = {
     isRelayable: true,
     handler: 'reader',
     reply: 'tickets',
+    role: 'reader',
+    reachOf: (body) => ({ names: [body.prefix] }),
     write: (writer, body) => {
       consistency.write(writer, body.consistency);
       prefix.write(writer, body.prefix);
@@ -327,6 +369,42 @@ export const REQUESTS = {
       consistency: consistency.read(reader),
       prefix: prefix.read(reader),
     }),
+  },
+  members: {
+    code: 16,
+    sinceVersion: NETWORK_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'members',
+    role: 'reader',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'members' }),
+  },
+  accessState: {
+    code: 21,
+    sinceVersion: NETWORK_VERSION,
+    route: 'leader',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'accessState',
+    role: 'admin',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'accessState' }),
+  },
+  invite: {
+    code: 23,
+    sinceVersion: NETWORK_VERSION,
+    route: 'leader',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'invited',
+    role: 'admin',
+    reachOf: () => NO_DATA,
+    write: (writer, body) => invitation.write(writer, body),
+    read: (reader) => ({ kind: 'invite', ...invitation.read(reader) }),
   },
 } as const satisfies RequestTable;
 
@@ -358,6 +436,17 @@ export function versionOfRequest(body: ClientRequestBody): number {
   if (body.kind !== 'execute' || body.command.kind === 'register')
     return REQUESTS[body.kind].sinceVersion;
   return versionOfLevel(levelOf(body.command.operation));
+}
+
+/** The least role that may send the request. */
+export function roleOfRequest(body: ClientRequestBody): Role {
+  if (body.kind !== 'execute' || body.command.kind === 'register') return REQUESTS[body.kind].role;
+  return roleOf(body.command.operation);
+}
+
+export function reachOfRequest(body: ClientRequestBody): Reach {
+  const spec: RequestSpec<ClientRequestBody> = REQUESTS[body.kind];
+  return spec.reachOf(body);
 }
 
 /** Whether only the leader can answer. Any other node responds with a redirect. */

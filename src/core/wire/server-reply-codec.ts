@@ -21,6 +21,7 @@ import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
 import type {
   ListedTicket,
+  MemberAddress,
   ScanItem,
   ServerReply,
   ServerReplyBody,
@@ -29,7 +30,7 @@ import type {
 import { DecodeFailure } from '../codec/decode-failure.js';
 import type { Decoded } from '../codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
-import { list, noFields, optional, record, uint, type Field } from '../codec/fields.js';
+import { bool, list, noFields, optional, pid, record, uint, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
@@ -44,6 +45,7 @@ import {
   writeValue,
   writeKey,
 } from '../kv/model/value-codec.js';
+import { accessStateField, addressField, MAX_LISTED_NODES } from '../kv/model/access.js';
 import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
 const MAX_ERROR_ID_BYTES = 64;
@@ -70,6 +72,14 @@ const tickets = list(
   record<ListedTicket>({ ...TICKET_FIELDS, timeLeftMs: uint }),
   MAX_LISTED_TICKETS,
 );
+const members = record<Omit<Extract<ServerReplyBody, { kind: 'members' }>, 'kind'>>({
+  idx: uint,
+  leader: pid,
+  members: list(
+    record<MemberAddress>({ pid, address: optional(addressField), isJoining: bool }),
+    MAX_LISTED_NODES,
+  ),
+});
 
 export const REPLIES: ReplyTable = {
   executed: {
@@ -177,6 +187,28 @@ export const REPLIES: ReplyTable = {
       writer.bool(body.hasMore);
     },
     read: (reader) => ({ kind: 'tickets', tickets: tickets.read(reader), hasMore: reader.bool() }),
+  },
+  members: {
+    code: 16,
+    write: (writer, body) => members.write(writer, body),
+    read: (reader) => ({ kind: 'members', ...members.read(reader) }),
+  },
+  accessState: {
+    code: 21,
+    write: (writer, body) => accessStateField.write(writer, body.state),
+    read: (reader) => ({ kind: 'accessState', state: accessStateField.read(reader) }),
+  },
+  invited: {
+    code: 23,
+    write: (writer, body) => {
+      writer.text(body.invitation);
+      writer.uint(body.expiresAtMs);
+    },
+    read: (reader) => ({
+      kind: 'invited',
+      invitation: reader.text(MAX_CLIENT_FRAME_BYTES, 'invitation'),
+      expiresAtMs: reader.uint(),
+    }),
   },
 };
 

@@ -12,6 +12,7 @@
  *                         limit | one-shot limit | evictedIdx + 1 | row count | first free row + 1
  *                         | optional current configuration
  *                         version 2 adds: feature level | log time | Unix time | quota or 0
+ *                         version 3 adds: the access state, see kv/model/access.ts
  *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
  *            3 one-shots  each: index | nonce | reply
  *            4 rows       first row | size of the records | records | for each row with data
@@ -48,6 +49,7 @@ import { decodeAll, protocolError, type Decoded } from '../codec/decoded.js';
 import { optional, record, uint, uintUpTo } from '../codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
+import { accessStateField } from '../kv/model/access.js';
 import { HIGHEST_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
@@ -80,6 +82,8 @@ const MAGIC = Uint8Array.from('OMNIKVSN', (letter) => letter.charCodeAt(0));
 /** A state of feature level 1 is still written as version 1, which older nodes read (O10). */
 const BASE_VERSION = 1;
 const COORDINATION_VERSION = 2;
+/** Only a cluster that uses the network has access state, and so needs this version. */
+const ACCESS_VERSION = 3;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -278,7 +282,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
   switch (part.kind) {
     case 'head':
       writer.fixedBytes(MAGIC);
-      writer.uint(part.coordination === undefined ? BASE_VERSION : COORDINATION_VERSION);
+      writer.uint(versionOf(part));
       writer.fixedBytes(bytesOfHex(part.clusterId));
       writer.uint(part.loggedBytes);
       writer.uint(part.sessionLimit);
@@ -288,6 +292,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
       writer.uint(part.firstFreeRow + 1);
       optionalConfiguration.write(writer, part.configuration);
       if (part.coordination !== undefined) coordination.write(writer, part.coordination);
+      if (part.access !== undefined) accessStateField.write(writer, part.access);
       return;
     case 'sessions':
       for (const session of part.sessions) {
@@ -313,6 +318,11 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
       writer.uint(part.chunkCount);
       writer.uint(part.digest);
   }
+}
+
+function versionOf(head: SnapshotHead): number {
+  if (head.access !== undefined) return ACCESS_VERSION;
+  return head.coordination === undefined ? BASE_VERSION : COORDINATION_VERSION;
 }
 
 function readBody(reader: ByteReader, kind: number): SnapshotPart {
@@ -341,7 +351,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version !== BASE_VERSION && version !== COORDINATION_VERSION) {
+  if (version < BASE_VERSION || version > ACCESS_VERSION) {
     throw new DecodeFailure(`version ${version} of snapshots is not known`);
   }
   return {
@@ -355,7 +365,8 @@ function readHead(reader: ByteReader): SnapshotHead {
     firstFreeRow: reader.uint() - 1,
     // Snapshots from older versions end before this field.
     configuration: reader.remainingBytes === 0 ? undefined : optionalConfiguration.read(reader),
-    ...(version === COORDINATION_VERSION && { coordination: coordination.read(reader) }),
+    ...(version >= COORDINATION_VERSION && { coordination: coordination.read(reader) }),
+    ...(version >= ACCESS_VERSION && { access: accessStateField.read(reader) }),
   };
 }
 

@@ -64,3 +64,13 @@ export const KEY_OVERHEAD_BYTES = 96;
  * What a ticket costs under the quota, besides the UTF-8 bytes of its lock's name and its label.
  */
 export const TICKET_OVERHEAD_BYTES = 256;
+
+/** The limit on client credentials that are not revoked. */
+export const MAX_GRANTS = 1_024;
+export const MAX_GRANT_PREFIX_BYTES = 256;
+/** The limit on stored invitations. Used and expired ones are dropped to make space. */
+export const MAX_INVITATIONS = 64;
+/** No node can join while the cluster has this many members and joining nodes. */
+export const MAX_ROSTER_NODES = 128;
+/** A host name of 253 characters, a colon and a port. */
+export const MAX_ADDRESS_BYTES = 259;

@@ -33,6 +33,7 @@ export const compareAndSet: Declaration<CompareAndSet> = {
       }),
     },
   ],
+  role: 'writer',
   keysOf: ({ key }) => [key],
   check: ({ key, expected, replacement }) => checkKey(key) ?? checkPair(expected, replacement),
   mayGrow: () => true,

@@ -41,6 +41,7 @@ function counter<Kind extends string>(
         read: (reader) => ({ kind, key: readKey(reader), by: reader.u64() }),
       },
     ],
+    role: 'writer',
     keysOf: ({ key }) => [key],
     check: ({ key, by }) => checkKey(key) ?? checkU64(by),
     // A decrement creates a missing key only if it subtracts 0.

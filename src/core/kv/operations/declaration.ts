@@ -8,6 +8,7 @@
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { Reach, Role } from '../model/rights.js';
 import type { Violation } from '../model/validate.js';
 
 export interface Encoding<O> {
@@ -29,7 +30,14 @@ export interface Declaration<O extends { readonly kind: string }> {
    * and a plain put stays readable by older nodes (O2). A declaration with one encoding omits it.
    */
   encodingOf?(operation: O): Encoding<O>;
+  /** The least role that may send the operation. */
+  readonly role: Exclude<Role, 'reader'>;
   keysOf(operation: O): readonly string[];
+  /**
+   * The data that the operation reads or changes, which a credential's prefix must cover (N23). A
+   * declaration omits this if `keysOf` names all of it.
+   */
+  reachOf?(operation: O): Reach;
   /** Clients check this before they send, and encoders before they write (R5). */
   check(operation: O): Violation | undefined;
   /**

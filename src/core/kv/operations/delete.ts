@@ -48,6 +48,7 @@ const conditional: Encoding<Delete> = {
 export const deletion: Declaration<Delete> = {
   encodings: [plain, conditional],
   encodingOf: ({ condition }) => (condition === undefined ? plain : conditional),
+  role: 'writer',
   keysOf: ({ keys }) => keys,
   check: checkDelete,
   mayGrow: () => false,

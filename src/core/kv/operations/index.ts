@@ -5,7 +5,9 @@
 
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
+import type { Reach, Role } from '../model/rights.js';
 import type { Violation } from '../model/validate.js';
+import { access, type Access, type AccessReply } from './access.js';
 import type { CompareAndSetReply } from './compare-and-set.js';
 import type { DecrementReply, IncrementReply } from './counters.js';
 import { OperationTable, type Declarations } from './declaration.js';
@@ -32,7 +34,10 @@ export type { Condition } from '../model/condition.js';
 export type { KeyOperation, Statement } from './statements.js';
 export type { Check, Transaction } from './transaction.js';
 
-export type Operation = KeyOperation | Transaction | Acquire | Renew | Release | SetQuota;
+export type Operation = KeyOperation | Transaction | Acquire | Renew | Release | SetQuota | Access;
+
+/** The operations that the application executes. The state machine itself keeps the access state. */
+export type ApplicationOperation = Exclude<Operation, Access>;
 
 interface ReplyKinds {
   put: PutReply;
@@ -46,6 +51,7 @@ interface ReplyKinds {
   renew: RenewReply;
   release: ReleaseReply;
   setQuota: SetQuotaReply;
+  access: AccessReply;
 }
 
 /** The replies that an operation can get. */
@@ -58,6 +64,7 @@ export const DECLARATIONS: Declarations<Operation> = {
   renew,
   release,
   setQuota,
+  access,
 };
 
 const OPERATIONS = new OperationTable<Operation>(DECLARATIONS);
@@ -65,6 +72,17 @@ const OPERATIONS = new OperationTable<Operation>(DECLARATIONS);
 /** The keys that the operation reads or writes. The names of locks are not keys. */
 export function keysOf(operation: Operation): readonly string[] {
   return OPERATIONS.declarationOf(operation).keysOf(operation);
+}
+
+/** The least role that may send the operation. */
+export function roleOf(operation: Operation): Role {
+  return OPERATIONS.declarationOf(operation).role;
+}
+
+/** The keys, locks and tickets that the operation reads or changes. */
+export function reachOf(operation: Operation): Reach {
+  const declaration = OPERATIONS.declarationOf(operation);
+  return declaration.reachOf?.(operation) ?? { names: declaration.keysOf(operation) };
 }
 
 /** Validates an operation. Clients do not send an invalid one, nor do servers propose it (R5). */

@@ -75,6 +75,7 @@ export const put: Declaration<Put> = {
     ttlMs !== undefined || condition?.kind === 'present' || condition?.kind === 'equal'
       ? extended
       : plain,
+  role: 'writer',
   keysOf: ({ key }) => [key],
   check: (operation) =>
     checkKey(operation.key) ?? checkValue(operation.value) ?? checkExtras(operation),

@@ -1,5 +1,6 @@
 /** The replies of the state machine. Sessions store them, so snapshots contain them too. */
 
+import type { Denial, Offer } from '../model/access.js';
 import type { Expiry } from '../model/expiry.js';
 import type { TicketState } from '../model/ticket.js';
 import { valueSizeBytes, type VersionedValue } from '../model/value.js';
@@ -57,7 +58,17 @@ export type OperationReply =
   | { readonly kind: 'tooManyTickets' }
   | { readonly kind: 'renewed'; readonly states: readonly TicketState[] }
   | { readonly kind: 'released'; readonly count: number }
-  | { readonly kind: 'quotaSet'; readonly usedBytes: number };
+  | { readonly kind: 'quotaSet'; readonly usedBytes: number }
+  | { readonly kind: 'accessChanged' }
+  | { readonly kind: 'reserved'; readonly pid: number }
+  | { readonly kind: 'accessDenied'; readonly reason: Denial }
+  /** `serial` is that of the certificate to issue. `pid` is a new node's id, or 0 for a client. */
+  | {
+      readonly kind: 'redeemed';
+      readonly offer: Offer;
+      readonly serial: number;
+      readonly pid: number;
+    };
 
 export type CommandReply =
   | { readonly kind: 'configured' }

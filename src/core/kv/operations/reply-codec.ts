@@ -7,6 +7,7 @@ import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { list, type Field } from '../../codec/fields.js';
+import { denialField, offerField } from '../model/access.js';
 import { readExpiry, writeExpiry } from '../model/expiry.js';
 import { MAX_TICKETS_PER_OPERATION, MAX_TRANSACTION_KEYS } from '../model/format-constants.js';
 import type { TicketState } from '../model/ticket.js';
@@ -201,6 +202,31 @@ export const operationReply = union<OperationReply>(
       code: 23,
       write: (writer, { usedBytes }) => writer.uint(usedBytes),
       read: (reader) => ({ kind: 'quotaSet', usedBytes: reader.uint() }),
+    },
+    accessChanged: bare('accessChanged', 40),
+    accessDenied: {
+      code: 41,
+      write: (writer, { reason }) => denialField.write(writer, reason),
+      read: (reader) => ({ kind: 'accessDenied', reason: denialField.read(reader) }),
+    },
+    reserved: {
+      code: 43,
+      write: (writer, { pid }) => writer.uint(pid),
+      read: (reader) => ({ kind: 'reserved', pid: reader.uint() }),
+    },
+    redeemed: {
+      code: 42,
+      write: (writer, { offer, serial, pid }) => {
+        offerField.write(writer, offer);
+        writer.uint(serial);
+        writer.uint(pid);
+      },
+      read: (reader) => ({
+        kind: 'redeemed',
+        offer: offerField.read(reader),
+        serial: reader.uint(),
+        pid: reader.uint(),
+      }),
     },
   },
   'operation reply',

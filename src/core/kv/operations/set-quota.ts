@@ -27,6 +27,7 @@ export const setQuota: Declaration<SetQuota> = {
       read: (reader) => ({ kind: 'setQuota', quotaBytes: reader.uint() || undefined }),
     },
   ],
+  role: 'admin',
   keysOf: () => [],
   check: checkQuota,
   mayGrow: () => false,

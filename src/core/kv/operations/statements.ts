@@ -38,6 +38,7 @@ const read: Declaration<Read> = {
       read: (reader) => ({ kind: 'read', key: readKey(reader) }),
     },
   ],
+  role: 'writer',
   keysOf: ({ key }) => [key],
   check: ({ key }) => checkKey(key),
   mayGrow: () => false,

@@ -41,6 +41,7 @@ export const touch: Declaration<Touch> = {
       }),
     },
   ],
+  role: 'writer',
   keysOf: ({ key }) => [key],
   check: checkTouch,
   mayGrow: () => false,

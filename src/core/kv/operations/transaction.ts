@@ -51,16 +51,25 @@ const checkKindField = oneOf({ key: 1, held: 2 }, 'check kind');
 
 export const transaction: Declaration<Transaction> = {
   encodings: [{ code: 10, level: COORDINATION_LEVEL, write, read }],
-  keysOf: ({ checks, statements }) => [
-    ...checks.flatMap((check) => (check.kind === 'key' ? [check.key] : [])),
-    ...statements.flatMap(keysOfStatement),
-  ],
+  role: 'writer',
+  keysOf,
+  reachOf: (operation) => ({
+    names: keysOf(operation),
+    tickets: operation.checks.flatMap((check) => (check.kind === 'held' ? [check.ticket] : [])),
+  }),
   check: (operation) => checkSize(operation) ?? checkParts(operation),
   mayGrow: ({ statements }) =>
     statements.some((statement) => STATEMENTS.declarationOf(statement).mayGrow(statement)),
   ttlCount: ({ statements }) =>
     statements.reduce((sum, each) => sum + STATEMENTS.declarationOf(each).ttlCount(each), 0),
 };
+
+function keysOf({ checks, statements }: Transaction): readonly string[] {
+  return [
+    ...checks.flatMap((check) => (check.kind === 'key' ? [check.key] : [])),
+    ...statements.flatMap(keysOfStatement),
+  ];
+}
 
 function write(writer: ByteWriter, operation: Transaction): void {
   refuse(checkSize(operation));

@@ -260,6 +260,9 @@ export class Reader {
         sink.reply(requestId, { kind: 'items', items, hasMore, appliedIdx });
         return;
       }
+      case 'accessState':
+        sink.reply(requestId, { kind: 'accessState', state: stateMachine.access });
+        return;
       case 'snapshot':
         this.#options.makeSnapshot(read);
         return;

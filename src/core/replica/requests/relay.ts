@@ -173,8 +173,8 @@ export class Relay {
     relayed.asked.add(via);
     const hopsLeft = isOwn && via !== consensus.routesToLeader()?.leader ? 1 : 0;
     const deadlineMs = Math.max(1, relayed.deadlineAtMs - nowMs);
-    const { body } = request;
-    send(via, { kind: 'request', hopsLeft, request: { id, deadlineMs, body } });
+    const { body, serial } = request;
+    send(via, { kind: 'request', hopsLeft, request: { id, deadlineMs, body, serial } });
   }
 
   #handleReply(from: number, { id, body }: ServerReply, nowMs: number): void {

@@ -202,6 +202,7 @@ export class CoordinationCheck {
         }
         return;
       case 'release':
+      case 'access':
         return;
       case 'transaction':
         if (reply.kind === 'aborted') this.#options.mark('transaction aborted');

@@ -1,0 +1,33 @@
+/** How `omnikv entries` prints a change of the access state. Users cannot type one as a line. */
+
+import type { Access, AccessChange } from '../../core/kv/operations/access.js';
+import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
+
+export const ACCESS: PrintedForm<WriteRequest & { readonly operation: Access }> = {
+  name: 'access',
+  args: { words: { type: 'keys', description: 'the kind of the change, and what it concerns' } },
+  flags: {},
+  valuesOf: ({ operation: { change } }) => ({ words: [change.kind, ...subjectOf(change)] }),
+};
+
+function subjectOf(change: AccessChange): readonly string[] {
+  switch (change.kind) {
+    case 'invite': {
+      const { id, offer } = change;
+      return offer.role === 'node' ? [id, offer.role] : [id, offer.role, offer.name];
+    }
+    case 'redeem':
+    case 'withdraw':
+      return [change.id];
+    case 'revoke':
+      return [change.name];
+    case 'address':
+      return [String(change.pid), change.address];
+    case 'roster':
+      return change.members.map(String);
+    case 'reserve':
+      return [];
+    case 'remove':
+      return [String(change.pid)];
+  }
+}

@@ -1,0 +1,105 @@
+/** The output of `invite`, `join` and `access list`. */
+
+import { stateOfInvitation, type CreatedInvitation } from '../../core/admin/index.js';
+import type { JoinReport } from '../../core/cluster/index.js';
+import { DEFAULT_PORT } from '../../core/endpoint.js';
+import type { AccessState, Invitation, Offer } from '../../core/kv/model/access.js';
+import { shellQuote } from '../../core/text.js';
+import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
+import { keyToWord } from './render-changes.js';
+
+export function renderInvitation(output: Output, offer: Offer, created: CreatedInvitation): void {
+  const { id, invitation, expiresAtMs } = created;
+  const listen = offer.role === 'node' ? ` --listen HOST:${DEFAULT_PORT} && omnikv start` : '';
+  const command = `omnikv join ${shellQuote(invitation)}${listen}`;
+  output.line(command);
+  if (!output.isJson) {
+    const host =
+      offer.role === 'node' ? 'the new host, with its name for HOST' : "the client's host";
+    output.note(`run this on ${host}; it is a secret, and works once until ${timeOf(expiresAtMs)}`);
+  }
+  output.success({
+    invitation,
+    id,
+    ...offerToJson(offer),
+    expiresAt: timeOf(expiresAtMs),
+    command,
+  });
+}
+
+export function renderJoin(output: Output, report: JoinReport): void {
+  const { directory, clusterId, offer, pid, seeds, credentialsFile, movedTo } = report;
+  const path = encodeURIComponent(credentialsFile).replaceAll('%2F', '/');
+  const url = offer.role === 'node' ? null : `omnikv://${seeds.join(',')}?credentials=${path}`;
+  if (offer.role === 'node') {
+    const instead = offer.replaces === undefined ? '' : `, which replaces node ${offer.replaces}`;
+    output.line(`node ${pid}${instead}, in ${directory}`);
+  } else {
+    const under = offer.prefix === '' ? '' : ` under ${keyToWord(offer.prefix)}`;
+    output.line(`${offer.role} ${offer.name}${under}, in ${directory}`);
+  }
+  if (movedTo !== undefined) output.note(`the old files are in ${movedTo}`);
+  if (!output.isJson) {
+    output.note(
+      url === null ? 'next: omnikv start' : `commands work in that directory; programs use ${url}`,
+    );
+  }
+  output.success({
+    directory,
+    clusterId,
+    ...offerToJson(offer),
+    pid: pid ?? null,
+    credentialsFile,
+    url,
+    movedTo: movedTo ?? null,
+  });
+}
+
+/** Lists the invitations that can still take effect: open ones, and those of joining nodes. */
+export function renderAccess(output: Output, state: AccessState, nowMs: number): void {
+  const joiningPid = ({ redemption }: Invitation): number | undefined =>
+    state.nodes.find(({ pid, standing }) => pid === redemption?.pid && standing === 'invited')?.pid;
+  const invitations = state.invitations.filter((invitation) => {
+    return stateOfInvitation(invitation, nowMs) === 'open' || joiningPid(invitation) !== undefined;
+  });
+  const rows = [
+    ...state.grants.map((grant) => [...cellsOf(grant), `since ${timeOf(grant.sinceMs)}`]),
+    ...invitations.map((invitation) => {
+      const pid = joiningPid(invitation);
+      const until = `open until ${timeOf(invitation.expiresAtMs)}`;
+      const what = pid === undefined ? until : `node ${pid} is joining`;
+      return [...cellsOf(invitation.offer), `invitation ${invitation.id}, ${what}`];
+    }),
+  ];
+  if (rows.length > 0) {
+    for (const line of renderTable([['NAME', 'ROLE', 'PREFIX', 'STATE'], ...rows]))
+      output.line(line);
+  } else if (output.isTerminal)
+    output.note('no client has a credential, and no invitation is open');
+  output.success({
+    credentials: state.grants.map((grant) => {
+      return { ...offerToJson(grant), serial: grant.serial, since: timeOf(grant.sinceMs) };
+    }),
+    invitations: invitations.map((invitation) => ({
+      id: invitation.id,
+      ...offerToJson(invitation.offer),
+      expiresAt: timeOf(invitation.expiresAtMs),
+      pid: joiningPid(invitation) ?? null,
+    })),
+  });
+}
+
+function cellsOf(offer: Offer): readonly string[] {
+  if (offer.role === 'node') return ['-', offer.role, '-'];
+  return [offer.name, offer.role, offer.prefix === '' ? '-' : keyToWord(offer.prefix)];
+}
+
+function offerToJson(offer: Offer): JsonObject {
+  if (offer.role === 'node') return { role: offer.role, replaces: offer.replaces ?? null };
+  return { role: offer.role, name: offer.name, prefix: offer.prefix === '' ? null : offer.prefix };
+}
+
+/** ISO 8601, to the second. */
+function timeOf(unixMs: number): string {
+  return new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
+}

@@ -1,0 +1,31 @@
+import { string } from '@oclif/core/args';
+import { timeoutFlag } from '../../cli/base/flags.js';
+import { StoreCommand } from '../../cli/operations/store-command.js';
+import { revokeAccess } from '../../core/admin/index.js';
+
+export default class AccessRevoke extends StoreCommand {
+  static override summary = "Revoke a client's credential, or an invitation.";
+  static override description =
+    "Each node closes the client's connections as soon as it applies the change. The name can then be " +
+    'invited again. Revoking the invitation of a node that is not a member yet removes that node.';
+  static override examples = [
+    '<%= config.bin %> access revoke shop',
+    '<%= config.bin %> access revoke 3f1b0c48ea23d597',
+  ];
+  static override args = {
+    name: string({
+      description: 'the name of a client, or the id of an invitation',
+      required: true,
+      ignoreStdin: true,
+    }),
+  };
+  static override flags = { timeout: timeoutFlag() };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(AccessRevoke);
+    const { name } = args;
+    const kind = await this.withClient(flags, (client) => revokeAccess(client, name));
+    this.output.line(kind === 'name' ? `${name} is revoked` : `invitation ${name} is revoked`);
+    this.output.success({ revoked: name, kind });
+  }
+}

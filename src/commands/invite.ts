@@ -1,0 +1,80 @@
+import { string as argument } from '@oclif/core/args';
+import { string } from '@oclif/core/flags';
+import { byDefault, durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { StoreCommand } from '../cli/operations/store-command.js';
+import { renderInvitation } from '../cli/views/render-access.js';
+import { createInvitation } from '../core/admin/index.js';
+import { CLIENT_ROLES } from '../core/identity.js';
+import type { Offer } from '../core/kv/model/access.js';
+import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/limits.js';
+
+export default class Invite extends StoreCommand {
+  static override summary = 'Invite a node or a client on another host.';
+  static override description =
+    'Prints the omnikv join command to run there. The invitation is a secret, and works once. A reader ' +
+    'reads and watches; a writer also writes and takes locks; an admin may do everything.';
+  static override examples = [
+    '<%= config.bin %> invite node',
+    '<%= config.bin %> invite writer shop --prefix shop/',
+  ];
+  static override args = {
+    role: argument({
+      description: 'what the other host becomes',
+      options: ['node', 'reader', 'writer', 'admin'],
+      required: true,
+      ignoreStdin: true,
+    }),
+    name: argument({
+      description: 'the name of a client, by which it is revoked',
+      ignoreStdin: true,
+    }),
+  };
+  static override flags = {
+    prefix: string({
+      description: 'a reader or writer may use only keys and locks that start with this',
+      helpValue: 'PREFIX',
+    }),
+    replace: indexFlag({ description: 'the member that leaves when the new node enters' }),
+    for: durationFlag({
+      description: 'how long the invitation can be redeemed',
+      ...byDefault(DEFAULT_INVITATION_MS),
+    }),
+    timeout: timeoutFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Invite);
+    const offer = offerOf(args, flags);
+    const created = await this.withClient(flags, (client) => {
+      return createInvitation(client, { offer, validForMs: flags.for });
+    });
+    renderInvitation(this.output, offer, created);
+  }
+}
+
+function offerOf(
+  args: { readonly role: string; readonly name: string | undefined },
+  {
+    prefix,
+    replace,
+  }: { readonly prefix: string | undefined; readonly replace: number | undefined },
+): Offer {
+  const { name } = args;
+  const role = CLIENT_ROLES.find((each) => each === args.role);
+  if (role === undefined) {
+    if (name !== undefined)
+      throw usageError('invite', 'a node has no name; the cluster gives it an id');
+    if (prefix !== undefined) throw usageError('invite', '--prefix is for a reader or a writer');
+    if (replace === 0 || (replace ?? 0) > MAX_PID) {
+      throw usageError('invite', `--replace ${replace} is not the id of a node`);
+    }
+    return { role: 'node', replaces: replace };
+  }
+  if (name === undefined)
+    throw usageError('invite', `a client needs a name: omnikv invite ${role} NAME`);
+  if (replace !== undefined) throw usageError('invite', '--replace is for a node');
+  // An unset shell variable must not grant all keys.
+  if (prefix === '') throw usageError('invite', '--prefix is empty; omit it to allow all keys');
+  return { role, name, prefix: prefix ?? '' };
+}

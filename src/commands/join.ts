@@ -1,0 +1,75 @@
+import { resolve } from 'node:path';
+
+import { string as argument } from '@oclif/core/args';
+import { boolean, string } from '@oclif/core/flags';
+import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { byDefault, durationFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { readInput } from '../cli/operations/read-input.js';
+import { renderJoin } from '../cli/views/render-access.js';
+import { joinCluster } from '../core/cluster/index.js';
+import { parseNetwork } from '../core/config/network-config.js';
+import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/limits.js';
+import { workingDirectory } from '../core/platform/surroundings.js';
+
+export default class Join extends ClusterCommand {
+  static override summary = 'Redeem an invitation on this host.';
+  static override description =
+    'Creates a node, or the credentials of a client, in this directory or in --dir. A node needs --listen, ' +
+    'and votes once omnikv start has returned. If the command is interrupted, run it again.';
+  static override examples = [
+    '<%= config.bin %> join INVITATION --listen db2:16664',
+    '<%= config.bin %> join --token-file invitation.txt --dir shop',
+  ];
+  static override args = {
+    invitation: argument({ description: 'what omnikv invite printed', ignoreStdin: true }),
+  };
+  static override flags = {
+    listen: string({
+      description: 'where the new node accepts TLS connections',
+      helpValue: 'HOST:PORT',
+    }),
+    advertise: string({
+      description: 'the address that other hosts dial, if it differs from --listen',
+      helpValue: 'HOST:PORT',
+      dependsOn: ['listen'],
+    }),
+    'token-file': string({
+      description: 'read the invitation from this file or from -, so that ps does not show it',
+      helpValue: 'FILE',
+    }),
+    force: boolean({ description: 'move the files of a stopped cluster in this directory aside' }),
+    timeout: durationFlag({
+      description: 'how long to retry while the cluster does not answer',
+      ...byDefault(DEFAULT_JOIN_TIMEOUT_MS),
+    }),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Join);
+    checkDirectoryFlag(flags);
+    const network =
+      flags.listen === undefined ? undefined : parseNetwork(flags.listen, flags.advertise);
+    const invitation = await invitationOf(args.invitation, flags['token-file']);
+    const report = await this.step('redeeming the invitation', () => {
+      return joinCluster({
+        directory: resolve(workingDirectory(), flags.dir ?? ''),
+        invitation,
+        network,
+        replacesExisting: flags.force,
+        timeoutMs: flags.timeout,
+      });
+    });
+    renderJoin(this.output, report);
+  }
+}
+
+async function invitationOf(given: string | undefined, file: string | undefined): Promise<string> {
+  if (file === undefined && given !== undefined) return given;
+  if (file === undefined || given !== undefined) {
+    throw usageError('join', 'give either INVITATION or --token-file');
+  }
+  // The file may hold the whole command that invite printed.
+  const text = new TextDecoder().decode(await readInput(file));
+  return /^\s*omnikv join '?([^\s']+)/.exec(text)?.[1] ?? text;
+}

@@ -1,0 +1,99 @@
+/** Invites nodes and clients, lists who has access, and revokes it. All need the role admin. */
+
+import { assert } from '../assert.js';
+import { hexOf } from '../bytes.js';
+import type { Client, SendOptions } from '../client/index.js';
+import { OmnikvError } from '../errors.js';
+import {
+  checkOffer,
+  INVITATION_ID_BYTES,
+  type Invitation,
+  type Offer,
+} from '../kv/model/access.js';
+import { denialError } from '../kv/model/denials.js';
+import type { AccessChange } from '../kv/operations/access.js';
+import { nodeRandom } from '../platform/node/node-random.js';
+
+export interface CreatedInvitation {
+  readonly id: string;
+  /** The argument of `omnikv join`, which is secret. */
+  readonly invitation: string;
+  readonly expiresAtMs: number;
+}
+
+export type InvitationState = 'open' | 'expired' | 'used';
+
+export async function createInvitation(
+  client: Client,
+  { offer, validForMs }: { readonly offer: Offer; readonly validForMs: number },
+  options: SendOptions = {},
+): Promise<CreatedInvitation> {
+  const violation = checkOffer(offer);
+  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+  const id = hexOf(nodeRandom.bytes(INVITATION_ID_BYTES));
+  const request = { kind: 'invite', id, offer, validForMs: Math.ceil(validForMs) } as const;
+  const { invitation, expiresAtMs } = await client.send(request, options);
+  return { id, invitation, expiresAtMs };
+}
+
+export function stateOfInvitation(invitation: Invitation, nowMs: number): InvitationState {
+  if (invitation.redemption !== undefined) return 'used';
+  return invitation.expiresAtMs <= nowMs ? 'expired' : 'open';
+}
+
+/**
+ * Ends the credential and the invitations of a name, or else the invitation with this id. Returns
+ * which of the two it was.
+ */
+export async function revokeAccess(
+  client: Client,
+  nameOrId: string,
+): Promise<'name' | 'invitation'> {
+  const { state } = await client.send({ kind: 'accessState' });
+  const holders = [...state.grants, ...state.invitations.map(({ offer }) => offer)];
+  if (holders.some((holder) => holder.role !== 'node' && holder.name === nameOrId)) {
+    await changeAccess(client, { kind: 'revoke', name: nameOrId });
+    return 'name';
+  }
+  const invitation = state.invitations.find(({ id }) => id === nameOrId);
+  if (invitation === undefined) throw denialError('unknownName');
+  const { offer, redemption } = invitation;
+  const isMember = state.nodes.some((node) => {
+    return node.pid === redemption?.pid && node.standing === 'member';
+  });
+  // Withdrawing a used invitation would look like success, and leave its holder connected.
+  if (redemption !== undefined && (offer.role !== 'node' || isMember)) {
+    const command =
+      offer.role === 'node' ? `member remove ${redemption.pid}` : `access revoke ${offer.name}`;
+    throw new OmnikvError('OMNIKV_ACCESS_UNCHANGED', 'the invitation was already used', {
+      suggestions: [`omnikv ${command}`],
+    });
+  }
+  await changeAccess(client, { kind: 'withdraw', id: nameOrId });
+  return 'invitation';
+}
+
+/**
+ * Takes ids above `abovePid` from the log's counter, for nodes that `member add` creates (M15).
+ * Returns undefined if the cluster does not use the network, and so has no counter.
+ */
+export async function reserveNodeIds(
+  client: Client,
+  { count, abovePid }: { readonly count: number; readonly abovePid: number },
+): Promise<readonly number[] | undefined> {
+  const { state } = await client.send({ kind: 'accessState' });
+  if (state.lastPid === 0) return undefined;
+  const pids: number[] = [];
+  while (pids.length < count) {
+    const reply = await changeAccess(client, { kind: 'reserve', abovePid });
+    assert(reply.kind === 'reserved', 'a reservation that is not denied succeeds');
+    pids.push(reply.pid);
+  }
+  return pids;
+}
+
+async function changeAccess(client: Client, change: AccessChange) {
+  const reply = await client.send({ kind: 'access', change }, { isOneShot: true });
+  if (reply.kind === 'accessDenied') throw denialError(reply.reason);
+  return reply;
+}

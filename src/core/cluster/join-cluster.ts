@@ -1,0 +1,245 @@
+/**
+ * Redeems an invitation, and creates the directory of a new node or of a client from the response.
+ *
+ * The private key is stored before it is used, and the marker file `config/cluster.toml` is written
+ * last. An interrupted call can therefore be repeated with the same invitation. Nothing that the
+ * directory held is moved before the cluster has accepted the invitation, and nothing is deleted.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+
+import {
+  authorityFiles,
+  createKey,
+  createKeyFile,
+  parseInvitation,
+  publicKeyOf,
+  type Welcome,
+} from '../certificates/index.js';
+import { encodeAddressesFile } from '../config/addresses-file.js';
+import { ClusterLayout } from '../config/cluster-layout.js';
+import type { NetworkConfig } from '../config/network-config.js';
+import { renderClusterFile, renderNodeFile } from '../config/templates.js';
+import { formatEndpoint } from '../endpoint.js';
+import { errorIdOf, OmnikvError } from '../errors.js';
+import type { Offer } from '../kv/model/access.js';
+import { DEFAULT_JOIN_TIMEOUT_MS } from '../limits.js';
+import { membershipOf } from '../membership.js';
+import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
+import { nodeRandom } from '../platform/node/node-random.js';
+import { socketSurroundings } from '../platform/surroundings.js';
+import { requireSystem } from '../platform/system.js';
+import { withCliLock } from './directory/cli-lock.js';
+import {
+  ensureDirectory,
+  listIfThere,
+  reading,
+  removeIfEmpty,
+  removeIfThere,
+  writeFileAtomically,
+  writing,
+} from './directory/cluster-files.js';
+import type { Cluster, ClusterEnvironment } from './directory/find-cluster.js';
+import { writeGuestDirectory } from './directory/guest-directory.js';
+import { prepareSocketDirectory } from './directory/socket-directory.js';
+import { findRemains, replaceExisting, requireNoneRunning } from './init-cluster.js';
+import { findFailure } from './processes/node-failure.js';
+import { forgetNode } from './processes/node-process.js';
+import { redeemInvitation } from './redeem-invitation.js';
+
+export interface JoinOptions {
+  readonly directory: string;
+  /** As `omnikv invite` printed it. */
+  readonly invitation: string;
+  /** The addresses of a new node; undefined for a client. */
+  readonly network?: NetworkConfig | undefined;
+  /**
+   * Moves the stopped nodes of this directory aside. That happens anyway if they were removed from
+   * their cluster, or if an interrupted call created them.
+   */
+  readonly replacesExisting?: boolean | undefined;
+  /** How long to retry while the cluster cannot be reached or has no leader. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface JoinReport {
+  readonly directory: string;
+  readonly clusterId: string;
+  readonly offer: Offer;
+  /** The id of the new node; undefined for a client. */
+  readonly pid: number | undefined;
+  /** The addresses of the members. */
+  readonly seeds: readonly string[];
+  /** The file with the key and the certificate. */
+  readonly credentialsFile: string;
+  /** Where the directory's earlier files are now; undefined if it had none. */
+  readonly movedTo: string | undefined;
+}
+
+const PENDING_KEY = /^join-[0-9a-f]{16}\.key$/;
+
+/**
+ * Throws `OMNIKV_USAGE`, `OMNIKV_INVITATION_REJECTED`, `OMNIKV_UNREACHABLE`,
+ * `OMNIKV_CLUSTER_EXISTS`, `OMNIKV_CLUSTER_RUNNING` or `OMNIKV_IO`.
+ */
+export async function joinCluster(options: JoinOptions): Promise<JoinReport> {
+  const { network, timeoutMs = DEFAULT_JOIN_TIMEOUT_MS } = options;
+  const token = parseInvitation(options.invitation);
+  const environment: ClusterEnvironment = socketSurroundings();
+  requireSystem(environment.platform);
+  const layout = new ClusterLayout({ directory: resolve(options.directory), fileSystem });
+  const before: Cluster = { layout, clusterId: '', pids: [], environment, fileSystem };
+  await requireUsable(before, options);
+  const keyFile = join(dirname(layout.authorityFile), `join-${token.id}.key`);
+  const isRepeated = existsSync(keyFile);
+  createKeyFile(keyFile, createKey().privateKey);
+  const privateKey = reading(keyFile, () => readFileSync(keyFile, 'utf8'));
+  const request = {
+    publicKey: publicKeyOf(privateKey),
+    address: network && formatEndpoint(network.advertise),
+  };
+  const welcome = await redeemInvitation(token, request, timeoutMs).catch((error: unknown) => {
+    // Keep the key only if the cluster may have accepted it.
+    if (!isRepeated && errorIdOf(error) !== 'OMNIKV_UNREACHABLE') {
+      removeIfThere(fileSystem, keyFile);
+      removeIfEmpty(dirname(keyFile));
+    }
+    throw error;
+  });
+  const report = await install(before, welcome, { ...options, privateKey });
+  // A key that outlived the node's data could ask for the same id again (M16).
+  for (const path of pendingKeys(layout)) removeIfThere(fileSystem, path);
+  return report;
+}
+
+/**
+ * Joins again with the invitation of a node that never became a member, because a node with a
+ * higher id entered first (M5). Returns undefined if the directory holds no such node.
+ */
+export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport | undefined> {
+  const { layout } = cluster;
+  const [pid, ...others] = cluster.pids;
+  if (pid === undefined || others.length > 0 || !(await wasRemoved(cluster, pid))) return undefined;
+  const path = invitationFile(layout, pid);
+  if (!existsSync(path)) return undefined;
+  const { loadNodeConfig } = await import('../config/node-config.js');
+  const { network } = loadNodeConfig({ fileSystem, layout, pid });
+  const invitation = reading(path, () => readFileSync(path, 'utf8'));
+  try {
+    return await joinCluster({ directory: layout.directory, invitation, network });
+  } catch (error) {
+    // The invitation stays used if the node was a member.
+    if (errorIdOf(error) === 'OMNIKV_INVITATION_REJECTED') return undefined;
+    throw error;
+  }
+}
+
+/** Checks the directory before the invitation is used up. */
+async function requireUsable(cluster: Cluster, options: JoinOptions): Promise<void> {
+  const { layout } = cluster;
+  const foreign = [layout.authorityFile, layout.authorityKeyFile].find((path) => existsSync(path));
+  const hasMarker = existsSync(layout.clusterFile);
+  const isInterrupted = !hasMarker && pendingKeys(layout).length > 0;
+  if (
+    options.network !== undefined &&
+    foreign !== undefined &&
+    authorityFiles(layout).length === 0
+  ) {
+    throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${foreign} does not belong to omnikv`, {
+      suggestions: ['name another directory with --dir'],
+    });
+  }
+  const remains = findRemains(layout, fileSystem);
+  if (remains.length === 0) return;
+  await requireNoneRunning(cluster);
+  if (options.replacesExisting === true || isInterrupted) return;
+  const pids = hasMarker ? layout.pids() : [];
+  const areRemoved = await Promise.all(pids.map((pid) => wasRemoved(cluster, pid)));
+  if (pids.length > 0 && areRemoved.every(Boolean)) return;
+  const message = hasMarker
+    ? `${layout.directory} already belongs to a cluster`
+    : `${layout.directory} holds ${remains.join(', ')}, left by an earlier cluster`;
+  throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
+    suggestions: ['name another directory with --dir', 'add --force to move the files aside'],
+  });
+}
+
+async function wasRemoved(cluster: Cluster, pid: number): Promise<boolean> {
+  return (await findFailure(cluster, pid))?.code === 'OMNIKV_NODE_REMOVED';
+}
+
+async function install(
+  before: Cluster,
+  welcome: Welcome,
+  options: JoinOptions & { readonly privateKey: string },
+): Promise<JoinReport> {
+  const { layout } = before;
+  const { directory } = layout;
+  const { clusterId, offer, node, roster } = welcome;
+  const members = roster.nodes.filter(({ standing }) => standing === 'member');
+  const seeds = members.flatMap(({ address }) => address ?? []);
+  const credentials = options.privateKey + welcome.certificate;
+  const report = { directory, clusterId, offer, pid: node?.pid, seeds };
+  if (node === undefined) {
+    const movedTo = await replaceExisting(before);
+    const pem = credentials + welcome.authorityCertificate;
+    writeGuestDirectory({ directory, clusterId, seeds, credentials: pem });
+    return { ...report, credentialsFile: layout.clientCredentialsFile, movedTo };
+  }
+  const { pid, authorityKey, timing } = node;
+  const peers = members.map((member) => member.pid);
+  const cluster: Cluster = { ...before, clusterId, pids: [pid] };
+  return await withCliLock(before, { anyUser: true }, async () => {
+    // Another join may have finished in this directory meanwhile.
+    await requireUsable(before, options);
+    const movedTo = await replaceExisting(before);
+    for (const path of [layout.configDirectory, layout.dataDirectory, layout.logDirectory]) {
+      ensureDirectory(fileSystem, path);
+    }
+    await prepareSocketDirectory(cluster, { isAnyNodeRunning: false });
+    for (const path of [layout.linksFile, layout.destroyedFile]) removeIfThere(fileSystem, path);
+    forgetNode(cluster, pid);
+    await createData(cluster, pid, peers);
+    createKeyFile(layout.nodeCredentialsFile(pid), credentials);
+    createKeyFile(invitationFile(layout, pid), options.invitation);
+    writeFileAtomically(fileSystem, layout.addressesFile(pid), encodeAddressesFile(roster));
+    // The certificate comes first, because it is what marks the key as omnikv's.
+    createKeyFile(layout.authorityFile, welcome.authorityCertificate);
+    createKeyFile(layout.authorityKeyFile, authorityKey);
+    const { network } = options;
+    const pids = [...peers, pid];
+    writeText(
+      layout.nodeConfigFile(pid),
+      renderNodeFile({ fileSystem, pid, pids, network, timing }),
+    );
+    writeText(layout.clusterFile, renderClusterFile({ fileSystem, clusterId }));
+    fileSystem.syncDirectory(directory);
+    return { ...report, credentialsFile: layout.nodeCredentialsFile(pid), movedTo };
+  });
+}
+
+async function createData(cluster: Cluster, pid: number, peers: readonly number[]): Promise<void> {
+  const { createJoiningDirectory } = await import('../storage/index.js');
+  const path = cluster.layout.nodeDataDirectory(pid);
+  const identity = { clusterId: cluster.clusterId, pid };
+  const membership = membershipOf({ configurationId: 1, pid, peers });
+  writing(path, () => {
+    createJoiningDirectory({ fileSystem, random: nodeRandom, path, identity }, membership);
+  });
+}
+
+function writeText(path: string, text: string): void {
+  writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+}
+
+function invitationFile(layout: ClusterLayout, pid: number): string {
+  return join(layout.nodeDataDirectory(pid), 'invitation');
+}
+
+/** The keys of calls that have not finished. */
+function pendingKeys({ authorityFile }: ClusterLayout): readonly string[] {
+  const directory = dirname(authorityFile);
+  const paths = listIfThere(fileSystem, directory).map((name) => join(directory, name));
+  return paths.filter((path) => PENDING_KEY.test(basename(path)));
+}

@@ -1,0 +1,63 @@
+/** Asks the nodes that an invitation names for a certificate, until one of them answers. */
+
+import {
+  pskNameOf,
+  redeemRequestCodec,
+  welcomeCodec,
+  type InvitationToken,
+  type RedeemRequest,
+  type Welcome,
+} from '../certificates/index.js';
+import { OmnikvError, type ErrorId } from '../errors.js';
+import { nowMs, realScheduler, sleep } from '../platform/node/real-time.js';
+import { callWithPsk } from '../transport/tls/psk-call.js';
+
+const RETRY_MS = 200;
+
+/** Another node, or the same one a little later, may redeem the invitation after these errors. */
+const TRANSIENT: ReadonlySet<ErrorId> = new Set([
+  'OMNIKV_UNREACHABLE',
+  'OMNIKV_NOT_LEADER',
+  'OMNIKV_NO_QUORUM',
+  'OMNIKV_OVERLOADED',
+  'OMNIKV_SHUTTING_DOWN',
+  'OMNIKV_TIMEOUT',
+]);
+
+/** A repeated request with the same key gets the same identity, so retrying is safe. */
+export async function redeemInvitation(
+  { seeds, id, key }: InvitationToken,
+  redemption: RedeemRequest,
+  timeoutMs: number,
+): Promise<Welcome> {
+  const call = { name: pskNameOf(id), key, request: redeemRequestCodec.encode(redemption) };
+  const untilMs = nowMs() + timeoutMs;
+  for (;;) {
+    const errors: OmnikvError[] = [];
+    for (const endpoint of seeds) {
+      try {
+        return welcomeCodec.decode(
+          await callWithPsk({ ...call, endpoint, scheduler: realScheduler }),
+        );
+      } catch (error) {
+        if (!(error instanceof OmnikvError)) throw error;
+        // A node of another cluster may have taken over one of the addresses.
+        if (!TRANSIENT.has(error.code) && error.code !== 'OMNIKV_CERTIFICATE') throw error;
+        errors.push(error);
+      }
+    }
+    const transient = errors.filter(({ code }) => TRANSIENT.has(code));
+    if (transient.length === 0) {
+      throw new OmnikvError('OMNIKV_INVITATION_REJECTED', errors[0]!.message);
+    }
+    if (nowMs() >= untilMs) {
+      const reasons = errors.map(({ message }) => message).join('; ');
+      throw new OmnikvError('OMNIKV_UNREACHABLE', `no node redeemed the invitation: ${reasons}`, {
+        suggestions: [
+          'Check that the cluster has a leader and that this host reaches its port. The same command can then be repeated.',
+        ],
+      });
+    }
+    await sleep(RETRY_MS);
+  }
+}

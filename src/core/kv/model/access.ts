@@ -1,0 +1,249 @@
+/**
+ * The replicated access state: the nodes with their addresses, the clients' credentials, and the
+ * invitations. The state is small and immutable; a change creates a new one.
+ *
+ * It holds no secret. The key of an invitation is derived from the cluster's CA key, which is in
+ * neither the log nor a snapshot (N20).
+ */
+
+import { bytesOfHex, hexOf } from '../../bytes.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import {
+  list,
+  oneOf,
+  optional,
+  pid,
+  record,
+  text,
+  uint,
+  type Field,
+  type Fields,
+} from '../../codec/fields.js';
+import { utf8SizeBytes } from '../../codec/utf8.js';
+import {
+  MAX_ADDRESS_BYTES,
+  MAX_GRANT_PREFIX_BYTES,
+  MAX_GRANTS,
+  MAX_INVITATIONS,
+} from './format-constants.js';
+import type { Role } from './rights.js';
+import type { Violation } from './validate.js';
+
+export interface ClientOffer {
+  readonly role: Role;
+  readonly name: string;
+  /** The client may touch only keys and locks that start with this. Empty for no restriction. */
+  readonly prefix: string;
+}
+
+export interface NodeOffer {
+  readonly role: 'node';
+  /** The member that leaves when the new node enters. */
+  readonly replaces: number | undefined;
+}
+
+/** What the holder of an invitation becomes. */
+export type Offer = ClientOffer | NodeOffer;
+
+/** The rights of one client certificate. */
+export interface Grant extends ClientOffer {
+  /** The certificate's serial number, which is the log index of the redemption. */
+  readonly serial: number;
+  /** Unix time. */
+  readonly sinceMs: number;
+}
+
+export interface Redemption {
+  /** The SHA-256 of the public key that redeemed the invitation, in hex. */
+  readonly keyHash: string;
+  readonly serial: number;
+  /** The id of the new node, or 0 for a client. */
+  readonly pid: number;
+}
+
+export interface Invitation {
+  /** 16 random hex digits. The id is public, and does not suffice to redeem the invitation. */
+  readonly id: string;
+  readonly offer: Offer;
+  /** Unix time. */
+  readonly expiresAtMs: number;
+  readonly redemption: Redemption | undefined;
+}
+
+export interface RosterNode {
+  readonly pid: number;
+  /** The `HOST:PORT` that other hosts dial; undefined if the node has not announced one. */
+  readonly address: string | undefined;
+  /**
+   * A joining node is `invited` if it redeemed an invitation, and `reserved` if `member add`
+   * created it. A former member stays `member` until it is removed from the list.
+   */
+  readonly standing: 'invited' | 'reserved' | 'member';
+}
+
+export interface Roster {
+  /** The highest node id that was given out; 0 until the leader has recorded the members (M15). */
+  readonly lastPid: number;
+  /** The members and the joining nodes, in order of id. Any other id up to `lastPid` is removed. */
+  readonly nodes: readonly RosterNode[];
+}
+
+export interface AccessState extends Roster {
+  /** In order of serial. */
+  readonly grants: readonly Grant[];
+  /** In order of creation. A used one stays for a while, so that a retry gets the same answer. */
+  readonly invitations: readonly Invitation[];
+}
+
+/** Why a change had no effect, with the number that encodes each reason. */
+const DENIALS = {
+  unknownInvitation: 1,
+  expired: 2,
+  used: 3,
+  nameTaken: 4,
+  unknownName: 5,
+  unknownNode: 6,
+  tooManyInvitations: 7,
+  tooManyGrants: 8,
+  tooManyNodes: 9,
+  needsAddress: 10,
+  needsNoAddress: 11,
+  /** The leader has not recorded the members yet, so it is not known which ids are free. */
+  noRoster: 12,
+} as const;
+
+export type Denial = keyof typeof DENIALS;
+
+/** The state of a cluster that has never used the network. */
+export const NO_ACCESS: AccessState = { lastPid: 0, nodes: [], grants: [], invitations: [] };
+
+export const INVITATION_ID_BYTES = 8;
+const KEY_HASH_BYTES = 32;
+const MAX_NAME_BYTES = 63;
+const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
+const ADDRESS = /^[!-~]+$/;
+
+/** Whether the node has left the cluster, or was invited and can no longer enter it (N18). */
+export function isRemoved({ lastPid, nodes }: Roster, node: number): boolean {
+  return node <= lastPid && !nodes.some((each) => each.pid === node);
+}
+
+/** The invitation that gave the node its id, while the state still has it. */
+export function invitationOf(state: AccessState, node: number): Invitation | undefined {
+  return state.invitations.find(({ redemption }) => redemption?.pid === node);
+}
+
+export function checkName(name: string): Violation | undefined {
+  if (NAME.test(name)) return undefined;
+  return usage(
+    `a name has 1 to ${MAX_NAME_BYTES} lowercase letters, digits, ".", "_" and "-", and starts with a letter or a digit`,
+  );
+}
+
+export function checkOffer(offer: Offer): Violation | undefined {
+  if (offer.role === 'node') return undefined;
+  if ((utf8SizeBytes(offer.prefix) ?? Infinity) > MAX_GRANT_PREFIX_BYTES) {
+    return usage(`the prefix of a credential is at most ${MAX_GRANT_PREFIX_BYTES} bytes of UTF-8`);
+  }
+  if (offer.role === 'admin' && offer.prefix !== '') {
+    return usage('an admin cannot have a prefix, because it could invite a client without one');
+  }
+  return checkName(offer.name);
+}
+
+export function checkAddress(address: string): Violation | undefined {
+  if (address.length <= MAX_ADDRESS_BYTES && ADDRESS.test(address)) return undefined;
+  return usage(`an address is 1 to ${MAX_ADDRESS_BYTES} printable ASCII characters`);
+}
+
+function usage(message: string): Violation {
+  return { code: 'OMNIKV_USAGE', message };
+}
+
+/** A field whose decoder rejects what `check` rejects. */
+function checked<T>(field: Field<T>, check: (value: T) => Violation | undefined): Field<T> {
+  return {
+    write: (writer, value) => field.write(writer, value),
+    read: (reader) => {
+      const value = field.read(reader);
+      const violation = check(value);
+      if (violation !== undefined) throw new DecodeFailure(violation.message);
+      return value;
+    },
+  };
+}
+
+function hex(sizeBytes: number): Field<string> {
+  return {
+    write: (writer, value) => writer.fixedBytes(bytesOfHex(value)),
+    read: (reader) => hexOf(reader.fixedBytes(sizeBytes)),
+  };
+}
+
+export const invitationIdField = hex(INVITATION_ID_BYTES);
+export const denialField = oneOf<Denial>(DENIALS, 'denial');
+export const keyHashField = hex(KEY_HASH_BYTES);
+export const nameField = checked(text(MAX_NAME_BYTES, 'name'), checkName);
+export const addressField = checked(text(MAX_ADDRESS_BYTES, 'address'), checkAddress);
+
+const CLIENT_ROLE_CODES = { reader: 1, writer: 2, admin: 3 };
+const offerRole = oneOf<Offer['role']>({ ...CLIENT_ROLE_CODES, node: 4 }, 'role');
+const prefixField = text(MAX_GRANT_PREFIX_BYTES, 'prefix');
+const optionalPid = optional(pid);
+
+export const offerField = checked<Offer>(
+  {
+    write: (writer, offer) => {
+      offerRole.write(writer, offer.role);
+      if (offer.role === 'node') optionalPid.write(writer, offer.replaces);
+      else {
+        nameField.write(writer, offer.name);
+        prefixField.write(writer, offer.prefix);
+      }
+    },
+    read: (reader) => {
+      const role = offerRole.read(reader);
+      if (role === 'node') return { role, replaces: optionalPid.read(reader) };
+      return { role, name: nameField.read(reader), prefix: prefixField.read(reader) };
+    },
+  },
+  checkOffer,
+);
+
+/** Only joining nodes are limited, because a stop sign may name any number of members. */
+export const MAX_LISTED_NODES = 65_536;
+
+export const ROSTER_FIELDS: Fields<Roster> = {
+  lastPid: pid,
+  nodes: list(
+    record<RosterNode>({
+      pid,
+      address: optional(addressField),
+      standing: oneOf({ invited: 1, reserved: 2, member: 3 }, 'standing'),
+    }),
+    MAX_LISTED_NODES,
+  ),
+};
+
+export const accessStateField = record<AccessState>({
+  ...ROSTER_FIELDS,
+  grants: list(
+    record<Grant>({
+      serial: uint,
+      role: oneOf<Role>(CLIENT_ROLE_CODES, 'role'),
+      name: nameField,
+      prefix: prefixField,
+      sinceMs: uint,
+    }),
+    MAX_GRANTS,
+  ),
+  invitations: list(
+    record<Invitation>({
+      id: invitationIdField,
+      offer: offerField,
+      expiresAtMs: uint,
+      redemption: optional(record<Redemption>({ keyHash: keyHashField, serial: uint, pid })),
+    }),
+    MAX_INVITATIONS,
+  ),
+});

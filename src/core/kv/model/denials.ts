@@ -1,0 +1,27 @@
+/** The errors for access changes that had no effect. */
+
+import { OmnikvError, type ErrorId } from '../../errors.js';
+import type { Denial } from './access.js';
+import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES } from './format-constants.js';
+
+const ERRORS: Record<Denial, readonly [ErrorId, string]> = {
+  unknownInvitation: [
+    'OMNIKV_INVITATION_REJECTED',
+    'the invitation was revoked, or was used or expired long ago',
+  ],
+  expired: ['OMNIKV_INVITATION_REJECTED', 'the invitation has expired'],
+  used: ['OMNIKV_INVITATION_REJECTED', 'the invitation was already used'],
+  nameTaken: ['OMNIKV_ACCESS_UNCHANGED', 'a credential with this name already exists'],
+  unknownName: ['OMNIKV_ACCESS_UNCHANGED', 'no credential or invitation has this name'],
+  unknownNode: ['OMNIKV_UNKNOWN_NODE', 'the cluster has no such node'],
+  tooManyInvitations: ['OMNIKV_ACCESS_UNCHANGED', `${MAX_INVITATIONS} invitations are open`],
+  tooManyGrants: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_GRANTS} credentials`],
+  tooManyNodes: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_ROSTER_NODES} nodes`],
+  needsAddress: ['OMNIKV_USAGE', 'the invitation is for a node, so join needs --listen HOST:PORT'],
+  needsNoAddress: ['OMNIKV_USAGE', 'the invitation is for a client, so join takes no --listen'],
+  noRoster: ['OMNIKV_NOT_LEADER', 'the leader has not recorded the members yet'],
+};
+
+export function denialError(denial: Denial): OmnikvError {
+  return new OmnikvError(...ERRORS[denial]);
+}

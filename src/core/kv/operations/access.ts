@@ -1,0 +1,133 @@
+/**
+ * The `access` operation changes who may connect to the cluster. Times are Unix times from the
+ * clock of the node that proposed the change, so applying it needs no clock.
+ */
+
+import { list, oneOf, optional, pid, record, uint, type Field } from '../../codec/fields.js';
+import {
+  addressField,
+  checkAddress,
+  checkName,
+  checkOffer,
+  invitationIdField,
+  keyHashField,
+  MAX_LISTED_NODES,
+  nameField,
+  offerField,
+  type Offer,
+} from '../model/access.js';
+import { NETWORK_LEVEL } from '../model/format-constants.js';
+import { refuse, type Violation } from '../model/validate.js';
+import type { Declaration } from './declaration.js';
+
+export type AccessChange =
+  | {
+      readonly kind: 'invite';
+      readonly id: string;
+      readonly offer: Offer;
+      readonly nowMs: number;
+      readonly expiresAtMs: number;
+    }
+  | {
+      readonly kind: 'redeem';
+      readonly id: string;
+      readonly keyHash: string;
+      readonly nowMs: number;
+      /** The address of a new node; undefined for a client. */
+      readonly address: string | undefined;
+      /** A new node gets an id above this one, which the proposer knows to be in use. */
+      readonly abovePid: number;
+    }
+  /** Ends the credential and the invitations of a client. */
+  | { readonly kind: 'revoke'; readonly name: string }
+  /** Ends an invitation. A node that has redeemed it, and is not a member yet, is not admitted. */
+  | { readonly kind: 'withdraw'; readonly id: string }
+  | { readonly kind: 'address'; readonly pid: number; readonly address: string }
+  /** Records the members when the cluster begins to use the network. Stop signs update them. */
+  | { readonly kind: 'roster'; readonly members: readonly number[] }
+  /** Gives out the id of a node that `member add` creates. The id is above `abovePid`. */
+  | { readonly kind: 'reserve'; readonly abovePid: number }
+  /** Shuts out a former member, or a joining node that can no longer become a member (N18). */
+  | { readonly kind: 'remove'; readonly pid: number };
+
+export interface Access {
+  readonly kind: 'access';
+  readonly change: AccessChange;
+}
+
+export type AccessReply = 'accessChanged' | 'accessDenied' | 'redeemed' | 'reserved';
+
+type ChangeKind = AccessChange['kind'];
+type FieldsOf<Kind extends ChangeKind> = Omit<Extract<AccessChange, { kind: Kind }>, 'kind'>;
+
+const changeKind = oneOf<ChangeKind>(
+  { invite: 1, redeem: 2, revoke: 3, withdraw: 4, address: 5, roster: 6, remove: 7, reserve: 8 },
+  'access change',
+);
+
+const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
+  invite: record({ id: invitationIdField, offer: offerField, nowMs: uint, expiresAtMs: uint }),
+  redeem: record({
+    id: invitationIdField,
+    keyHash: keyHashField,
+    nowMs: uint,
+    address: optional(addressField),
+    abovePid: pid,
+  }),
+  revoke: record({ name: nameField }),
+  withdraw: record({ id: invitationIdField }),
+  address: record({ pid, address: addressField }),
+  roster: record({ members: list(pid, MAX_LISTED_NODES) }),
+  remove: record({ pid }),
+  reserve: record({ abovePid: pid }),
+};
+
+export const access: Declaration<Access> = {
+  encodings: [
+    {
+      code: 40,
+      level: NETWORK_LEVEL,
+      write: (writer, { change }) => {
+        refuse(checkChange(change));
+        changeKind.write(writer, change.kind);
+        (FIELDS[change.kind] as Field<object>).write(writer, change);
+      },
+      read: (reader) => {
+        const kind = changeKind.read(reader);
+        return { kind: 'access', change: { kind, ...FIELDS[kind].read(reader) } as AccessChange };
+      },
+    },
+  ],
+  role: 'admin',
+  keysOf: () => [],
+  check: ({ change }) => checkChange(change),
+  // The state has a small fixed bound, and a full disk must not prevent a revocation.
+  mayGrow: () => false,
+  ttlCount: () => 0,
+};
+
+function checkChange(change: AccessChange): Violation | undefined {
+  switch (change.kind) {
+    case 'invite':
+      return checkInvitationId(change.id) ?? checkOffer(change.offer);
+    case 'redeem': {
+      const { id, address } = change;
+      return checkInvitationId(id) ?? (address === undefined ? undefined : checkAddress(address));
+    }
+    case 'revoke':
+      return checkName(change.name);
+    case 'withdraw':
+      return checkInvitationId(change.id);
+    case 'address':
+      return checkAddress(change.address);
+    case 'roster':
+    case 'remove':
+    case 'reserve':
+      return undefined;
+  }
+}
+
+export function checkInvitationId(id: string): Violation | undefined {
+  if (/^[0-9a-f]{16}$/.test(id)) return undefined;
+  return { code: 'OMNIKV_USAGE', message: 'the id of an invitation is 16 hex digits' };
+}

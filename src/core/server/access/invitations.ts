@@ -1,0 +1,182 @@
+/**
+ * Creates invitations, and redeems them for callers that prove an invitation's key.
+ *
+ * Any node with the CA key can redeem. The log decides whether a redemption counts, and the node
+ * issues the certificate only afterwards, with the entry's index as its serial number.
+ */
+
+import { createHash } from 'node:crypto';
+
+import { assert } from '../../assert.js';
+import {
+  formatInvitation,
+  idOfPskName,
+  invitationKey,
+  isPublicKey,
+  issueCertificate,
+  redeemRequestCodec,
+  welcomeCodec,
+  type Authority,
+  type RedeemRequest,
+  type Welcome,
+} from '../../certificates/index.js';
+import type { Timing } from '../../config/templates.js';
+import { parseTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
+import { describeIdentity, type Identity } from '../../identity.js';
+import { executeAccess } from '../../kv/execute/execute-access.js';
+import { denialError } from '../../kv/model/denials.js';
+import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../limits.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { Replica } from '../../replica/replica.js';
+import type { PskService } from '../../transport/tls/psk-service.js';
+import type { NewInvitation } from '../../wire/client-messages.js';
+import type { AddressBook } from './address-book.js';
+import type { OwnRequests } from './own-requests.js';
+
+export interface InvitationsOptions {
+  readonly pid: number;
+  readonly clusterId: string;
+  readonly replica: Pick<Replica, 'configuration'>;
+  readonly requests: Pick<OwnRequests, 'readState' | 'change'>;
+  readonly book: AddressBook;
+  /** Throws `OMNIKV_NO_CREDENTIALS`. */
+  readonly readAuthority: () => Authority;
+  /** The nodes that have files on this host, including any that the log does not know. */
+  readonly localPids: () => readonly number[];
+  readonly timing: Timing;
+  readonly wallMs: () => number;
+  readonly logger: Logger;
+}
+
+export interface Invited {
+  /** The argument of `omnikv join`. */
+  readonly invitation: string;
+  readonly expiresAtMs: number;
+}
+
+export class Invitations implements PskService {
+  readonly #options: InvitationsOptions;
+  #authority: Authority | undefined;
+
+  constructor(options: InvitationsOptions) {
+    this.#options = options;
+  }
+
+  /** Repeating a call with the same id returns the same invitation. */
+  async create({ id, offer, validForMs }: NewInvitation): Promise<Invited> {
+    const { requests, wallMs, logger } = this.#options;
+    if (validForMs < 1 || validForMs > MAX_INVITATION_MS) {
+      const message = `an invitation is valid for 1 ms to ${MAX_INVITATION_MS / 86_400_000} days`;
+      throw new OmnikvError('OMNIKV_USAGE', message);
+    }
+    const state = await requests.readState();
+    const seeds = this.#seeds(offer.role === 'node' ? offer.replaces : undefined);
+    const key = invitationKey(this.#readAuthority(), id);
+    if (offer.role === 'node') this.#requireAddresses(offer.replaces);
+    if (state.lastPid === 0) throw denialError('noRoster');
+    const known = state.invitations.find((invitation) => invitation.id === id);
+    const nowMs = wallMs();
+    const expiresAtMs = known?.expiresAtMs ?? nowMs + validForMs;
+    if (known === undefined) {
+      await requests.change({ kind: 'invite', id, offer, nowMs, expiresAtMs });
+      logger.info('invited', { invitation: id, ...offer });
+    }
+    return { invitation: formatInvitation({ seeds, id, key }), expiresAtMs };
+  }
+
+  /** Any id has a key, so that the holder of a used or expired invitation can be told why it fails. */
+  keyOf(name: string): Uint8Array | undefined {
+    const id = idOfPskName(name);
+    try {
+      return id === undefined ? undefined : invitationKey(this.#readAuthority(), id);
+    } catch (error) {
+      if (errorIdOf(error) === 'OMNIKV_NO_CREDENTIALS') return undefined;
+      throw error;
+    }
+  }
+
+  async handle(name: string, request: Uint8Array): Promise<Uint8Array> {
+    const id = idOfPskName(name)!;
+    try {
+      return welcomeCodec.encode(await this.#redeem(id, redeemRequestCodec.decode(request)));
+    } catch (error) {
+      this.#options.logger.warn('invitation-rejected', { invitation: id, reason: reasonOf(error) });
+      throw error;
+    }
+  }
+
+  async #redeem(id: string, { publicKey, address }: RedeemRequest): Promise<Welcome> {
+    const { clusterId, requests, replica, book, timing, logger } = this.#options;
+    if (!isPublicKey(publicKey)) {
+      throw new OmnikvError('OMNIKV_CERTIFICATE', 'the public key is not a P-256 key in PEM');
+    }
+    if (address !== undefined) parseTcpEndpoint(address);
+    const change = {
+      kind: 'redeem',
+      id,
+      keyHash: createHash('sha256').update(publicKey).digest('hex'),
+      nowMs: this.#options.wallMs(),
+      address,
+      abovePid: Math.max(0, ...this.#options.localPids()),
+    } as const;
+    // Try the change first, so that the holder of an old invitation cannot make the log grow.
+    const state = await requests.readState();
+    const trial = executeAccess(state, change, { index: 0, configuration: replica.configuration });
+    if (trial.reply.kind === 'accessDenied') throw denialError(trial.reply.reason);
+    const reply = await requests.change(change);
+    assert(reply.kind === 'redeemed', 'a redemption that is not denied succeeds');
+    const { offer, serial, pid } = reply;
+    const identity: Identity =
+      offer.role === 'node'
+        ? { clusterId, serial, role: 'node', pid }
+        : { clusterId, serial, role: offer.role, name: offer.name };
+    const authority = this.#readAuthority();
+    const certificate = await issueCertificate(authority, { identity, publicKey });
+    logger.info('invitation-redeemed', { invitation: id, by: describeIdentity(identity) });
+    // The roster is the leader's, because this node may lag.
+    const nodes = state.nodes.map((node) => {
+      return { ...node, address: node.address ?? book.addressOf(node.pid) };
+    });
+    return {
+      clusterId,
+      offer,
+      certificate,
+      authorityCertificate: authority.certificate,
+      roster: { idx: serial, lastPid: state.lastPid, nodes },
+      node: offer.role === 'node' ? { pid, authorityKey: authority.privateKey, timing } : undefined,
+    };
+  }
+
+  /** A new node must be able to dial every member that stays. */
+  #requireAddresses(replaces: number | undefined): void {
+    const { replica, book } = this.#options;
+    const hidden = replica.configuration?.members.find((member) => {
+      return member !== replaces && book.addressOf(member) === undefined;
+    });
+    if (hidden === undefined) return;
+    const message = `node ${hidden} has announced no address: set listen under [network] in its config/node${hidden}.toml, and restart it`;
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', message);
+  }
+
+  /** The addresses of some members, starting with this node. */
+  #seeds(except: number | undefined): readonly TcpEndpoint[] {
+    const { pid, replica, book } = this.#options;
+    const others = (replica.configuration?.members ?? []).filter((member) => {
+      return member !== pid && member !== except;
+    });
+    const addresses = [pid, ...others].flatMap((member) => book.addressOf(member) ?? []);
+    if (addresses.length > 0) {
+      return addresses.slice(0, MAX_INVITATION_SEEDS).map((address) => parseTcpEndpoint(address));
+    }
+    throw new OmnikvError(
+      'OMNIKV_INVALID_CONFIG',
+      'no node accepts connections from other hosts: set listen under [network] in config/nodeN.toml, and run omnikv restart',
+    );
+  }
+
+  /** The key is read once, because every handshake of an unknown caller needs it. */
+  #readAuthority(): Authority {
+    return (this.#authority ??= this.#options.readAuthority());
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * Connects a node to the replicated access state: which callers it accepts, where it dials its
+ * peers, and the requests and announcements that change the state. In a cluster that does not use
+ * the network, it only answers `members`.
+ */
+
+import { existsSync } from 'node:fs';
+
+import { readAuthority } from '../../certificates/index.js';
+import {
+  encodeAddressesFile,
+  readAddressesFile,
+  type KnownRoster,
+} from '../../config/addresses-file.js';
+import type { ClusterLayout } from '../../config/cluster-layout.js';
+import type { NodeConfig } from '../../config/node-config.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import { reasonOf } from '../../errors.js';
+import type { Caller } from '../../identity.js';
+import { isRemoved, NO_ACCESS, type AccessState } from '../../kv/model/access.js';
+import { ROSTER_POLL_MS } from '../../limits.js';
+import { nodeClock } from '../../platform/node/node-clock.js';
+import { nodeFileSystem } from '../../platform/node/node-file-system.js';
+import { nodeRandom } from '../../platform/node/node-random.js';
+import { nodeScheduler } from '../../platform/node/node-scheduler.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { StateMachine } from '../../replica/ports/state-machine.js';
+import type { Replica } from '../../replica/replica.js';
+import type { Refusal } from '../../replica/requests/request.js';
+import { replaceFile } from '../../storage/directory/data-directory.js';
+import type { GateDecision } from '../../transport/access-gate.js';
+import type { PeerLinks } from '../../transport/peer-links.js';
+import { decodeAnnouncement, encodeAnnouncement } from '../../wire/announcement-codec.js';
+import type { MemberAddress } from '../../wire/client-messages.js';
+import { NETWORK_VERSION } from '../../wire/handshake-codec.js';
+import type { AnswerTo } from '../../wire/requests.js';
+import { AddressBook } from './address-book.js';
+import { Invitations } from './invitations.js';
+import { OwnRequests } from './own-requests.js';
+import { RosterKeeper } from './roster-keeper.js';
+import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
+
+export interface NodeAccessOptions {
+  readonly layout: ClusterLayout;
+  readonly clusterId: string;
+  readonly config: NodeConfig;
+  readonly replica: Replica;
+  readonly stateMachine: StateMachine;
+  readonly links: Pick<PeerLinks, 'send' | 'versionOf' | 'rejectFrame'>;
+  /** Decides when invited nodes enter, and which members they replace. Default: `admitInOrder`. */
+  readonly admission?: AdmissionPolicy | undefined;
+  /** Called when `gate` may decide differently about a caller that is connected. */
+  readonly onChange: () => void;
+  readonly logger: Logger;
+}
+
+export class NodeAccess {
+  readonly invitations: Invitations;
+  readonly #options: NodeAccessOptions;
+  readonly #pid: number;
+  readonly #book: AddressBook;
+  readonly #keeper: RosterKeeper;
+  #state: AccessState = NO_ACCESS;
+  #usesNetwork: boolean;
+  #polledAtMs = -Infinity;
+
+  constructor(options: NodeAccessOptions) {
+    const { layout, clusterId, config, replica, stateMachine, links, logger } = options;
+    const { pid, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout } =
+      config.omniPaxos;
+    const { tickMs, network } = config;
+    const address = network && formatEndpoint(network.advertise);
+    const cached = readAddressesFile(nodeFileSystem, layout.addressesFile(pid));
+    const book = new AddressBook({ pid, address }, cached, (roster) => this.#save(roster));
+    const requests = new OwnRequests(replica, nodeRandom);
+    this.#options = options;
+    this.#pid = pid;
+    this.#book = book;
+    this.#usesNetwork = address !== undefined;
+    this.#keeper = new RosterKeeper({
+      pid,
+      address,
+      replica,
+      stateMachine,
+      book,
+      requests,
+      policy: options.admission ?? admitInOrder,
+      send: (to, announcement) => {
+        if (links.versionOf(to) >= NETWORK_VERSION)
+          links.send(to, encodeAnnouncement(announcement));
+      },
+      clock: nodeClock,
+      logger,
+    });
+    this.invitations = new Invitations({
+      pid,
+      clusterId,
+      replica,
+      requests,
+      book,
+      readAuthority: () => readAuthority(layout),
+      localPids: () => layout.pids(),
+      timing: { tickMs, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout },
+      wallMs: () => Date.now(),
+      logger,
+    });
+  }
+
+  /** Undefined for a node in this directory, which has a Unix socket, or with no known address. */
+  endpointOf(pid: number): TcpEndpoint | undefined {
+    const { config, layout } = this.#options;
+    const address = config.network && this.#book.addressOf(pid);
+    if (address === undefined || existsSync(layout.nodeDataDirectory(pid))) return undefined;
+    const endpoint = readTcpEndpoint(address);
+    return typeof endpoint === 'string' ? undefined : endpoint;
+  }
+
+  /** A node with an unknown higher id is accepted, because this one may have missed its arrival. */
+  gate(caller: Caller): GateDecision {
+    const { replica } = this.#options;
+    if (caller.role === 'node') {
+      const isMember = replica.configuration?.members.includes(caller.pid) === true;
+      return !isMember && isRemoved(this.#book.roster, caller.pid) ? 'removed' : 'accept';
+    }
+    if (caller.isLocal) return 'accept';
+    const grant = replica.grantOf(caller.serial);
+    if (grant === 'later') return 'tryAgain';
+    const isGranted =
+      grant !== 'revoked' && grant.name === caller.name && grant.role === caller.role;
+    return isGranted ? 'accept' : 'revoked';
+  }
+
+  members(): AnswerTo<'members'> {
+    const { configuration, appliedIdx, leaderHint } = this.#options.replica;
+    const { members = [], lastPid = 0 } = configuration ?? {};
+    const { roster } = this.#book;
+    // Either the roster or the configuration may be the more recent one.
+    const listed = new Map<number, boolean>();
+    for (const { pid, standing } of roster.nodes) {
+      if (pid > lastPid) listed.set(pid, standing !== 'member');
+    }
+    for (const pid of members) if (!isRemoved(roster, pid)) listed.set(pid, false);
+    const list = Array.from(listed, ([pid, isJoining]): MemberAddress => {
+      return { pid, address: this.#book.addressOf(pid), isJoining };
+    });
+    const idx = Math.max(appliedIdx, roster.idx);
+    return {
+      kind: 'members',
+      idx,
+      leader: leaderHint,
+      members: list.sort((a, b) => a.pid - b.pid),
+    };
+  }
+
+  /** Once the log gives out ids, a node with any other id might share it with another host (M15). */
+  checkNextMembers(members: readonly number[]): Refusal | undefined {
+    const { lastPid, nodes } = this.#state;
+    const current = this.#options.replica.configuration?.members ?? [];
+    const stranger = members.find((pid) => {
+      return lastPid > 0 && !current.includes(pid) && !nodes.some((node) => node.pid === pid);
+    });
+    if (stranger === undefined) return undefined;
+    const message = `cannot add node ${stranger}: its id is not reserved in the log`;
+    return { code: 'OMNIKV_MEMBER_ID_USED', message, leader: this.#pid };
+  }
+
+  linkUp(peer: number): void {
+    this.#keeper.greet(peer);
+  }
+
+  receiveAnnouncement(from: number, body: Uint8Array): void {
+    const decoded = decodeAnnouncement(body);
+    if (!decoded.ok) {
+      this.#options.links.rejectFrame(from, decoded.error.reason);
+      return;
+    }
+    this.#usesNetwork = true;
+    this.#keeper.receive(from, decoded.value);
+    this.#schedulePoll();
+  }
+
+  /** Called at the end of each of the replica's turns. */
+  onTurnEnd(): void {
+    const { stateMachine, replica, onChange } = this.#options;
+    const { access, appliedIdx, isLoading } = stateMachine;
+    if (access !== this.#state && !isLoading && appliedIdx === replica.appliedIdx) {
+      this.#state = access;
+      this.#usesNetwork = true;
+      this.#book.update(access, appliedIdx);
+      this.#polledAtMs = -Infinity;
+      onChange();
+    }
+    if (this.#usesNetwork) this.#schedulePoll();
+  }
+
+  #schedulePoll(): void {
+    const nowMs = nodeClock.nowMs();
+    if (nowMs - this.#polledAtMs < ROSTER_POLL_MS) return;
+    this.#polledAtMs = nowMs;
+    // The keeper calls the replica, which must not happen inside a turn.
+    nodeScheduler.defer(() => this.#keeper.poll());
+  }
+
+  #save(roster: KnownRoster): void {
+    const { layout, logger } = this.#options;
+    try {
+      replaceFile(nodeFileSystem, layout.addressesFile(this.#pid), encodeAddressesFile(roster));
+    } catch (error) {
+      logger.warn('addresses-not-saved', { error: reasonOf(error) });
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Sends requests from inside the node, as if a client with full rights had sent them. */
+
+import { assert } from '../../assert.js';
+import { OmnikvError } from '../../errors.js';
+import type { AccessState } from '../../kv/model/access.js';
+import { denialError } from '../../kv/model/denials.js';
+import { NONCE_BYTES } from '../../kv/model/nonce.js';
+import type { AccessChange } from '../../kv/operations/access.js';
+import type { OperationReply } from '../../kv/operations/replies.js';
+import { ACCESS_CHANGE_TIMEOUT_MS } from '../../limits.js';
+import type { Random } from '../../platform/ports/index.js';
+import type { Replica } from '../../replica/replica.js';
+import type { Refusal } from '../../replica/requests/request.js';
+import type { AnswerBody, ServerReplyBody } from '../../wire/client-messages.js';
+import type { ReplicaRequest } from '../../wire/client-request-codec.js';
+
+/** A request was not served. `leader` is the node that may serve it, or 0. */
+class NotServedError extends OmnikvError {
+  readonly leader: number;
+
+  constructor(body: Extract<ServerReplyBody, { kind: 'refused' | 'unknown' }>) {
+    // Every access change can be repeated safely, so an unknown outcome counts as a timeout.
+    super(body.kind === 'refused' ? body.code : 'OMNIKV_TIMEOUT', body.message);
+    this.leader = body.kind === 'refused' ? body.leader : 0;
+  }
+}
+
+/** Converts an error of an own request into the rejection of the client's request that caused it. */
+export function refusalOf(error: unknown): Refusal {
+  if (!(error instanceof OmnikvError)) throw error;
+  const { code, message } = error;
+  return { code, message, leader: error instanceof NotServedError ? error.leader : 0 };
+}
+
+export class OwnRequests {
+  readonly #replica: Pick<Replica, 'submit' | 'appliedIdx'>;
+  readonly #random: Random;
+
+  constructor(replica: Pick<Replica, 'submit' | 'appliedIdx'>, random: Random) {
+    this.#replica = replica;
+    this.#random = random;
+  }
+
+  /** Reads the leader's access state, linearizably. */
+  async readState(): Promise<AccessState> {
+    const answer = await this.#send({ kind: 'accessState' });
+    assert(answer.kind === 'accessState', 'a response has the kind of its request');
+    return answer.state;
+  }
+
+  /** Rejects with an `OmnikvError` if the change was not served, or was denied. */
+  async change(change: AccessChange): Promise<OperationReply> {
+    const nonce = this.#random.bytes(NONCE_BYTES);
+    const floorIdx = this.#replica.appliedIdx;
+    const operation = { kind: 'access', change } as const;
+    const command = { kind: 'oneShot', nonce, floorIdx, operation } as const;
+    const answer = await this.#send({ kind: 'execute', command });
+    assert(answer.kind === 'executed', 'a response has the kind of its request');
+    if (answer.reply.kind !== 'executed') {
+      throw new NotServedError({ kind: 'unknown', message: 'this node lags behind the leader' });
+    }
+    const { reply } = answer.reply;
+    if (reply.kind === 'accessDenied') throw denialError(reply.reason);
+    return reply;
+  }
+
+  /** A follower relays the request to the leader. */
+  #send(body: ReplicaRequest['body']): Promise<AnswerBody> {
+    return new Promise((resolve, reject) => {
+      const reply = (_id: number, answer: ServerReplyBody): void => {
+        if (answer.kind === 'refused' || answer.kind === 'unknown') {
+          reject(new NotServedError(answer));
+        } else resolve(answer);
+      };
+      const deadlineMs = ACCESS_CHANGE_TIMEOUT_MS;
+      const request = { id: 0, deadlineMs, body, isRelayable: true, commandBytes: undefined };
+      this.#replica.submit({ reply }, request);
+    });
+  }
+}

@@ -1,0 +1,31 @@
+/**
+ * An announcement tells a peer where the sender listens (N12). A joining node also uses it to ask
+ * the leader to admit it (M17). It has no response: the sender repeats it until its own log shows
+ * the result.
+ *
+ *     announcement: address | 1 if the sender has applied what it has fetched, otherwise 0
+ */
+
+import { decodeAll, type Decoded } from '../codec/decoded.js';
+import { bool, record } from '../codec/fields.js';
+import { addressField } from '../kv/model/access.js';
+import { MAX_HANDSHAKE_BYTES } from '../limits.js';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+
+export interface Announcement {
+  readonly address: string;
+  readonly hasCaughtUp: boolean;
+}
+
+const TYPICAL_BYTES = 64;
+const announcement = record<Announcement>({ address: addressField, hasCaughtUp: bool });
+
+export function encodeAnnouncement(value: Announcement): Uint8Array {
+  const writer = beginFrame(TYPICAL_BYTES);
+  announcement.write(writer, value);
+  return endFrame(writer, FRAME_KIND.announcement, MAX_HANDSHAKE_BYTES);
+}
+
+export function decodeAnnouncement(body: Uint8Array): Decoded<Announcement> {
+  return decodeAll(body, (reader) => announcement.read(reader));
+}
