@@ -23,7 +23,9 @@ import { PeerLinks } from '../../src/core/transport/peer-links.js';
 import { SocketServer } from '../../src/core/transport/socket-server.js';
 import type { Hello } from '../../src/core/wire/index.js';
 import { encodePeerMessage, PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { unixEndpoint } from '../../src/core/endpoint.js';
+import { unixEndpoint, type Endpoint } from '../../src/core/endpoint.js';
+import type { Credentials } from '../../src/core/identity.js';
+import type { AccessGate } from '../../src/core/transport/access-gate.js';
 
 export const CLUSTER = new Uint8Array(16).fill(7);
 export const OTHER_CLUSTER = new Uint8Array(16).fill(8);
@@ -77,6 +79,11 @@ export class World {
       readonly scheduler?: Scheduler;
       readonly limits?: ConnectionLimits;
       readonly idleClientMs?: number;
+      /** Default: the peer's Unix socket. */
+      readonly endpointOf?: (pid: number) => Endpoint | undefined;
+      readonly credentials?: Credentials;
+      readonly probeIntervalMs?: number;
+      readonly gate?: AccessGate;
       readonly onClient?: (connection: ClientGatewayConnection) => void;
     } = {},
   ): TestNode {
@@ -86,7 +93,7 @@ export class World {
     const dials = new Map<number, number>();
     const endpointOf = (peer: number) => {
       dials.set(peer, (dials.get(peer) ?? 0) + 1);
-      return unixEndpoint(this.path(peer));
+      return options.endpointOf ? options.endpointOf(peer) : unixEndpoint(this.path(peer));
     };
     const frames: { from: number; body: Uint8Array }[] = [];
     const relays: { from: number; kind: number; body: Uint8Array }[] = [];
@@ -101,6 +108,8 @@ export class World {
       membership,
       lowestVersion: () => PROTOCOL_VERSIONS.lowest,
       endpointOf,
+      credentials: () => options.credentials,
+      probeIntervalMs: options.probeIntervalMs,
       random: nodeRandom,
       handlers: {
         onFrame: (from, body) => frames.push({ from, body }),
@@ -117,6 +126,7 @@ export class World {
       clusterId,
       membership,
       socketFiles: nodeSocketFiles,
+      gate: options.gate,
       limits: options.limits ?? connectionLimits(Infinity, peers.length),
       ...(options.idleClientMs === undefined ? {} : { idleClientMs: options.idleClientMs }),
       links,
