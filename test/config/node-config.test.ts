@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { readClusterConfig } from '../../src/core/config/cluster-config.js';
 import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
+import { nextNetwork, parseNetwork } from '../../src/core/config/network-config.js';
 import { loadNodeConfig, type NodeConfig } from '../../src/core/config/node-config.js';
 import { OmniPaxosConfig } from '../../src/core/config/omnipaxos-config.js';
 import { renderClusterFile, renderNodeFile } from '../../src/core/config/templates.js';
@@ -53,7 +54,7 @@ describe('config/nodeN.toml', () => {
     expect(OmniPaxosConfig.withToml(layout.nodeConfigFile(2)).pid).toBe(2);
   });
 
-  it('every key that is commented out is legal and shows its default', () => {
+  it('every key that is commented out is legal and shows its default, if it has one', () => {
     writeNode(rendered());
     const before = load();
     const all = rendered().replaceAll(/^# ([a-z_]+ = )/gm, '$1');
@@ -68,6 +69,33 @@ describe('config/nodeN.toml', () => {
       before.segmentBytes,
       before.sync,
     ]);
+  });
+
+  it('opens a port only if listen is set, and reads back the addresses that it was given', () => {
+    writeNode(rendered());
+    const local = load();
+    const network = nextNetwork([
+      undefined,
+      parseNetwork('[::]:7001', 'db1'),
+      parseNetwork('a:7000', undefined),
+    ]);
+    writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], network }));
+    expect([local.network, load().network]).toEqual([
+      undefined,
+      parseNetwork('[::]:7002', 'db1:7002'),
+    ]);
+    expect(load().digest).not.toBe(local.digest);
+  });
+
+  it.each([
+    ['listen = "0.0.0.0"', 'listen names every interface, so advertise must name'],
+    ['listen = "db1:0"', 'listen is invalid: the port must be'],
+    ['listen = 16664', 'listen is 16664; allowed: "HOST"'],
+    ['advertise = "db1"', 'advertise needs listen'],
+    ['advertise = "[::]"\nlisten = "db1"', 'advertise names every interface'],
+  ])('rejects %j under [network], and names the line', (setting, problem) => {
+    writeNode(`configuration_id = 1\npid = 2\npeers = []\n[network]\n${setting}\n`);
+    expect(load).toThrow(`config/node2.toml:5: ${problem}`);
   });
 
   it('can be rendered with settings of the storage in the place of their defaults', () => {
