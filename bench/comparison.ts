@@ -55,7 +55,7 @@ export async function compare(
   unit: Comparison['unit'],
   against: string,
   [measureOwn, measureOther]: readonly [Measure, Measure],
-  rounds: Rounds,
+  rounds: Pick<Rounds, 'count'>,
   goal?: Goal,
 ): Promise<Comparison> {
   const pairs: { own: number; other: number }[] = [];

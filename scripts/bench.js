@@ -8,7 +8,7 @@ import { inRoot } from './build/files.js';
 /** The entry point of each benchmark in bench/. The default, main.ts, measures throughput. */
 const BENCHMARKS = new Map([
   ['coordination', 'coordination/main'],
-  ['core', 'core'],
+  ['core', 'core/main'],
   ['dashboard', 'dashboard'],
   ['failover', 'failover'],
   ['gate', 'gate/main'],
