@@ -23,6 +23,7 @@ export default class Init extends ClusterCommand {
   static override flags = {
     nodes: indexFlag({ description: `how many nodes, 1 to ${MAX_INIT_NODES} (3)` }),
     force: boolean({ description: 'move the data of a stopped cluster aside and start over' }),
+    redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
     listen: string({
       description: 'accept TLS connections from other hosts; each further node gets the next port',
       helpValue: 'HOST:PORT',
@@ -47,6 +48,7 @@ export default class Init extends ClusterCommand {
       directory: resolve(workingDirectory(), flags.dir ?? ''),
       nodeCount,
       network,
+      hasRedis: flags.redis,
       mode: flags.force ? 'replace' : 'new',
     });
     const count = counted(report.pids.length, 'node');

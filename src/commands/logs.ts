@@ -10,8 +10,8 @@ import {
   type LogLine,
 } from '../cli/views/render-log-line.js';
 import { loggerFileOf } from '../cli/base/node-config-file.js';
-import { resolveSelectors } from '../core/admin/index.js';
 import { EXIT } from '../core/errors.js';
+import { chooseProcesses, chosenNodes } from '../cli/redis-gateway.js';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;
@@ -27,7 +27,7 @@ export default class Logs extends ClusterCommand {
     '<%= config.bin %> logs leader -n 5 --json',
   ];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),
+    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
   };
   static override flags = {
     follow: boolean({ char: 'f', description: 'show new lines until Ctrl-C' }),
@@ -43,10 +43,14 @@ export default class Logs extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Logs);
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'all' });
-    const tails: { readonly pid: number; readonly tail: LogTail }[] = [];
+    const choice = chooseProcesses(args.nodes);
+    const pids = await chosenNodes(cluster, choice, 'all');
+    const tails: { readonly pid: LogLine['pid']; readonly tail: LogTail }[] = [];
     for (const pid of pids)
       tails.push({ pid, tail: new LogTail(await loggerFileOf(cluster, pid)) });
+    if (choice.gateway !== 'no') {
+      tails.push({ pid: 'redis', tail: new LogTail(cluster.layout.redisLogFile) });
+    }
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;
     this.#show(
       tails.flatMap(({ pid, tail }) =>

@@ -3,16 +3,21 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { restartNodes } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import {
+  chooseProcesses,
+  chosenNodes,
+  renderGatewayStart,
+  restartChosenGateway,
+} from '../cli/redis-gateway.js';
 
 export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';
   static override description =
     'Without --rolling, all nodes stop and then all start. With it, they restart one at a time and the ' +
-    'cluster stays available.';
+    'cluster stays available; the Redis gateway then keeps its connections, unless it is named.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),
+    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
   };
   static override flags = {
     rolling: boolean({ description: 'one after the other, the leader last' }),
@@ -22,7 +27,16 @@ export default class Restart extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restart);
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'all' });
+    const choice = chooseProcesses(args.nodes);
+    const restartGateway = async () => {
+      if (flags.rolling && choice.gateway !== 'named') return undefined;
+      return await restartChosenGateway(cluster, choice, flags.timeout);
+    };
+    if (!choice.hasNodes) {
+      this.output.success(renderGatewayStart(this.output, await restartGateway()));
+      return;
+    }
+    const pids = await chosenNodes(cluster, choice, 'all');
     const report = await this.step(`restarting ${nameNodes(pids)}`, async (onStep) => {
       const mode = flags.rolling ? 'rolling' : 'atOnce';
       return await restartNodes(cluster, {
@@ -37,6 +51,7 @@ export default class Restart extends ClusterCommand {
     const restarted = nameNodes(report.nodes.map(({ pid }) => pid));
     const interrupted = this.interruption.error(`restart was interrupted: it started ${restarted}`);
     if (interrupted !== undefined) throw interrupted;
-    renderStart(this.output, report);
+    const gateway = await restartGateway();
+    renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
   }
 }

@@ -15,9 +15,16 @@ import {
   rejoinIfPassedOver,
   runInForeground,
   startNodes,
+  stopGateway,
   type Cluster,
+  type StartedGateway,
 } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import {
+  chooseProcesses,
+  chosenNodes,
+  renderGatewayStart,
+  startChosenGateway,
+} from '../cli/redis-gateway.js';
 
 export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
@@ -25,14 +32,14 @@ export default class Start extends ClusterCommand {
     'In an empty working directory it first creates a cluster of three nodes, unless --dir, ' +
     'OMNIKV_DIR, --foreground or NODES is given. Files whose names begin with a dot do ' +
     'not count. The nodes keep running after the command exits and the terminal closes; with --foreground ' +
-    'they stop when the command does.';
+    'they stop when the command does. If config/redis.toml exists, it also starts the Redis gateway.';
   static override examples = [
     '<%= config.bin %> start',
     '<%= config.bin %> start 2 --no-wait',
     '<%= config.bin %> start --foreground',
   ];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (down)' }),
+    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (down)', offersRedis: true }),
   };
   static override flags = {
     wait: boolean({ description: 'wait until a leader serves', default: true, allowNo: true }),
@@ -48,10 +55,21 @@ export default class Start extends ClusterCommand {
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
     this.#nameOuterCluster(cluster, flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'down' });
+    const choice = chooseProcesses(args.nodes);
+    const startGateway = () => {
+      const options = { timeoutMs: flags.timeout, isForeground: flags.foreground };
+      return startChosenGateway(cluster, choice, options);
+    };
+    if (!choice.hasNodes) {
+      if (flags.foreground)
+        throw usageError('redis', 'omnikv redis runs a gateway in the foreground');
+      this.output.success(renderGatewayStart(this.output, await startGateway()));
+      return;
+    }
+    const pids = await chosenNodes(cluster, choice, 'down');
     await this.noteFailures(cluster, pids);
     if (flags.foreground) {
-      await this.#foreground(cluster, pids, flags.timeout);
+      await this.#foreground(cluster, pids, flags.timeout, await startGateway());
       return;
     }
     const report = await this.step(describeWork('starting', pids), async (onStep) => {
@@ -67,7 +85,11 @@ export default class Start extends ClusterCommand {
       });
     });
     if (pids.length === 0) this.output.note('no node is down');
-    renderStart(this.output, report);
+    const gateway = await startGateway().catch((error: unknown) => {
+      this.output.note('the nodes are running, but the Redis gateway is not');
+      throw error;
+    });
+    renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
     if (this.output.isJson || report.nodes.every(({ outcome }) => outcome !== 'started')) return;
     this.output.note(`next: omnikv ${isNew ? 'put name alice' : 'status'}`);
     this.output.note('the nodes keep running when this terminal closes; omnikv stop stops them');
@@ -113,15 +135,25 @@ export default class Start extends ClusterCommand {
     return true;
   }
 
-  async #foreground(cluster: Cluster, pids: readonly number[], timeoutMs: number): Promise<void> {
+  async #foreground(
+    cluster: Cluster,
+    pids: readonly number[],
+    timeoutMs: number,
+    gateway: StartedGateway | undefined,
+  ): Promise<void> {
     // A signal stops the foreground nodes, which is the normal way for this command to exit.
     this.interruption.begin();
+    const stopOwnGateway = async () => {
+      if (gateway?.outcome === 'started') await stopGateway(cluster);
+    };
     await runInForeground(cluster, {
       pids,
       timeoutMs,
       signal: this.interruption.signal,
       onStep: (step) => this.output.note(step),
-      onReady: (report) => renderStart(this.output, report),
+      onReady: (report) =>
+        renderStart(this.output, report, () => renderGatewayStart(this.output, gateway)),
+      beforeStop: stopOwnGateway,
     });
     this.interruption.end();
   }

@@ -19,6 +19,7 @@ import {
   usageLines,
 } from '../cli/views/render-status.js';
 import { collectOverview, statusToJson } from '../core/admin/index.js';
+import { renderGatewayStatus } from '../cli/redis-gateway.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -62,7 +63,11 @@ export default class Status extends ClusterCommand {
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(line);
+    const gateway = await renderGatewayStatus(this.output, cluster);
     for (const note of statusNotes(status)) this.output.note(note);
-    this.conclude(statusToJson(status), healthError(status, cluster.layout.dataDirectory));
+    this.conclude(
+      { ...statusToJson(status), ...gateway },
+      healthError(status, cluster.layout.dataDirectory),
+    );
   }
 }

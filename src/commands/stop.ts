@@ -4,14 +4,19 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
 import { stopNodes } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/limits.js';
+import {
+  chooseProcesses,
+  chosenNodes,
+  renderGatewayStop,
+  stopChosenGateway,
+} from '../cli/redis-gateway.js';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';
   static override examples = ['<%= config.bin %> stop', '<%= config.bin %> stop 2,3'];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),
+    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
   };
   static override flags = {
     timeout: durationFlag({
@@ -23,11 +28,19 @@ export default class Stop extends ClusterCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
     const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'all' });
+    const choice = chooseProcesses(args.nodes);
+    const pids = await chosenNodes(cluster, choice, 'all');
+    // The gateway stops first, because it needs the nodes to answer the commands in progress.
+    const outcome = await stopChosenGateway(cluster, choice, flags.timeout);
+    const gateway = renderGatewayStop(this.output, outcome);
+    if (!choice.hasNodes) {
+      this.output.success(gateway);
+      return;
+    }
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
-    renderStop(this.output, report);
+    renderStop(this.output, report, gateway);
     if (pids.length < cluster.pids.length) await this.noteLostQuorum(cluster);
   }
 }

@@ -164,6 +164,11 @@ const registry = {
     meaning: 'A cluster has one dashboard, and any number of pages can show it.',
     next: 'Open the address in the message, or stop that dashboard with Ctrl-C.',
   },
+  OMNIKV_GATEWAY_RUNS: {
+    exit: EXIT.alreadyExists,
+    meaning: 'A Redis gateway already serves this directory or this socket.',
+    next: 'Use that gateway, or stop it with Ctrl-C or omnikv stop redis.',
+  },
   OMNIKV_PORT_IN_USE: {
     exit: EXIT.alreadyExists,
     meaning: 'Another program listens on this port, or the port is reserved for root.',

@@ -386,6 +386,8 @@ export const MAX_NODE_LOG_BYTES = 16 * MiB;
 export const MAX_REDIS_ARGUMENTS = 65_536;
 export const MAX_REDIS_COMMAND_BYTES = 2 * MiB;
 export const MAX_REDIS_INLINE_BYTES = 64 * KiB;
+/** The longest name that a Redis client may give itself or its library. */
+export const MAX_REDIS_NAME_BYTES = 1 * KiB;
 export const MAX_REDIS_CONNECTIONS = 10_000;
 /**
  * A Redis connection with this many bytes of unread replies executes no further command. The limit

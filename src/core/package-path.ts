@@ -1,6 +1,6 @@
 /** Locates the files that ship with omnikv, whether this code runs from src/ or from a bundle. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -12,6 +12,12 @@ let root: string | undefined;
 export function packagePath(path: string): string {
   root ??= findRoot(dirname(fileURLToPath(import.meta.url)));
   return join(root, path);
+}
+
+/** Reads omnikv's version from package.json. */
+export function readVersion(): string {
+  const manifest = readFileSync(packagePath('package.json'), 'utf8');
+  return (JSON.parse(manifest) as { version: string }).version;
 }
 
 function findRoot(directory: string): string {

@@ -21,6 +21,8 @@ interface NodesArgumentOptions {
   readonly meaning: string;
   /** Whether the help offers `down`. By default it does unless the argument is required. */
   readonly offersDown?: boolean;
+  /** Whether the word `redis` names the Redis gateway. */
+  readonly offersRedis?: boolean;
 }
 
 /** Defines the variadic argument NODES. */
@@ -28,7 +30,8 @@ export function nodesArgument(options: NodesArgumentOptions) {
   const { offersDown = !options.isRequired } = options;
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
   const form = `2 or 1,3 or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
-  const description = `${options.meaning}: ${form}`;
+  const redis = options.offersRedis === true ? '; redis is the Redis gateway' : '';
+  const description = `${options.meaning}: ${form}${redis}`;
   return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });
 }
 

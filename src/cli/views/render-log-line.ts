@@ -8,13 +8,16 @@ import { printable } from '../../core/text.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
 
-export interface LogLine {
-  readonly pid: number;
+type Writer = number | 'redis';
+
+export interface LogLine<Pid extends Writer = Writer> {
+  /** The node that wrote the line, or the Redis gateway. */
+  readonly pid: Pid;
   readonly text: string;
   readonly fields: JsonObject | undefined;
 }
 
-export function parseLogLine(pid: number, text: string): LogLine {
+export function parseLogLine<Pid extends Writer>(pid: Pid, text: string): LogLine<Pid> {
   try {
     const value: unknown = JSON.parse(text);
     const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -28,8 +31,8 @@ export function parseLogLine(pid: number, text: string): LogLine {
  * Merges the lines of several nodes by time. A line without a time, such as the stack trace of a
  * dying process, stays after the preceding line of its node.
  */
-export function sortByTime(lines: readonly LogLine[]): LogLine[] {
-  const lastTimes = new Map<number, string>();
+export function sortByTime<Line extends LogLine>(lines: readonly Line[]): Line[] {
+  const lastTimes = new Map<Writer, string>();
   const timed = lines.map((line) => {
     const time = line.fields?.time;
     if (typeof time === 'string') lastTimes.set(line.pid, time);
@@ -40,11 +43,12 @@ export function sortByTime(lines: readonly LogLine[]): LogLine[] {
 }
 
 export function logLineToJson(line: LogLine): JsonObject {
-  return { node: line.pid, ...(line.fields ?? { text: line.text }) };
+  const source = line.pid === 'redis' ? { gateway: line.pid } : { node: line.pid };
+  return { ...source, ...(line.fields ?? { text: line.text }) };
 }
 
 export function logLineToText(line: LogLine): string {
-  const prefix = `node${line.pid}`;
+  const prefix = line.pid === 'redis' ? line.pid : `node${line.pid}`;
   if (line.fields === undefined) return `${prefix} ${printable(line.text)}`;
   const { time, level, event, ...rest } = line.fields;
   const head = [shortTime(time), prefix, word(level).padEnd(5), word(event)];

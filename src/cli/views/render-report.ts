@@ -14,15 +14,22 @@ import { counted } from '../terminal/counted.js';
 import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
-/** Nodes that needed no action are reported in notes, and the exit status is still 0. */
-export function renderStart(output: Output, report: StartReport): void {
+/**
+ * Nodes that needed no action are reported in notes, and the exit status is still 0. `more` prints
+ * further lines, and returns further fields of the JSON result.
+ */
+export function renderStart(
+  output: Output,
+  report: StartReport,
+  more: () => JsonObject = () => ({}),
+): void {
   for (const node of report.nodes) {
     if (node.outcome === 'started') {
       output.line(`node ${node.pid} started (process ${node.osPid})`);
     } else noteUntouched(output, node);
   }
   renderCluster(output, report);
-  output.success(reportToJson(report));
+  output.success({ ...reportToJson(report), ...more() });
 }
 
 export function renderRecover(output: Output, report: RecoverReport): void {
@@ -85,12 +92,12 @@ function reportToJson(report: StartReport | RecoverReport): JsonObject {
   return { ...report, leader: report.leader ?? null, note: report.note ?? null };
 }
 
-export function renderStop(output: Output, report: StopReport): void {
+export function renderStop(output: Output, report: StopReport, more: JsonObject = {}): void {
   for (const node of report.nodes) {
     if (node.outcome === 'alreadyDown') output.note(`node ${node.pid} was already down`);
     else output.line(`node ${node.pid} ${node.outcome}`);
   }
-  output.success({ nodes: report.nodes });
+  output.success({ nodes: report.nodes, ...more });
 }
 
 export function renderPause(output: Output, report: PauseReport): void {

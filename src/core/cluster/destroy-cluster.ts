@@ -19,6 +19,7 @@ import { checkRemoval, planRemoval, removeAll } from './directory/removal-plan.j
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { inspectNodes, isLive } from './processes/node-process.js';
 import { stopNodes } from './processes/stop-nodes.js';
+import { stopGateway } from './redis/gateway-process.js';
 
 export interface DestroyReport {
   readonly stoppedCount: number;
@@ -35,6 +36,7 @@ export async function destroyCluster(
   const { layout, pids } = cluster;
   checkRemoval(await planRemoval(cluster));
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(cluster));
+  await stopGateway(cluster);
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
   const keptPaths = await withCliLock(cluster, { ...options, anyUser: true }, async () => {
     // A concurrent destroy has already removed the cluster.

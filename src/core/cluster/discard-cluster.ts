@@ -14,6 +14,7 @@ import { systemError } from '../system-error.js';
 import { processesStartedIn } from './processes/process-search.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { killProcesses } from './processes/stop-nodes.js';
+import { findGateway } from './redis/gateway-record.js';
 
 /** With `files: 'keep'`, the nodes are killed but the directory stays. */
 export async function discardCluster(
@@ -21,7 +22,8 @@ export async function discardCluster(
   files: 'remove' | 'keep' = 'remove',
 ): Promise<void> {
   const cluster = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
-  await killProcesses(await processesStartedIn(cluster));
+  const gateway = await findGateway(cluster);
+  await killProcesses([...(await processesStartedIn(cluster)), ...(gateway ? [gateway] : [])]);
   removeSocketDirectory(cluster);
   if (files === 'keep') return;
   try {

@@ -25,4 +25,13 @@ export { resumeNodes, type ResumeReport } from './processes/resume-nodes.js';
 export { runHere } from './processes/run-here.js';
 export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';
+export {
+  configuredSettings,
+  startGateway,
+  stopGateway,
+  type GatewayStopOutcome,
+  type StartedGateway,
+} from './redis/gateway-process.js';
+export { findGateway, isGatewayConfigured, type GatewayAddress } from './redis/gateway-record.js';
+export { gatewaySettings } from './redis/gateway-settings.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';

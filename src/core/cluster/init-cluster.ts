@@ -14,7 +14,12 @@ import { authorityFiles, ensureAuthority, ensureNodeCredentials } from '../certi
 import { CLUSTER_FORMAT } from '../config/cluster-config.js';
 import { ClusterLayout } from '../config/cluster-layout.js';
 import { withPortOffset, type NetworkConfig } from '../config/network-config.js';
-import { renderClusterFile, renderNodeFile, type StorageSettings } from '../config/templates.js';
+import {
+  renderClusterFile,
+  renderNodeFile,
+  readTemplate,
+  type StorageSettings,
+} from '../config/templates.js';
 import { OmnikvError } from '../errors.js';
 import { MAX_INIT_NODES } from '../limits.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
@@ -39,6 +44,8 @@ import {
 import { moveAside } from './directory/move-aside.js';
 import { forgetNode, inspectNode, isLive } from './processes/node-process.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
+import { stopGateway } from './redis/gateway-process.js';
+import { isGatewayConfigured } from './redis/gateway-record.js';
 
 export const DEFAULT_INIT_NODES = 3;
 
@@ -59,6 +66,8 @@ export interface InitClusterOptions {
    * directories and configuration files are removed.
    */
   readonly fill?: ((cluster: Cluster) => Promise<void>) | undefined;
+  /** Writes `config/redis.toml`, unless it exists, so that `start` runs a Redis gateway. */
+  readonly hasRedis?: boolean | undefined;
   /** The command that the user typed, for use in suggestions. Default: `omnikv init`. */
   readonly typed?: string | undefined;
 }
@@ -121,7 +130,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
 
 async function build(
   cluster: Cluster,
-  { storage, fill, network: first }: Pick<InitClusterOptions, 'storage' | 'fill' | 'network'>,
+  { storage, fill, network: first, hasRedis }: InitClusterOptions,
 ): Promise<void> {
   const { layout, fileSystem, clusterId, pids } = cluster;
   const { createDataDirectory } = await import('../storage/index.js');
@@ -151,6 +160,10 @@ async function build(
   if (first !== undefined) {
     await ensureAuthority(layout, clusterId);
     await ensureNodeCredentials(layout, clusterId, pids);
+  }
+  if (hasRedis === true && !isGatewayConfigured(cluster)) {
+    const text = readTemplate(fileSystem, 'redis.toml');
+    writeFileAtomically(fileSystem, layout.redisConfigFile, new TextEncoder().encode(text));
   }
   fileSystem.syncDirectory(layout.dataDirectory);
   const marker = renderClusterFile({ fileSystem, clusterId });
@@ -224,6 +237,7 @@ export async function replaceExisting(cluster: Cluster): Promise<string | undefi
   const { layout, fileSystem } = cluster;
   requireLinkTarget(layout.dataDirectory);
   await requireNoneRunning(cluster);
+  await stopGateway(cluster);
   if (findRemains(layout, fileSystem).length === 0) return undefined;
   const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
   return moveAside(cluster, names, { keyFiles: authorityFiles(layout) });

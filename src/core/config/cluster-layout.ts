@@ -52,6 +52,11 @@ export class ClusterLayout {
   /** The certificates of the authorities that the nodes trust. */
   readonly authorityFile: string;
   readonly authorityKeyFile: string;
+  /** The settings of the Redis gateway. If this file exists, `start` and `stop` manage one. */
+  readonly redisConfigFile: string;
+  /** Names the process and the addresses of the running Redis gateway. */
+  readonly redisRunFile: string;
+  readonly redisLogFile: string;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
 
@@ -72,6 +77,9 @@ export class ClusterLayout {
     this.knownMembersFile = join(this.runDirectory, 'members.json');
     this.authorityFile = join(this.#root, 'tls', 'ca.pem');
     this.authorityKeyFile = join(this.#root, 'tls', 'ca.key');
+    this.redisConfigFile = join(this.configDirectory, 'redis.toml');
+    this.redisRunFile = join(this.runDirectory, 'redis.json');
+    this.redisLogFile = join(this.logDirectory, 'redis.log');
     this.#fileSystem = options.fileSystem;
   }
 
@@ -194,6 +202,8 @@ function pidsIn(names: readonly string[], pattern: RegExp): readonly number[] {
   const pids = names.map((name) => Number(pattern.exec(name)?.[1] ?? 0));
   return pids.filter((pid) => pid >= 1 && pid <= MAX_PID);
 }
+
+export const REDIS_SOCKET_NAME = 'redis.sock';
 
 export function socketName(pid: number): string {
   return `node${pid}.sock`;

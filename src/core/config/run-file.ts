@@ -8,6 +8,7 @@
 
 import { EXIT, isErrorId } from '../errors.js';
 import type { ErrorId } from '../errors.js';
+import type { ProcessIdentity } from '../platform/ports/processes.js';
 
 /** Identifies a node's process from its spawn until the node writes its own run file. */
 export interface SpawnFile {
@@ -101,11 +102,18 @@ export function parseFailureFile(bytes: Uint8Array): FailureFile | undefined {
 }
 
 function readProcess(fields: Readonly<Record<string, unknown>>): SpawnFile | undefined {
-  const { pid, osPid, startTime, bootId } = fields;
-  // Signalling OS pid 0 would hit our own process group. A node in a container has OS pid 1.
-  if (!isNumber(pid, 1) || !isNumber(osPid, 1) || !isNumber(startTime, 0)) return undefined;
-  if (typeof bootId !== 'string') return undefined;
-  return { pid, osPid, startTime, bootId };
+  const { pid } = fields;
+  const identity = readProcessIdentity(fields);
+  return isNumber(pid, 1) && identity !== undefined ? { pid, ...identity } : undefined;
+}
+
+export function readProcessIdentity(
+  fields: Readonly<Record<string, unknown>>,
+): ProcessIdentity | undefined {
+  const { osPid, startTime, bootId } = fields;
+  // Signalling OS pid 0 or 1 would hit our own process group or init.
+  if (!isNumber(osPid, 2) || !isNumber(startTime, 0)) return undefined;
+  return typeof bootId === 'string' ? { osPid, startTime, bootId } : undefined;
 }
 
 function isNumber(value: unknown, min: number): value is number {
@@ -116,7 +124,7 @@ function text(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-function parseObject(bytes: Uint8Array): Record<string, unknown> | undefined {
+export function parseObject(bytes: Uint8Array): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;

@@ -155,7 +155,7 @@ export function renderGuestFile(options: {
   });
 }
 
-function readTemplate(fileSystem: FileSystem, name: string): string {
+export function readTemplate(fileSystem: FileSystem, name: string): string {
   return new TextDecoder().decode(fileSystem.readFile(packagePath(`templates/${name}`)));
 }
 

@@ -22,7 +22,7 @@ import { serveHealth } from './monitor/health-server.js';
 import { notifyWhenReady } from './monitor/systemd.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
-import { readVersion } from './version.js';
+import { readVersion } from '../package-path.js';
 import { requireOwner } from '../platform/node/ownership.js';
 
 let isSupervised = false;

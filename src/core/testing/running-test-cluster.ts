@@ -51,10 +51,12 @@ export interface TestClusterParts {
   readonly reaper: Reaper;
   /** Whether the calls of all clients from `connect` are recorded for the linearizability check. */
   readonly isRecorded: boolean;
+  readonly redisUrl: string | undefined;
 }
 
 export class RunningTestCluster implements TestCluster {
   readonly dir: string;
+  readonly redisUrl: string | undefined;
   readonly #cluster: LocalCluster;
   readonly #reaper: Reaper;
   /** The recorded history (docs/internals/formats.md), header first. Empty if recording is off. */
@@ -67,8 +69,9 @@ export class RunningTestCluster implements TestCluster {
   /** Set when `verify` finds a violation, so that `close` keeps the directory as evidence. */
   #keepsDirectory = false;
 
-  constructor({ cluster, reaper, isRecorded }: TestClusterParts) {
+  constructor({ cluster, reaper, isRecorded, redisUrl }: TestClusterParts) {
     this.dir = cluster.layout.directory;
+    this.redisUrl = redisUrl;
     this.#cluster = manage(cluster);
     this.#reaper = reaper;
     const writeLine = (line: string) => this.#lines.push(line);

@@ -5,7 +5,16 @@
  * cluster is created, so that no failure leaves anything behind.
  */
 
-import { discardCluster, findCluster, initCluster, startNodes } from '../cluster/index.js';
+import { randomBytes } from 'node:crypto';
+
+import {
+  discardCluster,
+  findCluster,
+  initCluster,
+  startGateway,
+  startNodes,
+  type Cluster,
+} from '../cluster/index.js';
 import { MAX_INIT_NODES } from '../limits.js';
 import { withTestSuggestions, refuse } from './advice.js';
 import { RunningTestCluster } from './running-test-cluster.js';
@@ -26,6 +35,8 @@ export interface StartClusterOptions {
    * killed node loses nothing either way; only a power failure would show the difference.
    */
   readonly isDurable?: boolean;
+  /** Also starts a Redis gateway, whose address is the cluster's `redisUrl`. */
+  readonly redis?: boolean;
 }
 
 /**
@@ -40,11 +51,19 @@ const SEGMENT_BYTES = 256 * 1024;
  * process exits without closing the cluster, even by SIGKILL, the nodes are killed and the
  * directory is removed.
  */
+export function startCluster(
+  options: StartClusterOptions & { readonly redis: true },
+): Promise<TestCluster & { readonly redisUrl: string }>;
+export function startCluster(options?: StartClusterOptions): Promise<TestCluster>;
 export async function startCluster(options: StartClusterOptions = {}): Promise<TestCluster> {
-  const { nodes = 3, record = false, isDurable = false } = options;
+  const { nodes = 3, record = false, isDurable = false, redis = false } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_INIT_NODES) {
     const message = `a cluster has 1 to ${MAX_INIT_NODES} nodes, not ${String(nodes)}`;
     refuse(message, 'startCluster({ nodes: 3 })');
+  }
+  if (redis && record) {
+    const message = 'record and redis exclude each other: Redis commands are not recorded';
+    refuse(message, 'startCluster({ redis: true })');
   }
   const directory = makeTestDirectory();
   let reaper: Reaper | undefined;
@@ -58,10 +77,21 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
     });
     const cluster = findCluster({ directory });
     await startNodes(cluster, { pids: cluster.pids });
-    return new RunningTestCluster({ cluster, reaper, isRecorded: record });
+    const redisUrl = redis ? await startRedis(cluster) : undefined;
+    return new RunningTestCluster({ cluster, reaper, isRecorded: record, redisUrl });
   } catch (error) {
     await discardCluster(directory);
     await reaper?.dismiss();
     throw withTestSuggestions(error);
   }
+}
+
+/**
+ * Returns a TCP URL, which every client accepts. Several reject `unix://`, and ioredis does not
+ * decode the escapes in its path.
+ */
+async function startRedis(cluster: Cluster): Promise<string> {
+  const password = randomBytes(16).toString('hex');
+  const { port } = await startGateway(cluster, { settings: { port: 0, password } });
+  return `redis://default:${password}@127.0.0.1:${port!}`;
 }

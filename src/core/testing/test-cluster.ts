@@ -36,6 +36,11 @@ export type WaitTarget =
 export interface TestCluster extends AsyncDisposable {
   /** The cluster directory, which contains `logs/` and works with `omnikv status --dir`. */
   readonly dir: string;
+  /**
+   * With `redis: true`, the URL of the Redis gateway for any Redis client: a free port of
+   * 127.0.0.1, with a random password. The gateway also serves `run/redis.sock` in `dir`.
+   */
+  readonly redisUrl?: string | undefined;
   /** Opens a handle on the cluster. Closing the cluster also closes the handle. */
   connect(): Promise<Kv>;
   /** Kills nodes with SIGKILL. No acknowledged write is lost. */

@@ -66,7 +66,7 @@ export async function checkIsFree(path: string, files: SocketFiles): Promise<'em
   const kind = onDisk(path, () => files.kindOf(path));
   if (kind === undefined) return 'empty';
   if (kind === 'other') {
-    throw new OmnikvError('OMNIKV_IO', `${path} is in the way of the node's socket.`, {
+    throw new OmnikvError('OMNIKV_IO', `${path} is in the way of the socket.`, {
       suggestions: ['Move the file away; omnikv removes only sockets.'],
     });
   }

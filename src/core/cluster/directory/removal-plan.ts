@@ -48,7 +48,9 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...data.flatMap((contents) => contents.files),
     ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),
-    ...named(logDirectory, /^node\d+\.log(?:\.1)?$/),
+    ...named(configDirectory, /^redis\.toml(?:\.\d+\.tmp)?$/),
+    ...named(runDirectory, /^redis\.(?:sock|json(?:\.\d+\.tmp)?)$/),
+    ...named(logDirectory, /^(?:node\d+|redis)\.log(?:\.1)?$/),
     ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.)?json.*)$/),
     ...named(
       runDirectory,

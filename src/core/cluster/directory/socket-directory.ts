@@ -55,7 +55,9 @@ export function removeSocketDirectory({
   const { directory } = pointer;
   if (refusalOf(directory) !== undefined) return;
   // Remove only sockets, by name: the pointer could lead to a directory with other files.
-  const sockets = listIfThere(fileSystem, directory).filter((name) => /^node\d+\.sock$/.test(name));
+  const sockets = listIfThere(fileSystem, directory).filter((name) =>
+    /^(?:node\d+|redis)\.sock$/.test(name),
+  );
   for (const name of sockets) removeIfThere(fileSystem, join(directory, name));
   removeIfEmpty(directory);
 }

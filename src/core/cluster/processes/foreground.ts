@@ -26,6 +26,8 @@ export interface ForegroundOptions extends StartOptions {
   readonly signal: AbortSignal;
   /** Called once the nodes are ready. */
   readonly onReady?: ((report: StartReport) => void) | undefined;
+  /** Awaited before the nodes are stopped. */
+  readonly beforeStop?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -47,6 +49,7 @@ export async function runInForeground(cluster: Cluster, options: ForegroundOptio
     const failed = await Promise.race([ended, aborted(signal).then(() => undefined)]);
     if (failed !== undefined) throw failed;
   } finally {
+    await options.beforeStop?.();
     await stopNodes(cluster, { pids: spawned, onStep });
   }
 }

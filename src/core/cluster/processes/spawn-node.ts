@@ -127,9 +127,10 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   }
 }
 
-function nodeEnvironment(): NodeJS.ProcessEnv {
+export function nodeEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
-    ([name]) => INHERITED.has(name) || name.startsWith('OMNIKV_'),
+    ([name]) =>
+      INHERITED.has(name) || (name.startsWith('OMNIKV_') && name !== 'OMNIKV_REDIS_PASSWORD'),
   );
   return {
     ...Object.fromEntries(inherited),

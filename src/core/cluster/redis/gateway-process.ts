@@ -1,0 +1,145 @@
+/**
+ * Starts and stops the Redis gateway of a cluster directory as a background process.
+ *
+ * The process gets its settings over an IPC channel, so that the password appears neither in its
+ * command line nor in its environment. It reports over the same channel that it listens, or why not.
+ */
+
+import { spawn, type ChildProcess } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
+
+import type { FailureFile } from '../../config/run-file.js';
+import { OmnikvError } from '../../errors.js';
+import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../limits.js';
+import { packagePath } from '../../package-path.js';
+import { requireOwner } from '../../platform/node/ownership.js';
+import { realScheduler } from '../../platform/node/real-time.js';
+import { ensureDirectory, writing } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { signalProcess, waitUntilGone } from '../processes/node-process.js';
+import { nodeEnvironment } from '../processes/spawn-node.js';
+import { killProcesses } from '../processes/stop-nodes.js';
+import {
+  findGateway,
+  forgetGateway,
+  type GatewayRecord,
+  type PlacedCluster,
+} from './gateway-record.js';
+import { gatewaySettings, type GatewaySettings } from './gateway-settings.js';
+
+export interface GatewayStartMessage extends GatewaySettings {
+  /** Makes the gateway stop when the channel closes. */
+  readonly isForeground: boolean;
+}
+
+export type GatewayReadyMessage =
+  | { readonly record: GatewayRecord }
+  | { readonly failure: FailureFile };
+
+export interface StartGatewayOptions {
+  /** Default: those of `config/redis.toml` and the environment. */
+  readonly settings?: GatewaySettings | undefined;
+  /** Ties the gateway's life to that of this process. */
+  readonly isForeground?: boolean | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface StartedGateway extends GatewayRecord {
+  readonly outcome: 'started' | 'alreadyRunning';
+}
+
+export type GatewayStopOutcome = 'stopped' | 'killed' | 'alreadyDown';
+
+/** The gateway needs a moment to exit after its own grace period. */
+const EXIT_MARGIN_MS = 500;
+
+/** Throws `OMNIKV_INVALID_CONFIG` or `OMNIKV_IO`. */
+export async function configuredSettings(cluster: PlacedCluster): Promise<GatewaySettings> {
+  const { readRedisConfig } = await import('../../config/redis-config.js');
+  return gatewaySettings(readRedisConfig(cluster));
+}
+
+/** Resolves once the gateway listens. The nodes need not be running. */
+export async function startGateway(
+  cluster: Cluster,
+  options: StartGatewayOptions = {},
+): Promise<StartedGateway> {
+  const { isForeground = false, timeoutMs = DEFAULT_START_TIMEOUT_MS } = options;
+  const running = await findGateway(cluster);
+  if (running !== undefined) return { ...running, outcome: 'alreadyRunning' };
+  const settings = options.settings ?? (await configuredSettings(cluster));
+  const child = spawnGateway(cluster);
+  try {
+    const record = await awaitReady(child, { ...settings, isForeground }, timeoutMs);
+    return { ...record, outcome: 'started' };
+  } catch (error) {
+    child.kill('SIGKILL');
+    // A concurrent command may have started a gateway first.
+    const other = await findGateway(cluster);
+    if (other === undefined || other.osPid === child.pid) throw error;
+    return { ...other, outcome: 'alreadyRunning' };
+  } finally {
+    if (isForeground) child.channel?.unref();
+    else if (child.connected) child.disconnect();
+    child.unref();
+  }
+}
+
+function spawnGateway({ layout, fileSystem, pids }: Cluster): ChildProcess {
+  requireOwner(layout, pids);
+  ensureDirectory(fileSystem, layout.logDirectory);
+  const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
+  try {
+    return spawn(process.execPath, [packagePath('dist/esm/redis-gateway.js'), layout.directory], {
+      cwd: layout.directory,
+      env: nodeEnvironment(),
+      detached: true,
+      stdio: ['ignore', output, output, 'ipc'],
+    });
+  } finally {
+    closeSync(output);
+  }
+}
+
+function awaitReady(
+  child: ChildProcess,
+  message: GatewayStartMessage,
+  timeoutMs: number,
+): Promise<GatewayRecord> {
+  return new Promise((resolve, reject) => {
+    const suggestions = ['omnikv logs redis'];
+    const timer = realScheduler.after(timeoutMs, () => {
+      const text = `the Redis gateway did not start within ${timeoutMs} ms`;
+      reject(new OmnikvError('OMNIKV_START_TIMEOUT', text, { suggestions }));
+    });
+    const fail = (how: string): void => {
+      timer.cancel();
+      reject(
+        new OmnikvError('OMNIKV_IO', `the Redis gateway did not start: ${how}`, { suggestions }),
+      );
+    };
+    child.on('error', (error) => fail(error.message));
+    child.on('close', (status, signal) => fail(signal ?? `exit status ${String(status)}`));
+    child.on('message', (reply: GatewayReadyMessage) => {
+      timer.cancel();
+      if ('record' in reply) resolve(reply.record);
+      else reject(new OmnikvError(reply.failure.code, reply.failure.message, reply.failure));
+    });
+    if (child.pid !== undefined) child.send(message, () => undefined);
+  });
+}
+
+/** Sends SIGTERM, and SIGKILL if the gateway has not exited after `timeoutMs`. */
+export async function stopGateway(
+  cluster: PlacedCluster,
+  timeoutMs = SHUTDOWN_GRACE_MS + EXIT_MARGIN_MS,
+): Promise<GatewayStopOutcome> {
+  const record = await findGateway(cluster);
+  if (record === undefined) return 'alreadyDown';
+  await signalProcess(record, 'SIGTERM');
+  await signalProcess(record, 'SIGCONT');
+  const isGone = await waitUntilGone(record, timeoutMs);
+  if (!isGone) await killProcesses([record]);
+  forgetGateway(cluster, record.osPid);
+  return isGone ? 'stopped' : 'killed';
+}

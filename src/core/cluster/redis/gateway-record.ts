@@ -1,0 +1,62 @@
+/** `run/redis.json`, through which commands find the Redis gateway of a cluster directory. */
+
+import { parseObject, readProcessIdentity } from '../../config/run-file.js';
+import { machine } from '../../platform/machine.js';
+import type { ProcessIdentity } from '../../platform/ports/processes.js';
+import { readIfThere, removeIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+
+export type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
+
+export interface GatewayAddress {
+  /** The absolute path of the Unix socket. */
+  readonly socket: string;
+  /** The port on 127.0.0.1, if there is one. */
+  readonly port: number | undefined;
+}
+
+export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
+  /** True if `omnikv start` started the gateway, and false for `omnikv redis`. */
+  readonly isManaged: boolean;
+}
+
+export function writeGatewayRecord(cluster: PlacedCluster, record: GatewayRecord): void {
+  const { layout, fileSystem } = cluster;
+  const text = `${JSON.stringify({ ...record, place: layout.identity }, null, 2)}\n`;
+  writeFileAtomically(fileSystem, layout.redisRunFile, new TextEncoder().encode(text));
+}
+
+/** Returns undefined if the file is missing, damaged, or was copied from another directory. */
+export function readGatewayRecord({
+  layout,
+  fileSystem,
+}: PlacedCluster): GatewayRecord | undefined {
+  const fields = readIfThere(fileSystem, layout.redisRunFile, parseObject);
+  const identity = fields && readProcessIdentity(fields);
+  if (fields === undefined || identity === undefined) return undefined;
+  const { socket, port, isManaged, place } = fields;
+  if (place !== layout.identity || typeof socket !== 'string') return undefined;
+  return {
+    ...identity,
+    socket,
+    port: typeof port === 'number' ? port : undefined,
+    isManaged: isManaged === true,
+  };
+}
+
+/** Removes the file, unless a newer gateway has replaced it. */
+export function forgetGateway(cluster: PlacedCluster, osPid: number): void {
+  if (readGatewayRecord(cluster)?.osPid !== osPid) return;
+  removeIfThere(cluster.fileSystem, cluster.layout.redisRunFile);
+}
+
+/** Returns the record of the gateway if its process is alive. */
+export async function findGateway(cluster: PlacedCluster): Promise<GatewayRecord | undefined> {
+  const record = readGatewayRecord(cluster);
+  return record && (await machine.processes.inspect(record)) && record;
+}
+
+/** Whether `start` and `stop` manage a gateway in this directory. */
+export function isGatewayConfigured({ layout, fileSystem }: PlacedCluster): boolean {
+  return fileSystem.status(layout.redisConfigFile) !== undefined;
+}
