@@ -20,6 +20,7 @@ const MODULES = {
   codec:     { node: ['zlib'] },
   omnipaxos: {},
   kv:        { types: ['omnipaxos'] },
+  machine:   { imports: ['kv/operations'], types: ['kv'] },
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers'] },
   wire:      { imports: ['kv/model', 'kv/operations'], types: ['kv', 'omnipaxos'] },
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },

@@ -49,6 +49,23 @@ const registry = {
     meaning: 'The entry cannot be encoded, or exceeds the record size limit of 16 MiB.',
     next: 'Check that the codec can encode the entry, or append fewer or smaller entries at once.',
   },
+  OMNIKV_INVALID_MACHINE: {
+    exit: EXIT.usage,
+    meaning:
+      'A state machine for replicate() is defined wrongly, or its state cannot be saved. A node that meets this stops, and its log stays intact.',
+    next: 'Correct the machine and start the nodes again. A state with class instances needs save and restore.',
+  },
+  OMNIKV_COMMAND_FAILED: {
+    exit: EXIT.failed,
+    meaning: 'The apply function of a replicated state machine threw. The command changed nothing.',
+    next: 'Correct the command or the machine. For a failure that is expected, return a result instead of throwing.',
+  },
+  OMNIKV_WRONG_MACHINE: {
+    exit: EXIT.corrupt,
+    meaning:
+      'The data, a node or a request belongs to another state machine. The key-value store counts as one.',
+    next: 'Check the directory, the addresses and the name of the machine. Each machine needs a directory and addresses of its own.',
+  },
   OMNIKV_INVALID_INPUT: {
     exit: EXIT.usage,
     meaning:

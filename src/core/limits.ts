@@ -168,6 +168,13 @@ export const MAX_DECODE_DEPTH = 32;
 /** The size limits of keys, values and single requests (R5). */
 export const MAX_KEY_BYTES = 1 * KiB;
 export const MAX_VALUE_BYTES = 1 * MiB;
+/** The nesting of a machine's data. It keeps the recursive codec far from the end of the stack. */
+export const MAX_MACHINE_DATA_DEPTH = 500;
+/**
+ * A machine's state is encoded in one step, which blocks the event loop. A larger state still
+ * works, but the node warns.
+ */
+export const MAX_MACHINE_STATE_BYTES = 16 * MiB;
 export const MAX_KEYS_PER_DELETE = 1_024;
 export const MAX_SCAN_LIMIT = 10_000;
 /** The size limit of one scan response. The client continues from the last key that it received. */

@@ -55,6 +55,8 @@ export class RestoredState {
           if (isDue(expiry, this.ageing.logMs)) this.overdueKeyCount += 1;
         }
         return part;
+      case 'machineState':
+        return part;
     }
   }
 

@@ -6,6 +6,7 @@
  * An application must depend only on the calls below, which are the same on every node (C2).
  */
 
+import { OmnikvError } from '../errors.js';
 import type { Digest } from './digest.js';
 import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
 import type { MemoryUse } from './memory-use.js';
@@ -20,6 +21,8 @@ export interface LogTime {
 }
 
 export interface Application {
+  /** The name of a user's machine. Undefined for the store. */
+  readonly machineName?: string;
   /** The earliest log time at which something expires; Infinity if nothing does. */
   readonly nextDeadlineMs: number;
   /** Whether a TTL may be waiting for the clock entry that starts it. */
@@ -48,4 +51,18 @@ export interface Application {
   digestContent(digest: Digest): void;
   /** Adds what exists only from feature level 2 on, and so must not change older digests (O5). */
   digestCoordination(digest: Digest): void;
+}
+
+/** The error for data or a node of another application. An undefined name means the store. */
+export function wrongMachine(
+  what: string,
+  found: string | undefined,
+  expected: string | undefined,
+): OmnikvError {
+  const describe = (name: string | undefined): string =>
+    name === undefined ? 'the key-value store' : `machine ${JSON.stringify(name)}`;
+  return new OmnikvError(
+    'OMNIKV_WRONG_MACHINE',
+    `${what} belongs to ${describe(found)}, not to ${describe(expected)}`,
+  );
 }

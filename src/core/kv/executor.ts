@@ -8,7 +8,7 @@ import type { Locks } from './locks.js';
 import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
 import {
   mayGrow,
-  type ApplicationOperation,
+  type StoreOperation,
   type KeyOperation,
   type Operation,
   type Transaction,
@@ -41,7 +41,7 @@ export class Executor {
     return this.#store.usedBytes + this.#locks.usedBytes;
   }
 
-  execute(operation: ApplicationOperation, index: number): OperationReply {
+  execute(operation: StoreOperation, index: number): OperationReply {
     switch (operation.kind) {
       case 'put':
       case 'delete':

@@ -38,6 +38,8 @@ export interface StateHead {
   readonly coordination?: Coordination | undefined;
   /** Absent if the cluster has never used the network. */
   readonly access?: AccessState | undefined;
+  /** The name of the user's machine whose state this is. Absent for the store. */
+  readonly machineName?: string | undefined;
 }
 
 export interface Coordination {
@@ -61,6 +63,8 @@ export type StatePart =
 
 /** A piece of a snapshot that belongs to the application. */
 export type ContentPart =
+  /** A piece of the encoded state of a user's machine. */
+  | { readonly kind: 'machineState'; readonly bytes: Uint8Array }
   | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
   | RowsPart;
 
@@ -128,6 +132,7 @@ export function frozenKeys(
 export function* splitPart(part: StatePart, count: number): Generator<StatePart, undefined> {
   switch (part.kind) {
     case 'head':
+    case 'machineState':
       yield part;
       return;
     case 'sessions':

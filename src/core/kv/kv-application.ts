@@ -3,6 +3,7 @@
  * queries on them. A ticket is one client's place in a lock's queue, as a holder or a waiter.
  */
 
+import { assert } from '../assert.js';
 import type { Application, LogTime } from './application.js';
 import type { Digest } from './digest.js';
 import { Executor } from './executor.js';
@@ -23,6 +24,7 @@ import type { Ticket, TicketState } from './model/ticket.js';
 import type { VersionedValue } from './model/value.js';
 import type { Command, OperationReply } from './operations/command.js';
 import { keysOf, type ApplicationOperation, type Operation } from './operations/index.js';
+import { isMachineOperation } from './operations/machine.js';
 import { Store } from './store.js';
 
 /**
@@ -92,6 +94,7 @@ export class KvApplication implements Application {
   }
 
   execute(operation: ApplicationOperation, index: number): OperationReply {
+    assert(!isMachineOperation(operation), "the store's log holds no command of a machine");
     return this.#executor.execute(operation, index);
   }
 
@@ -181,6 +184,7 @@ export class KvApplication implements Application {
   }
 
   load(part: ContentPart): void {
+    assert(part.kind !== 'machineState', "the store's snapshot holds no state of a machine");
     if (part.kind === 'rows') this.#store.load(part);
     else for (const ticket of part.tickets) this.#locks.add(ticket);
   }

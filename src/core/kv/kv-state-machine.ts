@@ -14,7 +14,7 @@
 import { assert, unreachable } from '../assert.js';
 import type { Configuration } from '../membership.js';
 import type { Command, CommandReply, OperationReply } from './operations/command.js';
-import type { Application } from './application.js';
+import { wrongMachine, type Application } from './application.js';
 import { Digest } from './digest.js';
 import { afterStopSign, executeAccess } from './execute/execute-access.js';
 import { accessStateField, NO_ACCESS, type AccessState } from './model/access.js';
@@ -25,7 +25,7 @@ import type { MemoryUse } from './memory-use.js';
 import { nonceKey } from './model/nonce.js';
 import { OneShotTable } from './one-shots.js';
 import { SessionTable } from './sessions.js';
-import { BASE_LEVEL, MAX_SESSION_REPLY_BYTES } from './model/format-constants.js';
+import { BASE_LEVEL, MAX_SESSION_REPLY_BYTES, NETWORK_LEVEL } from './model/format-constants.js';
 
 interface Tables {
   readonly sessions: SessionTable;
@@ -63,6 +63,11 @@ export class KvStateMachine {
   /** How many entries of the log have been applied; the next one has this index. */
   get appliedIdx(): number {
     return this.#appliedIdx;
+  }
+
+  /** The name of the user's machine that runs instead of the store, if one does. */
+  get machineName(): string | undefined {
+    return this.#application.machineName;
   }
 
   /** The approximate size of the application's content in a snapshot. */
@@ -154,6 +159,7 @@ export class KvStateMachine {
     const tables = this.#tables;
     assert(tables !== undefined && !this.#isLoading, 'there is a state that can be frozen');
     const { sessions, oneShots } = tables;
+    const { machineName } = this;
     const content = this.#application.freeze();
     const coordination = this.#coordinationWith(content.quotaBytes);
     return new FrozenState(this.#appliedIdx, {
@@ -167,6 +173,7 @@ export class KvStateMachine {
         configuration: this.#configuration,
         ...(coordination && { coordination }),
         ...(this.#access !== NO_ACCESS && { access: this.#access }),
+        ...(machineName !== undefined && { machineName }),
       },
       sessions: Array.from(sessions.sessions(), (session) => ({ ...session })),
       oneShots: [...oneShots.oneShots()],
@@ -186,6 +193,7 @@ export class KvStateMachine {
   load(part: StatePart): void {
     if (part.kind === 'head') {
       const { sessionLimit, oneShotLimit, evictedIdx } = part;
+      this.#requireOwn('snapshot', part.machineName);
       this.#isLoading = true;
       this.#configuration = part.configuration;
       this.#access = part.access ?? NO_ACCESS;
@@ -209,6 +217,7 @@ export class KvStateMachine {
         return;
       case 'tickets':
       case 'rows':
+      case 'machineState':
         this.#application.load(part);
         return;
     }
@@ -283,15 +292,21 @@ export class KvStateMachine {
   /**
    * Sets the table limits. Two leaders may each have proposed them, so only the first entry counts.
    */
-  #configure(limits: {
-    readonly sessionLimit: number;
-    readonly oneShotLimit: number;
-  }): CommandReply {
+  #configure(limits: Extract<Command, { kind: 'configure' }>): CommandReply {
+    this.#requireOwn('log', limits.machineName);
+    // Every version that can run a machine supports this level, so its log starts there.
+    if (limits.machineName !== undefined) this.#level = Math.max(this.#level, NETWORK_LEVEL);
     this.#tables ??= {
       sessions: new SessionTable(limits.sessionLimit),
       oneShots: new OneShotTable(limits.oneShotLimit),
     };
     return CONFIGURED;
+  }
+
+  /** Another application would give the same entries another meaning (F1). */
+  #requireOwn(what: 'log' | 'snapshot', machineName: string | undefined): void {
+    if (machineName !== this.machineName)
+      throw wrongMachine(`the ${what}`, machineName, this.machineName);
   }
 }
 

@@ -21,6 +21,8 @@
  *            6 rows with expiries   size of the expiries | an f64 for each row | as kind 4
  *            7 tickets    each: id | name | limit | TTL | label | optional fence | expiry
  *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
+ *           20 head of a user's machine   its name | as kind 1
+ *           21 state of a user's machine  a piece of text, see machine/machine-application.ts
  *
  * A one-shot is a request with an idempotency key (its nonce), whose reply is kept to detect
  * retries. A row is a numbered slot of the store, with a fixed-size record for one key. A ticket is
@@ -44,6 +46,7 @@ import { readU32, type ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter, writeU32 } from '../codec/byte-writer.js';
 import { crc32, crc32OfRange, joinCrc32 } from '../codec/checksum.js';
 import { configuration } from '../kv/operations/command-codec.js';
+import { machineNameField } from '../kv/operations/machine.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
 import { decodeAll, protocolError, type Decoded } from '../codec/decoded.js';
 import { optional, record, uint, uintUpTo } from '../codec/fields.js';
@@ -96,6 +99,8 @@ const KIND = {
   rowsWithExpiries: 6,
   tickets: 7,
   sparseRows: 8,
+  machineHead: 20,
+  machineState: 21,
 } as const;
 
 type ChunkKind = keyof typeof KIND;
@@ -159,7 +164,9 @@ export class SnapshotEncoder {
     return this.#digest;
   }
 
-  #kindOfRows(part: RowsPart): ChunkKind {
+  #kindOf(part: SnapshotPart): ChunkKind {
+    if (part.kind === 'head' && part.machineName !== undefined) return 'machineHead';
+    if (part.kind !== 'rows') return part.kind;
     if (this.#allowsSparseRows && isSparse(part)) return 'sparseRows';
     return part.expiries === undefined ? 'rows' : 'rowsWithExpiries';
   }
@@ -169,7 +176,7 @@ export class SnapshotEncoder {
     const writer = new ByteWriter(this.#memory);
     writer.leave(CHUNK_HEADER_BYTES);
     if (part.kind === 'head') this.#allowsSparseRows = part.coordination !== undefined;
-    const kind = part.kind === 'rows' ? this.#kindOfRows(part) : part.kind;
+    const kind = this.#kindOf(part);
     if (part.kind === 'rows') writeRows(writer, part, kind);
     else writeBody(writer, part);
     const bodyBytes = writer.sizeBytes - CHUNK_HEADER_BYTES;
@@ -281,6 +288,7 @@ export function decodeChunk(chunk: Uint8Array): Decoded<SnapshotPart> {
 function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): void {
   switch (part.kind) {
     case 'head':
+      if (part.machineName !== undefined) machineNameField.write(writer, part.machineName);
       writer.fixedBytes(MAGIC);
       writer.uint(versionOf(part));
       writer.fixedBytes(bytesOfHex(part.clusterId));
@@ -314,6 +322,9 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
     case 'tickets':
       for (const each of part.tickets) ticket.write(writer, each);
       return;
+    case 'machineState':
+      writer.bytes(part.bytes);
+      return;
     case 'end':
       writer.uint(part.chunkCount);
       writer.uint(part.digest);
@@ -329,6 +340,10 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
   switch (kind) {
     case KIND.head:
       return readHead(reader);
+    case KIND.machineHead:
+      return { machineName: machineNameField.read(reader), ...readHead(reader) };
+    case KIND.machineState:
+      return { kind: 'machineState', bytes: reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'state') };
     case KIND.sessions:
       return { kind: 'sessions', sessions: readItems(reader, readSession) };
     case KIND.oneShots:

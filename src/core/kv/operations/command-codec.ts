@@ -11,6 +11,7 @@
  *                5 clock      | log time | Unix time
  *                6 level      | feature level
  *                7 stopSign   | configuration that ends | the next one
+ *               20 configure  | session limit | oneShot limit | name of a user's machine
  *
  * Each operation's file defines its bytes. The encoding is canonical: equal commands have equal
  * bytes, and no other bytes decode to them. Limits are checked in both directions, so no node
@@ -22,6 +23,7 @@ import { assert } from '../../assert.js';
 import type { Command } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
+import { machineNameField } from './machine.js';
 import type { ByteReader } from '../../codec/byte-reader.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import type { Configuration } from '../../membership.js';
@@ -41,6 +43,8 @@ const COMMAND_KIND = {
   level: 6,
   stopSign: 7,
 } as const satisfies Record<Command['kind'], number>;
+
+const CONFIGURE_MACHINE = 20;
 
 export const members: Field<readonly number[]> = {
   write: (writer, pids) => {
@@ -101,11 +105,13 @@ export function isClockEntry(entry: Uint8Array): boolean {
 }
 
 export function writeCommand(writer: ByteWriter, command: Command): void {
-  writer.u8(COMMAND_KIND[command.kind]);
+  const namesMachine = command.kind === 'configure' && command.machineName !== undefined;
+  writer.u8(namesMachine ? CONFIGURE_MACHINE : COMMAND_KIND[command.kind]);
   switch (command.kind) {
     case 'configure':
       writer.uint(command.sessionLimit);
       writer.uint(command.oneShotLimit);
+      if (command.machineName !== undefined) machineNameField.write(writer, command.machineName);
       return;
     case 'stopSign':
       writer.uint(command.ends);
@@ -139,6 +145,13 @@ export function readCommand(reader: ByteReader): Command {
   switch (kind) {
     case COMMAND_KIND.configure:
       return { kind: 'configure', sessionLimit: reader.uint(), oneShotLimit: reader.uint() };
+    case CONFIGURE_MACHINE:
+      return {
+        kind: 'configure',
+        sessionLimit: reader.uint(),
+        oneShotLimit: reader.uint(),
+        machineName: machineNameField.read(reader),
+      };
     case COMMAND_KIND.stopSign:
       return { kind: 'stopSign', ends: reader.uint(), next: configuration.read(reader) };
     case COMMAND_KIND.clock:

@@ -39,9 +39,14 @@ export type Command =
   | ClientCommand
   /**
    * The first entry of every log sets how many sessions and idempotency keys are remembered. These
-   * limits are replicated state (C3).
+   * limits are replicated state (C3). In the log of a user's machine, it also names that machine.
    */
-  | { readonly kind: 'configure'; readonly sessionLimit: number; readonly oneShotLimit: number }
+  | {
+      readonly kind: 'configure';
+      readonly sessionLimit: number;
+      readonly oneShotLimit: number;
+      readonly machineName?: string | undefined;
+    }
   /** Ends a configuration and names the next one. */
   | { readonly kind: 'stopSign'; readonly ends: number; readonly next: Configuration }
   /**

@@ -23,6 +23,7 @@ import {
   type Renew,
   type RenewReply,
 } from './locks.js';
+import { apply, enroll, type Apply, type Enroll } from './machine.js';
 import type { PutReply } from './put.js';
 import type { OperationReply } from './replies.js';
 import { setQuota, type SetQuota, type SetQuotaReply } from './set-quota.js';
@@ -34,10 +35,21 @@ export type { Condition } from '../model/condition.js';
 export type { KeyOperation, Statement } from './statements.js';
 export type { Check, Transaction } from './transaction.js';
 
-export type Operation = KeyOperation | Transaction | Acquire | Renew | Release | SetQuota | Access;
+export type Operation =
+  | KeyOperation
+  | Transaction
+  | Acquire
+  | Renew
+  | Release
+  | SetQuota
+  | Access
+  | Apply
+  | Enroll;
 
 /** The operations that the application executes. The state machine itself keeps the access state. */
 export type ApplicationOperation = Exclude<Operation, Access>;
+
+export type StoreOperation = Exclude<ApplicationOperation, Apply | Enroll>;
 
 interface ReplyKinds {
   put: PutReply;
@@ -52,6 +64,8 @@ interface ReplyKinds {
   release: ReleaseReply;
   setQuota: SetQuotaReply;
   access: AccessReply;
+  apply: 'applied' | 'threw';
+  enroll: 'enrolled';
 }
 
 /** The replies that an operation can get. */
@@ -65,6 +79,8 @@ export const DECLARATIONS: Declarations<Operation> = {
   release,
   setQuota,
   access,
+  apply,
+  enroll,
 };
 
 const OPERATIONS = new OperationTable<Operation>(DECLARATIONS);

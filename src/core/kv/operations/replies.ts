@@ -1,6 +1,7 @@
 /** The replies of the state machine. Sessions store them, so snapshots contain them too. */
 
 import type { Denial, Offer } from '../model/access.js';
+import { utf8ByteLength } from '../../text.js';
 import type { Expiry } from '../model/expiry.js';
 import type { TicketState } from '../model/ticket.js';
 import { valueSizeBytes, type VersionedValue } from '../model/value.js';
@@ -59,6 +60,12 @@ export type OperationReply =
   | { readonly kind: 'renewed'; readonly states: readonly TicketState[] }
   | { readonly kind: 'released'; readonly count: number }
   | { readonly kind: 'quotaSet'; readonly usedBytes: number }
+  /** The encoded result of a command for a user's machine. */
+  | { readonly kind: 'applied'; readonly result: string }
+  /** The machine threw, and its state is unchanged. */
+  | { readonly kind: 'threw'; readonly message: string }
+  /** `isAccepted` is false if another data directory has the node's id. */
+  | { readonly kind: 'enrolled'; readonly isAccepted: boolean }
   | { readonly kind: 'accessChanged' }
   | { readonly kind: 'reserved'; readonly pid: number }
   | { readonly kind: 'accessDenied'; readonly reason: Denial }
@@ -125,6 +132,10 @@ export function operationReplyBytes(reply: OperationReply): number {
         (sum, each) => sum + ELEMENT_BYTES + operationReplyBytes(each),
         0,
       );
+    case 'applied':
+      return utf8ByteLength(reply.result);
+    case 'threw':
+      return utf8ByteLength(reply.message);
     case 'renewed':
       return reply.states.length * ELEMENT_BYTES;
     default:

@@ -12,6 +12,7 @@ import { readExpiry, writeExpiry } from '../model/expiry.js';
 import { MAX_TICKETS_PER_OPERATION, MAX_TRANSACTION_KEYS } from '../model/format-constants.js';
 import type { TicketState } from '../model/ticket.js';
 import { readOptionalVersioned, writeOptionalVersioned } from '../model/value-codec.js';
+import { machineDataField, machineMessageField } from './machine.js';
 import {
   isFailure,
   type CommandReply,
@@ -208,6 +209,21 @@ export const operationReply = union<OperationReply>(
       code: 41,
       write: (writer, { reason }) => denialField.write(writer, reason),
       read: (reader) => ({ kind: 'accessDenied', reason: denialField.read(reader) }),
+    },
+    applied: {
+      code: 60,
+      write: (writer, { result }) => machineDataField.write(writer, result),
+      read: (reader) => ({ kind: 'applied', result: machineDataField.read(reader) }),
+    },
+    threw: {
+      code: 61,
+      write: (writer, { message }) => machineMessageField.write(writer, message),
+      read: (reader) => ({ kind: 'threw', message: machineMessageField.read(reader) }),
+    },
+    enrolled: {
+      code: 62,
+      write: (writer, { isAccepted }) => writer.bool(isAccepted),
+      read: (reader) => ({ kind: 'enrolled', isAccepted: reader.bool() }),
     },
     reserved: {
       code: 43,

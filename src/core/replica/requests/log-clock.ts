@@ -33,6 +33,8 @@ const BACKLOG_ENTRIES = 4;
  * (V10).
  */
 const MAX_QUIET_TICKS = MAX_TICKS_AT_ONCE / 2;
+/** A user's machine sees a time that is at most this old when its command is proposed. */
+const STAMP_MS = 10;
 
 export interface LogClockOptions {
   readonly consensus: Consensus;
@@ -60,6 +62,8 @@ export class LogClock {
   /** The time in the last clock entry that this leader appended, and the log's length after it. */
   #appendedMs = 0;
   #appendedIdx = 0;
+  /** The Unix time in the last clock entry that this node appended. */
+  #appendedWallMs = -Infinity;
 
   constructor(options: LogClockOptions) {
     this.#options = options;
@@ -68,8 +72,9 @@ export class LogClock {
 
   /** How many ticks the node may sleep through. */
   get quietTicks(): number {
-    const { nextDeadlineMs, hasUnstartedTtls } = this.#options.stateMachine;
-    if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return Infinity;
+    const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;
+    const isNeeded = nextDeadlineMs !== Infinity || hasUnstartedTtls || machineName !== undefined;
+    if (!isNeeded) return Infinity;
     if (this.#options.consensus.getCurrentLeader()?.isReady !== true) return Infinity;
     const nextEntryMs = Math.min(nextDeadlineMs, this.#progressAtMs);
     const isSoon = hasUnstartedTtls || nextEntryMs - this.#logMs < this.#maxStepMs;
@@ -85,7 +90,8 @@ export class LogClock {
    * Called in every turn, before writes are proposed, so that no write sees an overdue key (V9).
    */
   beforeWrites(hasWrites: boolean): void {
-    const { nextDeadlineMs, hasUnstartedTtls } = this.#options.stateMachine;
+    const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;
+    if (machineName !== undefined) this.#stampCommands(hasWrites);
     if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
     const logMs = this.#read();
     if (logMs === undefined) return;
@@ -122,6 +128,16 @@ export class LogClock {
   timeLeftMs(expiry: number): number | undefined {
     if (expiry <= 0) return timeLeftMs(expiry, 0);
     return timeLeftMs(expiry, this.#read() ?? this.#options.stateMachine.nowMs);
+  }
+
+  /** Puts the time in front of the commands for a user's machine, which may read it. */
+  #stampCommands(hasWrites: boolean): void {
+    const { consensus, stateMachine, wallMs, acceptsRenewals } = this.#options;
+    // A new leader proposes before its clock runs. Its entry then renews only the Unix time.
+    const logMs = this.#read() ?? stateMachine.nowMs;
+    // Entry 0 must set the limits (C3).
+    if (!hasWrites || consensus.getAcceptedIdx() === 0 || !acceptsRenewals()) return;
+    if (Math.abs(wallMs() - this.#appendedWallMs) >= STAMP_MS) this.#append(logMs, 1);
   }
 
   get #progressAtMs(): number {
@@ -171,18 +187,16 @@ export class LogClock {
   }
 
   #append(logMs: number, count: number): void {
-    const { consensus, wallMs } = this.#options;
-    const entry = encodeCommand({
-      kind: 'clock',
-      logMs,
-      wallMs: Math.max(0, Math.floor(wallMs())),
-    });
+    const { consensus } = this.#options;
+    const wallMs = Math.max(0, Math.floor(this.#options.wallMs()));
+    const entry = encodeCommand({ kind: 'clock', logMs, wallMs });
     if (!consensus.appendNow(new Array<Uint8Array>(count).fill(entry))) {
       // The log accepts no entries, not even renewals, so the clock must stop.
       this.#readAtMs = undefined;
       return;
     }
     this.#appendedMs = logMs;
+    this.#appendedWallMs = wallMs;
     this.#appendedIdx = consensus.getAcceptedIdx();
   }
 }

@@ -34,6 +34,7 @@ import {
 } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { levelOf, mayGrow, ttlCountOf } from '../../kv/operations/index.js';
+import { isMachineOperation } from '../../kv/operations/machine.js';
 import type { FeatureLevels } from './feature-levels.js';
 
 export interface ProposerOptions {
@@ -74,6 +75,7 @@ export const DISK_FULL: Refusal = {
 
 export class Proposer {
   readonly #options: ProposerOptions;
+  readonly #runsMachine: boolean;
   readonly #pending = new PendingProposals();
   /** Writes that have arrived from clients and are not proposed yet. */
   #arrived: Proposal[] = [];
@@ -87,6 +89,7 @@ export class Proposer {
 
   constructor(options: ProposerOptions) {
     this.#options = options;
+    this.#runsMachine = options.stateMachine.machineName !== undefined;
   }
 
   get pendingCount(): number {
@@ -144,9 +147,10 @@ export class Proposer {
 
   /** Proposes the table limits if the log is empty. Applying any other entry needs them (C3). */
   proposeLimits(): void {
-    const { consensus } = this.#options;
+    const { consensus, stateMachine, tableLimits } = this.#options;
     if (consensus.getAcceptedIdx() > 0) return;
-    const entry = encodeCommand({ kind: 'configure', ...this.#options.tableLimits });
+    const { machineName } = stateMachine;
+    const entry = encodeCommand({ kind: 'configure', ...tableLimits, machineName });
     if (consensus.refusal(this.#options.sizeOf(entry)) === undefined) consensus.appendAll([entry]);
   }
 
@@ -299,6 +303,7 @@ export class Proposer {
     const code = consensus.refusal(precedingBytes + proposal.sizeBytes);
     if (code !== undefined) return code === 'OMNIKV_OVERLOADED' ? 'wait' : this.#refusalOf(code);
     if (command.kind === 'register') return 'admitted';
+    if (isMachineOperation(command.operation) !== this.#runsMachine) return this.#wrongMachine();
     const byLevel = levels.admit(levelOf(command.operation));
     if (byLevel !== 'admitted') return byLevel;
     const result = memoryGuard?.admit(proposal, command.operation) ?? 'admitted';
@@ -354,6 +359,16 @@ export class Proposer {
     }
     this.#again = this.#again.slice(count);
     return batch;
+  }
+
+  /** The application could not execute the operation, so it must stay out of the log (F1). */
+  #wrongMachine(): Refusal {
+    const { machineName } = this.#options.stateMachine;
+    const message =
+      machineName === undefined
+        ? 'this cluster runs the key-value store, not a machine'
+        : `this cluster runs machine ${machineName}, not the key-value store`;
+    return { code: 'OMNIKV_WRONG_MACHINE', message, leader: 0 };
   }
 
   #refusalOf(code: ErrorId): Refusal {

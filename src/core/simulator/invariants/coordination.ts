@@ -7,6 +7,7 @@
  * machine did. Unlike any node it knows the true time at which each request arrived.
  */
 
+import { NETWORK_LEVEL } from '../../kv/model/format-constants.js';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import type { Value } from '../../kv/model/value.js';
@@ -139,6 +140,8 @@ export class CoordinationCheck {
   }
 
   #checkLevel(index: number, command: Command): void {
+    if (command.kind === 'configure' && command.machineName !== undefined)
+      this.#level = NETWORK_LEVEL;
     if (command.kind === 'level' && command.level > this.#level) {
       this.#level = command.level;
       if (this.changes.length > 0) this.#options.mark('level raised in a cluster with data');
@@ -203,6 +206,8 @@ export class CoordinationCheck {
         return;
       case 'release':
       case 'access':
+      case 'apply':
+      case 'enroll':
         return;
       case 'transaction':
         if (reply.kind === 'aborted') this.#options.mark('transaction aborted');

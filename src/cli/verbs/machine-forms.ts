@@ -1,0 +1,18 @@
+/** How `omnikv entries` prints the operations of a user's machine. Users cannot type them. */
+
+import type { Apply, Enroll } from '../../core/kv/operations/machine.js';
+import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
+
+export const APPLY: PrintedForm<WriteRequest & { readonly operation: Apply }> = {
+  name: 'apply',
+  args: { words: { type: 'keys', description: 'the encoded command' } },
+  flags: {},
+  valuesOf: ({ operation }) => ({ words: [operation.command] }),
+};
+
+export const ENROLL: PrintedForm<WriteRequest & { readonly operation: Enroll }> = {
+  name: 'enroll',
+  args: { words: { type: 'keys', description: 'the id and the address of a new node' } },
+  flags: {},
+  valuesOf: ({ operation }) => ({ words: [String(operation.pid), operation.address] }),
+};

@@ -1,0 +1,112 @@
+/**
+ * The operations in the log of a user's state machine, which has none of the store's. Commands and
+ * results are text that only the machine interprets.
+ */
+
+import { pid, record, type Field } from '../../codec/fields.js';
+import { MAX_VALUE_BYTES } from '../../limits.js';
+import { utf8ByteLength } from '../../text.js';
+import { NETWORK_LEVEL } from '../model/format-constants.js';
+import { refuse, type Violation } from '../model/validate.js';
+import type { Declaration } from './declaration.js';
+
+export interface Apply {
+  readonly kind: 'apply';
+  readonly command: string;
+}
+
+/** Records the id and the address of a node that is about to join. */
+export interface Enroll {
+  readonly kind: 'enroll';
+  readonly pid: number;
+  /** The random id of the node's data directory. */
+  readonly dirId: string;
+  readonly address: string;
+}
+
+/** The message of a command that threw is cut to this many UTF-16 code units. */
+export const MAX_MACHINE_MESSAGE_LENGTH = 1_024;
+const MAX_NAME_BYTES = 128;
+const MAX_ENROLL_TEXT_BYTES = 512;
+
+function text(maxBytes: number, what: string): Field<string> {
+  return {
+    write: (writer, value) => writer.text(value),
+    read: (reader) => reader.text(maxBytes, what),
+  };
+}
+
+export const machineNameField = text(MAX_NAME_BYTES, 'machine name');
+export const machineDataField = text(MAX_VALUE_BYTES, 'machine data');
+export const machineMessageField = text(3 * MAX_MACHINE_MESSAGE_LENGTH, 'message');
+
+export function isMachineName(name: string): boolean {
+  return name.length <= MAX_NAME_BYTES && /^[!-~]+$/.test(name);
+}
+
+export function isMachineOperation(operation: {
+  readonly kind: string;
+}): operation is Apply | Enroll {
+  return operation.kind === 'apply' || operation.kind === 'enroll';
+}
+
+/** Checks the size of an encoded command or result. */
+export function checkMachineData(what: 'command' | 'result', data: string): Violation | undefined {
+  // A UTF-16 code unit takes at most three bytes, so most strings need not be measured.
+  if (3 * data.length <= MAX_VALUE_BYTES) return undefined;
+  if (data.length <= MAX_VALUE_BYTES && utf8ByteLength(data) <= MAX_VALUE_BYTES) return undefined;
+  const message = `the encoded ${what} has more than ${MAX_VALUE_BYTES} bytes`;
+  return { code: 'OMNIKV_VALUE_TOO_LARGE', message };
+}
+
+export const apply: Declaration<Apply> = {
+  encodings: [
+    {
+      code: 50,
+      level: NETWORK_LEVEL,
+      write: (writer, { command }) => {
+        refuse(checkMachineData('command', command));
+        machineDataField.write(writer, command);
+      },
+      read: (reader) => ({ kind: 'apply', command: machineDataField.read(reader) }),
+    },
+  ],
+  role: 'admin',
+  keysOf: () => [],
+  check: ({ command }) => checkMachineData('command', command),
+  mayGrow: () => true,
+  ttlCount: () => 0,
+};
+
+const enrollFields = record<Omit<Enroll, 'kind'>>({
+  pid,
+  dirId: text(MAX_ENROLL_TEXT_BYTES, 'directory id'),
+  address: text(MAX_ENROLL_TEXT_BYTES, 'address'),
+});
+
+export const enroll: Declaration<Enroll> = {
+  encodings: [
+    {
+      code: 51,
+      level: NETWORK_LEVEL,
+      write: (writer, operation) => {
+        refuse(checkEnroll(operation));
+        enrollFields.write(writer, operation);
+      },
+      read: (reader) => ({ kind: 'enroll', ...enrollFields.read(reader) }),
+    },
+  ],
+  role: 'admin',
+  keysOf: () => [],
+  check: checkEnroll,
+  // A nearly full disk must not prevent its own replacement.
+  mayGrow: () => false,
+  ttlCount: () => 0,
+};
+
+function checkEnroll({ dirId, address }: Enroll): Violation | undefined {
+  const sizes = [dirId, address].map(utf8ByteLength);
+  if (sizes.every((size) => size >= 0 && size <= MAX_ENROLL_TEXT_BYTES)) return undefined;
+  const message = `an address is valid Unicode of at most ${MAX_ENROLL_TEXT_BYTES} bytes`;
+  return { code: 'OMNIKV_USAGE', message };
+}

@@ -1,0 +1,165 @@
+/**
+ * The state of a user's machine, on which commands run atomically: a command that throws changes
+ * nothing, even if it had modified the state before (F2).
+ *
+ * The state is a mutable object that cannot be copied cheaply. So this class keeps an encoded
+ * checkpoint and a journal of the commands since, and undoes a failed command by replaying the
+ * journal on the checkpoint. A new checkpoint is taken when the journal has outgrown the last one,
+ * which keeps the cost per command constant.
+ */
+
+import { OmnikvError, reasonOf } from '../errors.js';
+import { MAX_MACHINE_MESSAGE_LENGTH, checkMachineData } from '../kv/operations/machine.js';
+import type { OperationReply } from '../kv/operations/replies.js';
+import { decodeData, encodeData, NotData } from './data-codec.js';
+import type { AnyMachine, ApplyContext } from './machine.js';
+
+export type Outcome = Extract<OperationReply, { kind: 'applied' | 'threw' }>;
+
+/** What a command weighs in the journal besides its text, in characters. */
+const JOURNAL_OVERHEAD = 32;
+/** A small state gets a checkpoint when the journal weighs this much. */
+const MIN_JOURNAL_WEIGHT = 32 * 1_024;
+
+export class MachineState {
+  readonly #machine: AnyMachine;
+  #state: object;
+  #checkpoint: string;
+  #commands: string[] = [];
+  #contexts: ApplyContext[] = [];
+  #journalWeight = 0;
+  /**
+   * Doubles up to `MIN_JOURNAL_WEIGHT`. The first checkpoints come early, so that a state that
+   * cannot be encoded is reported during development and not at the first snapshot.
+   */
+  #minWeight = JOURNAL_OVERHEAD;
+
+  /** Starts from an encoded state, or else from the initial one. Throws `OMNIKV_INVALID_MACHINE`. */
+  constructor(machine: AnyMachine, encoded?: string) {
+    this.#machine = machine;
+    this.#checkpoint = encoded ?? this.#encode(this.#create('initial', () => machine.initial()));
+    // The initial state is decoded too, so that nodes in one process never share an object.
+    this.#state = this.#decode();
+  }
+
+  /** The live state. The caller must neither change nor keep it. */
+  get current(): object {
+    return this.#state;
+  }
+
+  /** The length of the encoded state at the last checkpoint. */
+  get checkpointLength(): number {
+    return this.#checkpoint.length;
+  }
+
+  /** Encodes the current state. Throws `OMNIKV_INVALID_MACHINE`. */
+  encode(): string {
+    return this.#encode(this.#state);
+  }
+
+  /** Like `encode`, but also shortens the next rollback. */
+  checkpoint(): string {
+    if (this.#commands.length === 0) return this.#checkpoint;
+    this.#checkpoint = this.encode();
+    this.#commands = [];
+    this.#contexts = [];
+    this.#journalWeight = 0;
+    this.#minWeight = Math.min(2 * this.#minWeight, MIN_JOURNAL_WEIGHT);
+    return this.#checkpoint;
+  }
+
+  /** Runs an encoded command. Throws `OMNIKV_INVALID_MACHINE` if the node cannot continue. */
+  run(command: string, context: ApplyContext): Outcome {
+    let result: string;
+    try {
+      result = encodeResult(this.#apply(command, context));
+    } catch (error) {
+      this.#rollBack();
+      return { kind: 'threw', message: messageOf(error) };
+    }
+    this.#commands.push(command);
+    this.#contexts.push(context);
+    this.#journalWeight += JOURNAL_OVERHEAD + command.length;
+    if (this.#journalWeight >= Math.max(this.#minWeight, this.#checkpoint.length))
+      this.checkpoint();
+    return { kind: 'applied', result };
+  }
+
+  #apply(command: string, { index, nowMs, wallMs }: ApplyContext): unknown {
+    // `apply` may keep or change its arguments, so it never gets the journal's own context.
+    const result = this.#machine.apply(this.#state, decodeData(command), { index, nowMs, wallMs });
+    if (!isThenable(result)) return result;
+    // Whatever the promise does later, it does to a state object that the rollback has discarded.
+    result.then(undefined, () => undefined);
+    throw new Error('apply returned a promise, but it must be synchronous');
+  }
+
+  #rollBack(): void {
+    this.#state = this.#decode();
+    try {
+      this.#commands.forEach((command, at) => this.#apply(command, this.#contexts[at]!));
+    } catch (cause) {
+      const what = `is not deterministic: a command that had succeeded threw when it ran again: ${reasonOf(cause)}`;
+      throw this.#invalid(what, cause);
+    }
+    this.checkpoint();
+  }
+
+  #encode(state: object): string {
+    const machine = this.#machine;
+    try {
+      return encodeData(machine.save === undefined ? state : machine.save(state));
+    } catch (cause) {
+      const root = machine.save === undefined ? 'state' : 'save(state)';
+      const reason = cause instanceof NotData ? cause.describe(root) : reasonOf(cause);
+      throw this.#invalid(`has a state that cannot be saved: ${reason}`, cause);
+    }
+  }
+
+  #decode(): object {
+    const machine = this.#machine;
+    const saved = decodeData(this.#checkpoint);
+    return this.#create('restore', () => (machine.restore ? machine.restore(saved) : saved));
+  }
+
+  #create(name: 'initial' | 'restore', create: () => unknown): object {
+    let state: unknown;
+    try {
+      state = create();
+    } catch (cause) {
+      throw this.#invalid(`threw in ${name}(): ${reasonOf(cause)}`, cause);
+    }
+    if (typeof state === 'object' && state !== null) return state;
+    const found = state === null ? 'null' : typeof state;
+    throw this.#invalid(
+      `got ${found} from ${name}(). The state must be an object, such as { count: 0 }, because apply changes it in place`,
+    );
+  }
+
+  #invalid(what: string, cause?: unknown): OmnikvError {
+    const message = `machine ${this.#machine.name} ${what}`;
+    return new OmnikvError('OMNIKV_INVALID_MACHINE', message, { cause });
+  }
+}
+
+function encodeResult(result: unknown): string {
+  const text = encodeData(result);
+  const violation = checkMachineData('result', text);
+  if (violation !== undefined) throw new Error(violation.message);
+  return text;
+}
+
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
+}
+
+/** The message is stored with the session, so it must be short and valid Unicode. */
+function messageOf(thrown: unknown): string {
+  let message: string;
+  try {
+    message = String(thrown instanceof NotData ? thrown.describe('result') : reasonOf(thrown));
+  } catch {
+    message = 'apply threw a value that has no string form';
+  }
+  return Buffer.from(message.slice(0, MAX_MACHINE_MESSAGE_LENGTH)).toString();
+}

@@ -1,0 +1,67 @@
+/** The definition of a user's state machine. */
+
+import { OmnikvError } from '../errors.js';
+import { isMachineName } from '../kv/operations/machine.js';
+
+/** What `apply` may know besides the state and the command. It is the same on every node. */
+export interface ApplyContext {
+  /** The position of the command in the log. It grows with each command, so it can be an id. */
+  readonly index: number;
+  /**
+   * The log's own clock, for timeouts. It starts at 0, never runs faster than real time, and falls
+   * behind when the leader changes.
+   */
+  readonly nowMs: number;
+  /** The leader's Unix time, for timestamps. It never goes back. */
+  readonly wallMs: number;
+}
+
+/** A deterministic state machine, which `replicate` runs and `simulate` tests. */
+export interface Machine<State extends object, Command, Result, Saved = unknown> {
+  /**
+   * Identifies the machine in its log, such as `bank/1`. Data and nodes with another name are
+   * rejected.
+   */
+  readonly name: string;
+  /** Returns a new object with the state before the first command. */
+  initial(): State;
+  /**
+   * Changes `state` in place and returns the result for the caller. It must be synchronous, and
+   * depend only on its arguments. If it throws, its changes are undone.
+   */
+  apply(state: State, command: Command, context: ApplyContext): Result;
+  /** Converts the state to plain data. A state that contains class instances needs this. */
+  save?(state: State): Saved;
+  /** The inverse of `save`. */
+  restore?(saved: Saved): State;
+}
+
+export type AnyMachine = Machine<object, unknown, unknown>;
+
+/** Checks a definition, and infers its types. Throws `OMNIKV_INVALID_MACHINE`. */
+export function defineMachine<State extends object, Command, Result, Saved = unknown>(
+  definition: Machine<State, Command, Result, Saved>,
+): Machine<State, Command, Result, Saved> {
+  const problem = problemOf(definition);
+  if (problem !== undefined) throw new OmnikvError('OMNIKV_INVALID_MACHINE', problem);
+  return definition;
+}
+
+function problemOf(definition: unknown): string | undefined {
+  if (typeof definition !== 'object' || definition === null) {
+    return 'a machine is an object with name, initial and apply';
+  }
+  const fields = definition as Partial<Record<keyof AnyMachine, unknown>>;
+  const { name, save, restore } = fields;
+  if (typeof name !== 'string' || !isMachineName(name)) {
+    return 'the name of a machine is 1 to 128 printable ASCII characters without spaces, such as "bank/1"';
+  }
+  const conversions = (save ?? restore) === undefined ? [] : (['save', 'restore'] as const);
+  for (const key of ['initial', 'apply', ...conversions] as const) {
+    if (typeof fields[key] !== 'function') return `machine ${name} needs a function "${key}"`;
+    if (Object.prototype.toString.call(fields[key]) !== '[object Function]') {
+      return `"${key}" of machine ${name} must be synchronous: it cannot be async or a generator`;
+    }
+  }
+  return undefined;
+}
