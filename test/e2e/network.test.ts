@@ -1,7 +1,14 @@
 /** A node's TCP port, through the built product on loopback addresses. */
 
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, describe, expect, it } from 'vitest';
 
@@ -29,8 +36,10 @@ afterAll(async () => {
 });
 
 const read = (path: string): string => readFileSync(path, 'utf8');
-const osPidOf = (pid: number): number => (JSON.parse(read(layout.runFile(pid))) as { osPid: number }).osPid;
-const credentialsOf = (pid: number) => readCredentials(layout.nodeCredentialsFile(pid), layout.authorityFile);
+const osPidOf = (pid: number): number =>
+  (JSON.parse(read(layout.runFile(pid))) as { osPid: number }).osPid;
+const credentialsOf = (pid: number) =>
+  readCredentials(layout.nodeCredentialsFile(pid), layout.authorityFile);
 
 function greet(atPort: number) {
   const credentials = credentialsOf(2);
@@ -49,7 +58,11 @@ function logged(pid: number, event: string): Promise<true> {
 }
 
 function countTcpSockets(osPid: number): number {
-  const table = ['tcp', 'tcp6'].map((name) => `/proc/${osPid}/net/${name}`).filter(existsSync).map(read).join('');
+  const table = ['tcp', 'tcp6']
+    .map((name) => `/proc/${osPid}/net/${name}`)
+    .filter(existsSync)
+    .map(read)
+    .join('');
   const inodes = new Set(table.split('\n').map((line) => `socket:[${line.trim().split(/ +/)[9]}]`));
   return readdirSync(`/proc/${osPid}/fd`).filter((fd) => {
     try {
@@ -73,7 +86,10 @@ describe('a cluster that gets a port', { sequential: true }, () => {
     await cluster.ok('stop');
     for (const pid of [1, 2]) {
       const path = layout.nodeConfigFile(pid);
-      writeFileSync(path, read(path).replace(/^# listen = .*$/m, `listen = "${HOST}:${port + pid - 1}"`));
+      writeFileSync(
+        path,
+        read(path).replace(/^# listen = .*$/m, `listen = "${HOST}:${port + pid - 1}"`),
+      );
     }
     await cluster.ok('start');
     expect([await greet(port), await greet(port + 1)]).toMatchObject([{ pid: 1 }, { pid: 2 }]);
@@ -93,7 +109,9 @@ describe('a cluster that gets a port', { sequential: true }, () => {
     await logged(1, 'certificates-reloaded');
     expect(await servedCertificate()).toBe(credentialsOf(1).pem().cert);
     expect(await greet(port)).toMatchObject({ pid: 1 });
-    const secrets = [old.pem().key, read(layout.authorityKeyFile)].map((pem) => pem.split('\n')[2]!);
+    const secrets = [old.pem().key, read(layout.authorityKeyFile)].map(
+      (pem) => pem.split('\n')[2]!,
+    );
     for (const secret of secrets) expect(read(layout.defaultLogFile(1))).not.toContain(secret);
   });
 
@@ -109,7 +127,14 @@ describe('a cluster that gets a port', { sequential: true }, () => {
 
   it('gets a new authority from init --force, and destroy removes it', async () => {
     const old = read(layout.authorityKeyFile);
-    const { stderr } = await cluster.run(['init', '--force', '--nodes', '2', '--listen', `${HOST}:${port}`]);
+    const { stderr } = await cluster.run([
+      'init',
+      '--force',
+      '--nodes',
+      '2',
+      '--listen',
+      `${HOST}:${port}`,
+    ]);
     expect(stderr).toContain(`node 2 at ${HOST}:${port + 1}`);
     expect(read(layout.authorityKeyFile)).not.toBe(old);
     expect(credentialsOf(2).identity).toMatchObject({ role: 'node', pid: 2 });
@@ -123,11 +148,16 @@ describe('a local cluster', () => {
     const local = new TempCluster('', { process: 'own' });
     try {
       const probe = local.path('.probe.cjs');
-      writeFileSync(probe, "process.on('exit', () => console.error(process.moduleLoadList.join('\\n')));");
+      writeFileSync(
+        probe,
+        "process.on('exit', () => console.error(process.moduleLoadList.join('\\n')));",
+      );
       await local.ok('init', '--nodes', '1');
       const running = local.run(['run'], { nodeOptions: ['--require', probe] });
       await until(() => existsSync(local.path('run', 'node1.json')), 'the node runs');
-      const put = await local.run(['put', 'a', '1', '--timeout', '60s'], { nodeOptions: ['--require', probe] });
+      const put = await local.run(['put', 'a', '1', '--timeout', '60s'], {
+        nodeOptions: ['--require', probe],
+      });
       await local.ok('stop');
       for (const { stderr } of [put, await running]) {
         expect(stderr).toMatch(/^NativeModule net$/m);

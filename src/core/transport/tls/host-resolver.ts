@@ -1,6 +1,6 @@
 /**
  * Resolves host names without starving the log. A lookup blocks a thread of the pool that also
- * syncs the log, for many seconds if a name server does not answer (N23).
+ * syncs the log, for many seconds if a name server does not answer (N29).
  *
  * Lookups therefore run one at a time. One that hangs must not delay the names of other peers, so a
  * second may start beside it, for a name that was not slow the last time. A result is used until a
