@@ -12,6 +12,8 @@ import { SlowestFirst } from './test/support/slowest-first.js';
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
 const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
+/** This folder is a package of its own, which `npm ci` does not install. */
+const REDIS_CLIENTS = 'test/redis-clients';
 
 /** Real clusters spend much of their time waiting for disks and timers. */
 const CLUSTER_WORKERS = 3;
@@ -47,7 +49,7 @@ export default defineConfig({
         test: {
           name: 'pure',
           include: ['test/**/*.test.{ts,js}'],
-          exclude: [...SYSTEM, ...E2E, ...LONG],
+          exclude: [...SYSTEM, ...E2E, ...LONG, `${REDIS_CLIENTS}/**`],
           // By default vitest leaves one core idle, which is half of a two-core machine.
           maxWorkers: '100%',
           setupFiles: ['test/support/seed-properties.ts'],
@@ -74,6 +76,16 @@ export default defineConfig({
           globalSetup,
           maxWorkers: CLUSTER_WORKERS,
           sequence: { groupOrder: 2 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'redis-clients',
+          include: [`${REDIS_CLIENTS}/*.test.js`],
+          globalSetup,
+          maxWorkers: 1,
+          sequence: { groupOrder: 3 },
         },
       },
       {

@@ -30,9 +30,17 @@ export async function withSystem<R>(
 ): Promise<R> {
   const missing = await system.missing();
   if (missing !== undefined) throw new Error(`${system.name}: ${missing}`);
+  return await withStarted((directory) => system.start({ directory, nodeCount }), use);
+}
+
+/** Like `withSystem`, for anything that can be started in a directory and stopped. */
+export async function withStarted<Running extends { stop(): Promise<void> }, R>(
+  start: (directory: string) => Promise<Running>,
+  use: (running: Running, directory: string) => Promise<R>,
+): Promise<R> {
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-bench-'));
   try {
-    const running = await system.start({ directory, nodeCount });
+    const running = await start(directory);
     try {
       return await Promise.race([use(running, directory), interrupted]);
     } finally {

@@ -17,6 +17,8 @@ const BENCHMARKS = new Map([
   ['members', 'members'],
   ['memory', 'memory'],
   ['partitions', 'partitions/main'],
+  ['redis', 'redis/main'],
+  ['redis-demo', 'redis/demo'],
   ['restart', 'restart'],
   ['snapshot', 'snapshot'],
   ['start', 'start'],

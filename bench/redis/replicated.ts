@@ -1,0 +1,194 @@
+/** The two replicated systems that speak the Redis protocol, with a way to kill their leader. */
+
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
+import { missingFor } from '../peers/missing.js';
+import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
+import { infoField, withRedis, type RedisAddress } from './ioredis.js';
+
+export interface Replicated {
+  readonly address: RedisAddress;
+  /** Sends SIGKILL to the leader, and resolves directly afterwards. */
+  killLeader(): Promise<void>;
+  /** Restarts the killed server, and waits until the system can survive the next kill. */
+  repair(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+export interface ReplicatedSystem {
+  readonly name: string;
+  /** Says which program is missing, and how to install it. */
+  missing(): string | undefined;
+  readonly start: (directory: string) => Promise<Replicated>;
+}
+
+const HOST = '127.0.0.1';
+const MASTER_NAME = 'main';
+/** Sentinel's default is 30 s, and its documentation's examples use 5 s. */
+const DOWN_AFTER_MS = 1_000;
+/** Sentinel pauses for 30 s if it finds that its process was delayed. */
+const REPAIR_TIMEOUT_MS = 120_000;
+
+export const omnikvWithGateway: ReplicatedSystem = {
+  name: 'omnikv, 3 nodes and the gateway',
+  missing: () => undefined,
+  async start(directory) {
+    await runOmnikv(directory, 'init', '--redis');
+    const started = await runOmnikv(directory, 'start', '--json');
+    return {
+      address: { path: (JSON.parse(started) as { redis: { socket: string } }).redis.socket },
+      async killLeader() {
+        await untilReady('a leader', async () => {
+          const leader = (await statusOf(directory)).find(({ role }) => role === 'leader');
+          return leader !== undefined && process.kill(leader.osPid, 'SIGKILL');
+        });
+      },
+      repair: async () => void (await runOmnikv(directory, 'recover')),
+      stop: async () => void (await runOmnikv(directory, 'stop')),
+    };
+  },
+};
+
+export const redisWithSentinel: ReplicatedSystem = {
+  name: `Redis, 3 servers and 3 Sentinels (appendfsync always, down-after ${DOWN_AFTER_MS} ms)`,
+  missing: () => missingFor({ program: 'redis-sentinel', debianPackage: 'redis-sentinel' }),
+  async start(directory) {
+    const ports = await freePorts(6);
+    const system = new SentinelSystem(directory, ports.slice(0, 3), ports.slice(3));
+    try {
+      await system.start();
+    } catch (error) {
+      await system.stop();
+      throw error;
+    }
+    return system;
+  },
+};
+
+class SentinelSystem implements Replicated {
+  readonly address: RedisAddress;
+  readonly #children = new Map<number, ChildProcess>();
+  #masterPort: number;
+  #killed: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly directory: string,
+    private readonly serverPorts: readonly number[],
+    private readonly sentinelPorts: readonly number[],
+  ) {
+    const sentinels = sentinelPorts.map((port) => ({ host: HOST, port }));
+    this.address = { name: MASTER_NAME, sentinels };
+    this.#masterPort = serverPorts[0]!;
+  }
+
+  async start(): Promise<void> {
+    for (const port of this.serverPorts) this.#startServer(port);
+    await this.#awaitReplicas();
+    for (const port of this.sentinelPorts) {
+      this.#spawn('redis-sentinel', port, [
+        `sentinel monitor ${MASTER_NAME} ${HOST} ${this.#masterPort} 2`,
+        `sentinel down-after-milliseconds ${MASTER_NAME} ${DOWN_AFTER_MS}`,
+        `sentinel failover-timeout ${MASTER_NAME} 3000`,
+        `sentinel parallel-syncs ${MASTER_NAME} 2`,
+      ]);
+    }
+    await this.#awaitSentinels();
+  }
+
+  async killLeader(): Promise<void> {
+    await this.#awaitSentinels();
+    const child = this.#children.get(this.#masterPort)!;
+    this.#killed = once(child, 'exit');
+    child.kill('SIGKILL');
+  }
+
+  async repair(): Promise<void> {
+    const killedPort = this.#masterPort;
+    await this.#killed;
+    const hasMoved = async () => ![killedPort, undefined].includes(await this.#agreedMaster());
+    await untilReady('a new master', hasMoved, REPAIR_TIMEOUT_MS);
+    this.#startServer(killedPort);
+    await this.#awaitReplicas();
+    await this.#awaitSentinels();
+  }
+
+  async stop(): Promise<void> {
+    await stopAll([...this.#children.values()]);
+  }
+
+  #startServer(port: number): void {
+    const settings = [
+      'appendonly yes',
+      'appendfsync always',
+      'save ""',
+      'repl-diskless-sync-delay 0',
+    ];
+    if (port !== this.#masterPort) settings.push(`replicaof ${HOST} ${this.#masterPort}`);
+    this.#spawn('redis-server', port, settings);
+  }
+
+  #spawn(program: string, port: number, settings: readonly string[]): void {
+    const home = join(this.directory, String(port));
+    const path = join(home, 'redis.conf');
+    mkdirSync(home, { recursive: true });
+    writeFileSync(
+      path,
+      [`bind ${HOST}`, `port ${port}`, `dir "${home}"`, ...settings, ''].join('\n'),
+    );
+    this.#children.set(port, startProcess(program, [path], join(home, 'log')));
+  }
+
+  async #awaitReplicas(): Promise<void> {
+    for (const port of this.serverPorts) {
+      await withRedis({ host: HOST, port }, async (client) => {
+        const isReady = async () =>
+          (await infoField(client, 'role')) === 'master' ||
+          (await infoField(client, 'master_link_status')) === 'up';
+        await untilReady(`the server on port ${port}`, isReady, REPAIR_TIMEOUT_MS);
+      });
+    }
+  }
+
+  /** Waits until every Sentinel knows the other two, and sees three healthy servers. */
+  async #awaitSentinels(): Promise<void> {
+    const isReady = async () => {
+      const reports = await Promise.all(
+        ['MASTERS', 'REPLICAS', 'SENTINELS'].map((what) => this.#askSentinels(what)),
+      );
+      const flags = reports.flat(2).map((server) => server.get('flags') ?? '');
+      const healthy = flags.filter((text) => ['master', 'slave', 'sentinel'].includes(text));
+      return (
+        healthy.length === 5 * this.sentinelPorts.length &&
+        (await this.#agreedMaster()) !== undefined
+      );
+    };
+    await untilReady('the Sentinels', isReady, REPAIR_TIMEOUT_MS);
+  }
+
+  /** Also remembers the port. Returns undefined while the Sentinels disagree. */
+  async #agreedMaster(): Promise<number | undefined> {
+    const masters = (await this.#askSentinels('MASTERS')).flat();
+    const [port, ...others] = new Set(masters.map((master) => Number(master.get('port'))));
+    if (port === undefined || others.length > 0) return undefined;
+    return (this.#masterPort = port);
+  }
+
+  /** Returns the servers that each Sentinel lists. */
+  async #askSentinels(what: string): Promise<Map<string, string>[][]> {
+    const args = what === 'MASTERS' ? [what] : [what, MASTER_NAME];
+    const ask = (port: number) =>
+      withRedis({ host: HOST, port }, async (client) => {
+        return ((await client.call('SENTINEL', ...args)) as string[][]).map(fieldsOf);
+      });
+    return await Promise.all(this.sentinelPorts.map(ask));
+  }
+}
+
+function fieldsOf(words: readonly string[]): Map<string, string> {
+  return new Map(
+    words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1]!] as const] : [])),
+  );
+}

@@ -1,0 +1,87 @@
+/** Unchanged Redis clients and libraries work through the gateway, also while leaders are killed. */
+
+import { startCluster } from 'omnikv/testing';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { sweep } from '../support/sweep.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+import { Clients, FLOWS } from './flows.js';
+
+let keyCount = 0;
+const newKey = () => `key${++keyCount}`;
+
+async function runOnce({ open, lacks }, url, skip) {
+  if (lacks) skip(`${lacks} is not installed`);
+  const clients = new Clients(url);
+  try {
+    const round = await open(clients);
+    await round(newKey());
+    expect(clients.errors).toEqual([]);
+  } finally {
+    await clients.close();
+  }
+}
+
+describe('with the redisUrl of a test cluster', () => {
+  let cluster;
+  beforeAll(async () => void (cluster = await startCluster({ redis: true })));
+  afterAll(() => cluster.close());
+
+  it.for(FLOWS)('$name runs its usual flow', (flow, { skip }) =>
+    runOnce(flow, cluster.redisUrl, skip),
+  );
+
+  const killCount = sweep({ part: 5, ci: 5, whole: 30 });
+  it(
+    `all flows go on without an error while the leader is killed ${killCount} times`,
+    { timeout: 600_000 },
+    async () => {
+      const clients = new Clients(cluster.redisUrl);
+      const flows = FLOWS.filter(({ lacks }) => !lacks);
+      const roundCounts = flows.map(() => 0);
+      let isRunning = true;
+      const loops = flows.map(async ({ name, open }, index) => {
+        try {
+          for (const round = await open(clients); isRunning; roundCounts[index]++)
+            await round(newKey());
+        } catch (error) {
+          clients.errors.push(new Error(`${name}: ${error.message}`, { cause: error }));
+        }
+      });
+      const everyFlowCompletesARound = () => {
+        const before = [...roundCounts];
+        const hasAdvanced = () => roundCounts.every((count, index) => count > before[index]);
+        return until(() => clients.errors.length > 0 || hasAdvanced(), 'a round of every flow');
+      };
+      try {
+        await everyFlowCompletesARound();
+        for (let kills = 0; kills < killCount && clients.errors.length === 0; kills++) {
+          await cluster.waitFor('leader');
+          await cluster.crash('leader');
+          await everyFlowCompletesARound();
+          await cluster.recover();
+        }
+      } finally {
+        isRunning = false;
+        await Promise.all(loops);
+        await clients.close();
+      }
+      expect(clients.errors).toEqual([]);
+      await cluster.verify();
+    },
+  );
+});
+
+describe('with the socket of a directory whose path is too long for a socket', () => {
+  const cluster = new TempCluster(`with space/${'long'.repeat(40)}`);
+  let url;
+  beforeAll(async () => {
+    await cluster.ok('init', '--nodes', '1', '--redis');
+    url = `unix://${(await cluster.json('start')).redis.socket}`;
+  });
+  afterAll(() => cluster.dispose());
+
+  const flows = FLOWS.filter(({ knowsUnixUrls }) => knowsUnixUrls);
+  it.for(flows)('$name runs its usual flow', (flow, { skip }) => runOnce(flow, url, skip));
+});
