@@ -84,6 +84,8 @@ it('a request outwaits an election, and a client outwaits its request (E4, C6)',
 it('all steps of a shutdown fit its grace (S1)', () => {
   const steps = limits.SHUTDOWN_HAND_OVER_MS + limits.SHUTDOWN_DRAIN_MS + limits.CLOSE_TIMEOUT_MS;
   expect(steps).toBeLessThan(limits.SHUTDOWN_GRACE_MS);
+  const distance = (limits.HAND_OVER_ROUND_TRIPS + 1) * limits.MAX_ROUND_TRIP_MS;
+  expect(steps + distance).toBeLessThan(limits.SHUTDOWN_GRACE_MS);
   expect(limits.SHUTDOWN_HAND_OVER_MS).toBeLessThanOrEqual(ELECTION_TIMEOUT_MS);
   expect(2 * limits.HAND_OVER_ATTEMPT_MS).toBeLessThan(limits.SHUTDOWN_HAND_OVER_MS);
 });

@@ -89,6 +89,11 @@ export const MAX_CLIENT_INFLIGHT_REQUESTS = 4_096;
 export const MAX_WAITING_REQUESTS = 100_000;
 export const MAX_WAITING_REQUEST_BYTES = 16 * MiB;
 /**
+ * The timeouts below that wait for another node are those of a local network. Each grows by the
+ * round trips that it spans, of which one counts as at most this long (E9).
+ */
+export const MAX_ROUND_TRIP_MS = 750;
+/**
  * How long a request waits for an election, for a link to the leader, or for a quorum, before it is
  * rejected.
  */
@@ -383,6 +388,8 @@ export const SHUTDOWN_GRACE_MS = 5_000;
 export const SHUTDOWN_DRAIN_MS = 300;
 /** How long a stopping leader tries to hand over before it drains: one default election timeout. */
 export const SHUTDOWN_HAND_OVER_MS = 300;
+/** A hand-over takes two round trips, and one more if the successor's window is full (E9). */
+export const HAND_OVER_ROUND_TRIPS = 3;
 /** How long the leader waits for one follower to take over before it asks the next (E8). */
 export const HAND_OVER_ATTEMPT_MS = 100;
 /** The longest time that `leader move` waits (E8). */

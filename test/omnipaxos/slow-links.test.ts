@@ -2,7 +2,7 @@
  * A node whose links carry little, as over a bad line: what takes long is not lost, and must not be sent again.
  */
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.js';
 
 const ENTRY_BYTES = 10_000;
@@ -75,4 +75,55 @@ test('X11: over a quick link the chunks of a transfer grow: small ones would nev
   cluster.waitForLeader();
   cluster.runUntil('five chunks', () => counts.length >= 5);
   expect(counts.slice(0, 5)).toEqual([26, 52, 104, 209, 209]);
+});
+
+describe('with a round trip of 300 ms', () => {
+  const link = { latencyUs: { min: 150_000, max: 151_000 } };
+  const entries = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`);
+
+  /** Appends 10 KB entries as fast as the leader takes them. Returns the megabytes per second. */
+  function throughput(cluster: Cluster, forMs: number): number {
+    const leader = cluster.waitForLeader();
+    const before = cluster.decided.length;
+    for (let ms = 0; ms < forMs; ms += 10) {
+      while (leader.omniPaxos.canReplicateMore && leader.omniPaxos.refusal(1e5) === undefined) {
+        cluster.append(leader.pid, ...entries(10).map((at) => `${cluster.nowMs}/${at}`));
+      }
+      cluster.runFor(10);
+    }
+    return ((cluster.decided.length - before) * ENTRY_BYTES) / (1_000 * forMs);
+  }
+
+  test('E10: the window opens as far as on a short link, also if the link grew while it was open', () => {
+    const cluster = new Cluster({ seed: 7, nodes: 3, entryBytes: ENTRY_BYTES });
+    throughput(cluster, 10);
+    cluster.network.behaviour = { ...cluster.network.behaviour, ...link };
+    throughput(cluster, 4_000);
+    // One full window of 8 MiB in each round trip would be 28 MB/s.
+    expect(throughput(cluster, 1_500)).toBeGreaterThan(20);
+    expect(cluster.leaderChanges).toHaveLength(1);
+  });
+
+  test('E10: on a narrow link the window does not take its own queue for distance', () => {
+    const cluster = new Cluster({ seed: 7, nodes: 3, entryBytes: ENTRY_BYTES, link });
+    // Each entry occupies the link for 10 ms, which is 1 MB/s.
+    cluster.network.busyUs = ({ body }) => ('entries' in body ? body.entries.length * 10_000 : 0);
+    throughput(cluster, 20_000);
+    expect(throughput(cluster, 5_000)).toBeGreaterThan(0.9);
+    expect(cluster.leader()?.omniPaxos.roundTripTicks).toBeLessThan(55);
+    expect(cluster.leaderChanges.filter(({ timeMs }) => timeMs > 3_000)).toEqual([]);
+  });
+
+  test.each([
+    ['without jitter', 150_000, 150_000],
+    ['with jitter of up to 100 %', 75_000, 150_000],
+    ['or of a second', 500_000, 500_000],
+  ])('E9: the first leader stays, %s', (_, min, max) => {
+    const cluster = new Cluster({ seed: 7, nodes: 3, link: { latencyUs: { min, max } } });
+    const leader = cluster.waitForLeader();
+    const changeCount = cluster.leaderChanges.length;
+    cluster.runFor(30_000);
+    cluster.decide(leader.pid, entries(3));
+    expect(cluster.leaderChanges).toHaveLength(changeCount);
+  });
 });

@@ -29,3 +29,19 @@ it('they begin small for another server, after a loss, and after one that was no
   expect(afterLargest(0).maxBytes(2, 50)).toBe(MIN_TRANSFER_BYTES);
   expect(afterLargest(0, false).maxBytes(2, 100)).toBe(MIN_TRANSFER_BYTES);
 });
+
+/** The limit after 20 full chunks over a link with this round trip and capacity. */
+function settled(roundTripTicks: number, bytesPerTick: number): number {
+  const pace = new TransferPace(40);
+  for (let idx = 0; idx < 20; idx++) {
+    const maxBytes = pace.maxBytes(2, idx);
+    pace.sent(2, { endIdx: idx + 1, maxBytes, isFull: true });
+    for (let i = 0; i < roundTripTicks + maxBytes / bytesPerTick; i++) pace.tick();
+  }
+  return pace.maxBytes(2, 20);
+}
+
+it('they grow to the maximum on a long link, but by only the target time on a narrow one (E10)', () => {
+  expect(settled(30, 1_000_000)).toBe(MAX_TRANSFER_BYTES);
+  expect(settled(30, 10_000)).toBeLessThan(MIN_TRANSFER_BYTES + 12 * 10_000);
+});

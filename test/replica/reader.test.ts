@@ -71,6 +71,7 @@ function benchOf() {
     stateMachine,
     logClock: { isOverdue: () => false, timeLeftMs: () => undefined },
     isLoading: () => false,
+    roundTripMs: () => 0,
     makeSnapshot: () => undefined,
   });
   const replies = new Map<number, ServerReplyBody>();

@@ -30,6 +30,7 @@ export function calmPlan(prng: Prng, nodeCount: number): RunPlan {
       ...{ minLatencyUs: 50, meanLatencyUs: 200, lossProbability: 0, duplicateProbability: 0 },
       ...{ reorderProbability: 0, breakProbability: 0, isCutSilent: true },
       bytesPerSecond: Infinity,
+      distanceUs: 0,
     },
     clients: { count: 3, meanLatencyUs: 200, breakProbability: 0 },
   };

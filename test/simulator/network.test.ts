@@ -15,6 +15,8 @@ import { forge } from '../wire/frames.js';
 const CALM: NetworkPlan = {
   bytesPerSecond: Infinity,
   minLatencyUs: 50,
+  distanceUs: 0,
+  siteCount: 2,
   meanLatencyUs: 200,
   lossProbability: 0,
   duplicateProbability: 0,

@@ -36,6 +36,7 @@ import type { ReadOutcome } from './roles/reads.js';
 import { checkNextMembers, nextConfiguration, type NextMembers } from './reconfiguration.js';
 import type { MeasuredEntries, ReplicatedLog } from './log/replicated-log.js';
 import type { StopSigns } from './model/stop-sign.js';
+import { RoundTrips } from './roles/round-trips.js';
 import { TransferPace } from './roles/transfer-pace.js';
 
 interface ConfigurationsOptions<T> {
@@ -57,6 +58,9 @@ interface LearnerProgress {
 export class Configurations<T> {
   readonly #options: ConfigurationsOptions<T>;
   readonly #log: ReplicatedLog<T>;
+  readonly #electionTickTimeout: number;
+  /** The distances to the peers outlast a configuration. */
+  readonly #roundTrips: RoundTrips;
   #context: ProtocolContext<T>;
   #part: Part<T>;
   /** Set if this server is a member. */
@@ -67,12 +71,15 @@ export class Configurations<T> {
   readonly #learners = new Map<Pid, LearnerProgress>();
   /** When this server last replied to each server that is in a different configuration. */
   readonly #answeredAtTick = new Map<Pid, number>();
-  /** The last two samples of the decided index, one election timeout apart, oldest first. */
+  /** The last two samples of the decided index, one heartbeat round apart, oldest first. */
   #decidedIdxs: readonly LogIndex[] = [0, 0];
+  #sampledAtTick = 0;
 
   constructor(options: ConfigurationsOptions<T>) {
     this.#options = options;
     this.#log = options.log;
+    this.#electionTickTimeout = options.protocol.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
+    this.#roundTrips = new RoundTrips(this.#electionTickTimeout);
     this.#context = this.#newContext({ isHurried: false });
     this.#part = this.#newPart();
     this.#participant?.start();
@@ -81,6 +88,9 @@ export class Configurations<T> {
 
   get part(): Part<T> {
     return this.#part;
+  }
+  get roundTripTicks(): number {
+    return this.#context.election.roundTripTicks;
   }
   get members(): Members {
     return this.#context.members;
@@ -95,9 +105,11 @@ export class Configurations<T> {
 
   tick(): void {
     this.#ticks += 1;
-    const { electionTickTimeout, transferPace } = this.#context;
+    const { election, transferPace } = this.#context;
+    this.#roundTrips.tick();
     transferPace.tick();
-    if (this.#ticks % electionTickTimeout === 0) {
+    if (this.#ticks - this.#sampledAtTick >= election.roundTicks) {
+      this.#sampledAtTick = this.#ticks;
       this.#decidedIdxs = [...this.#decidedIdxs.slice(1), this.#log.decidedIdx];
     }
     this.#part.tick();
@@ -150,7 +162,7 @@ export class Configurations<T> {
    * next members could not make progress (M6).
    */
   stopSignFor(next: NextMembers): MeasuredEntries<T> {
-    const { log, election, electionTickTimeout } = this.#context;
+    const { log, election } = this.#context;
     const { configuration } = log;
     const { isServing, role } = this.#part.status;
     const state = {
@@ -170,7 +182,7 @@ export class Configurations<T> {
           return election.hasAnsweredLately(pid) && acceptedIdx >= provenIdx;
         }
         if (learner === undefined || learner.decidedIdx < provenIdx) return false;
-        return this.#ticks - learner.atTick <= 2 * electionTickTimeout;
+        return this.#ticks - learner.atTick <= 2 * election.roundTicks;
       },
     };
     checkNextMembers(next, configuration, state);
@@ -274,28 +286,33 @@ export class Configurations<T> {
       writeQuorumSize: 0,
     };
     const members = new Members(pid, log.configuration ?? unknown);
-    const electionTickTimeout = protocol.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
+    const electionTickTimeout = this.#electionTickTimeout;
+    const roundTrips = this.#roundTrips;
+    const resendTicks = protocol.resendMessageTickTimeout ?? DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT;
     outbox.configurationId = members.configurationId;
     const priority = leaderPriority ?? 0;
-    const { promise } = log;
+    const election = new LeaderElection({
+      pid,
+      members,
+      priority,
+      electionTickTimeout,
+      roundTrips,
+      promise: log.promise,
+      isHurried,
+    });
     return {
       pid,
       members,
       log,
       outbox,
-      election: new LeaderElection({
-        pid,
-        members,
-        priority,
-        electionTickTimeout,
-        promise,
-        isHurried,
-      }),
+      election,
       asked: new Map(),
+      roundTrips,
       transferPace: new TransferPace(electionTickTimeout),
       electionTickTimeout,
-      resendMessageTickTimeout:
-        protocol.resendMessageTickTimeout ?? DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
+      get resendMessageTickTimeout() {
+        return resendTicks + election.roundTripTicks;
+      },
       emit,
     };
   }

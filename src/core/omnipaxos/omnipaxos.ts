@@ -163,6 +163,14 @@ export class OmniPaxos<T> {
     return this.#part.quietTicks;
   }
 
+  /**
+   * The round trip to the most distant peer that the instance waits for, in whole ticks. Heartbeat
+   * rounds and resends allow for it, and so should the application's own timeouts.
+   */
+  get roundTripTicks(): number {
+    return this.#configurations.roundTripTicks;
+  }
+
   /** Whether this instance has submitted writes that it does not yet know to be durable. */
   get hasUnflushed(): boolean {
     return this.#log.lastPosition > this.#log.durablePosition;

@@ -13,9 +13,12 @@ import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import {
   DEADLINE_CHECK_TICKS,
   KEY_SORT_SLICE,
+  HAND_OVER_ROUND_TRIPS,
   MAX_LEADERLESS_TICKS,
+  MAX_ROUND_TRIP_MS,
   IDLE_AFTER_TICKS,
   SHUTDOWN_HAND_OVER_MS,
+  TICK_MS,
 } from '../limits.js';
 import type { Configuration } from '../membership.js';
 import type { StoragePosition } from '../omnipaxos/model/ballot.js';
@@ -98,6 +101,7 @@ export class Replica {
     const { pid, consensus, stateMachine, storage } = options;
     this.#options = options;
     this.#consensus = consensus;
+    const roundTripMs = (): number => this.roundTripMs;
     this.#protocolLog = new ProtocolLog(options.ports);
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
@@ -126,6 +130,7 @@ export class Replica {
       consensus,
       stateMachine,
       logClock: this.#logClock,
+      roundTripMs,
       isLoading: () => this.isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
     });
@@ -137,11 +142,12 @@ export class Replica {
       listener: this.#proposer,
       snapshots: this.#snapshots,
     });
-    this.#handOver = new HandOver({ pid, consensus, connected: this.#connected });
+    this.#handOver = new HandOver({ pid, consensus, connected: this.#connected, roundTripMs });
     this.#relay = new Relay({
       pid,
       consensus,
       firstId: options.firstRelayId,
+      roundTripMs,
       canSendTo: (to) => this.#connected.has(to) && (options.canRelayTo?.(to) ?? true),
       send: (to, message) => options.handlers.onRelay(to, message),
       serve: (sink, request) => this.submit(sink, request),
@@ -201,6 +207,12 @@ export class Replica {
   /** Whether a snapshot is being loaded into the state machine. */
   get isLoading(): boolean {
     return this.#snapshots?.isLoading === true;
+  }
+
+  /** The round trip to the other members, which timeouts must allow for. 0 on a local network. */
+  get roundTripMs(): number {
+    const { tickMs = TICK_MS } = this.#options;
+    return Math.min(this.#consensus.roundTripTicks * tickMs, MAX_ROUND_TRIP_MS);
   }
 
   get isStopping(): boolean {
@@ -461,8 +473,8 @@ export class Replica {
    * report no changes (W7).
    */
   #longPollRefusal(): Refusal | undefined {
-    if (this.#leaderlessTicks < MAX_LEADERLESS_TICKS && this.isMember && !this.isLoading)
-      return undefined;
+    const maxTicks = MAX_LEADERLESS_TICKS + 4 * this.#consensus.roundTripTicks;
+    if (this.#leaderlessTicks < maxTicks && this.isMember && !this.isLoading) return undefined;
     const message = `node ${this.#options.pid} is not in step with a leader`;
     return { code: 'OMNIKV_NOT_LEADER', message, leader: 0 };
   }
@@ -515,7 +527,8 @@ export class Replica {
     });
   }
 
-  #beginHandOver(request: HandOverRequest, done: OnHandOver): void {
+  #beginHandOver({ to, timeoutMs }: HandOverRequest, done: OnHandOver): void {
+    const request = { to, timeoutMs: timeoutMs + HAND_OVER_ROUND_TRIPS * this.roundTripMs };
     this.#input(() => this.#handOver.begin(request, this.#options.ports.clock.nowMs(), done));
   }
 
@@ -611,8 +624,10 @@ export class Replica {
     const nowMs = ports.clock.nowMs();
     const leader = this.#consensus.getCurrentLeader();
     const members = this.#consensus.getConfiguration()?.members;
-    const disposition = dispositionOf({ pid, members, connected: this.#connected, leader });
-    if (leader !== undefined && leader.pid !== pid) this.#proposer.forwardAgain(nowMs);
+    const { roundTripMs } = this;
+    const connected = this.#connected;
+    const disposition = dispositionOf({ pid, members, connected, leader, roundTripMs });
+    if (leader !== undefined && leader.pid !== pid) this.#proposer.forwardAgain(nowMs, roundTripMs);
     this.#proposer.admit(isAdopted(this.#consensus, pid) ? SERVE : disposition, nowMs);
     this.#reader.admit(disposition, nowMs);
   }
@@ -657,7 +672,7 @@ export class Replica {
   #repeatPending(): void {
     this.#proposer.repeatPending();
     const { pid, ports } = this.#options;
-    if (this.leaderHint !== pid) this.#proposer.forwardAgain(ports.clock.nowMs());
+    if (this.leaderHint !== pid) this.#proposer.forwardAgain(ports.clock.nowMs(), this.roundTripMs);
   }
 
   #guard(run: () => void): void {

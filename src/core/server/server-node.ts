@@ -234,7 +234,7 @@ export class ServerNode {
 
   /** Waits briefly for pending requests to be decided. The rest will be answered as unknown. */
   #drained(): Promise<void> {
-    const untilMs = nodeClock.nowMs() + SHUTDOWN_DRAIN_MS;
+    const untilMs = nodeClock.nowMs() + SHUTDOWN_DRAIN_MS + this.#replica.roundTripMs;
     return new Promise((resolve) => {
       const poll = (): void => {
         if (this.#replica.underWayCount === 0 || nodeClock.nowMs() >= untilMs) resolve();
@@ -319,6 +319,7 @@ export class ServerNode {
       pid: config.omniPaxos.pid,
       clusterId,
       version,
+      tickMs: config.tickMs,
       replica: this.#replica,
       stateMachine: this.#stateMachine,
       storage: this.#storage,

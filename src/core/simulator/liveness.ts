@@ -16,18 +16,20 @@ import { ACCOUNTS, COORDINATION_KEYS } from './clients/coordination-mix.js';
 import { keyName } from './clients/operation-mix.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import type { CutLink } from './network/partitions.js';
-import type { ClusterPlan } from './base/plan.js';
+import type { RunPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import type { World } from './world.js';
 
 /** One timeout for the round that the cut interrupted, and four for the partition pattern. */
 const ELECTION_TIMEOUTS = 5;
+/** One each to connect, to promise, to fetch missing entries, to synchronise and to decide. */
+const REPAIR_ROUND_TRIPS = 5;
 const CONVERGENCE_MS = 20_000;
 const FINAL_READS_MS = 20_000;
 const EXPIRY_CHECK_MS = 20;
 /**
- * Enough for two clock entries (the log entries that advance time for TTLs) on the slowest network
- * and disks, plus a few ticks.
+ * Enough for two clock entries (the log entries that advance time for TTLs) on the slowest local
+ * network and disks, plus a few ticks.
  */
 const EXPIRY_ALLOWANCE_MS = 200;
 /**
@@ -88,7 +90,7 @@ export function requireSettledMembers(world: World): void {
   fail(world, `no node leads ${names}, ${CONVERGENCE_MS} ms after everything was repaired`);
 }
 
-export function requireProgress(world: World, plan: ClusterPlan, prng: Prng): void {
+export function requireProgress(world: World, plan: RunPlan, prng: Prng): void {
   const { core, center } = drawCore(world, prng);
   const cuts = drawCuts({ pids: world.pids, core, center, prng });
   world.partition(`all but the core ${core.join(',')} around ${center}`, cuts);
@@ -167,12 +169,13 @@ export function requireConvergence(world: World): void {
  * In a healed cluster whose clients have stopped, every ticket (a place in a lock's queue) and
  * every key with a TTL must expire.
  */
-export function requireExpiry(world: World): void {
+export function requireExpiry(world: World, plan: RunPlan): void {
+  const allowanceMs = EXPIRY_ALLOWANCE_MS + 2 * roundTripMs(plan);
   const { coordination } = world.invariants;
   const healedUs = world.queue.nowUs;
   while (coordination.leaseCount > 0 && world.violation === undefined) {
     world.queue.after(EXPIRY_CHECK_MS * 1_000, () => {
-      coordination.checkOverdue(Math.max(healedUs, world.leaderReadyUs), EXPIRY_ALLOWANCE_MS);
+      coordination.checkOverdue(Math.max(healedUs, world.leaderReadyUs), allowanceMs);
     });
     world.run(world.queue.nowUs + EXPIRY_CHECK_MS * 1_000);
   }
@@ -195,9 +198,16 @@ function healCluster(world: World): void {
   for (const pid of world.pids) bringUp(world, pid);
 }
 
-function progressBudgetMs({ electionTickTimeout, tickMs, clockRates }: ClusterPlan): number {
-  const electionTimeoutMs = (electionTickTimeout * tickMs) / Math.min(...clockRates);
-  const repairMs = HANDSHAKE_TIMEOUT_MS + 2 * RECONNECT_BACKOFF_MAX_MS;
+function roundTripMs({ network }: RunPlan): number {
+  return (2 * network.distanceUs) / 1_000;
+}
+
+function progressBudgetMs(plan: RunPlan): number {
+  const { electionTickTimeout, tickMs, clockRates } = plan.cluster;
+  const roundMs = Math.max(electionTickTimeout * tickMs, 2 * roundTripMs(plan));
+  const electionTimeoutMs = roundMs / Math.min(...clockRates);
+  const repairMs =
+    HANDSHAKE_TIMEOUT_MS + 2 * RECONNECT_BACKOFF_MAX_MS + REPAIR_ROUND_TRIPS * roundTripMs(plan);
   return Math.ceil(ELECTION_TIMEOUTS * electionTimeoutMs + repairMs);
 }
 

@@ -99,11 +99,11 @@ export function simulate(options: SimulationOptions): SimulationReport {
   nemesis.end();
   if (world.violation === undefined) repairMachines(world);
   if (world.violation === undefined) requireSettledMembers(world);
-  if (world.violation === undefined) requireProgress(world, plan.cluster, prng.split('core'));
+  if (world.violation === undefined) requireProgress(world, plan, prng.split('core'));
   const isChanging = plan.nemesis.changeEveryMs < Infinity;
   if (world.violation === undefined && isChanging) requireNewMember(world);
   if (world.violation === undefined) requireConvergence(world);
-  if (world.violation === undefined) requireExpiry(world);
+  if (world.violation === undefined) requireExpiry(world, plan);
   if (world.violation === undefined) checkFetches(world);
   if (world.violation === undefined) checkEnd(world);
   return report(options, world, plan.faults);

@@ -1,7 +1,8 @@
 /**
  * Ballot Leader Election (BLE), which elects a server that is connected to a quorum.
  *
- * A heartbeat round lasts one election timeout. A server is *happy* if it hears from a happy
+ * A heartbeat round lasts one election timeout, or two round trips if that is longer (E9).
+ * A server is *happy* if it hears from a happy
  * leader, or if it leads and hears from a quorum. An unhappy server takes over only if a quorum has
  * replied and every reply is unhappy too. In the OmniPaxos paper's chained scenario, where a server
  * loses only its link to the leader, the leader therefore does not change.
@@ -22,6 +23,15 @@ import {
 } from '../model/ballot.js';
 import type { HeartbeatReply } from '../model/messages.js';
 import type { Members } from '../model/members.js';
+import type { RoundTrips } from './round-trips.js';
+
+/** A reply to a heartbeat that is older than this many rounds is not timed. */
+const TIMED_ROUNDS = 16;
+/**
+ * How many rounds a follower waits before a takeover when its leader has become more distant. The
+ * leader misses its quorum in one round, and regains it in the next, longer one.
+ */
+const ADAPTING_ROUNDS = 2;
 
 /** The state of Sequence Paxos that the election needs at the end of a round. */
 export interface ElectionView {
@@ -44,6 +54,7 @@ interface LeaderElectionOptions {
   readonly members: Members;
   readonly priority: number;
   readonly electionTickTimeout: number;
+  readonly roundTrips: RoundTrips;
   /**
    * The stored promise. After a restart, the server follows it until a round finds a higher ballot.
    */
@@ -66,6 +77,13 @@ export class LeaderElection {
   readonly #connected: Set<Pid>;
   #round = 0;
   #ticksInRound = 0;
+  /** When each of the last rounds began. */
+  readonly #startTicks = new Map<number, number>();
+  #roundTripTicks = 0;
+  /** The remaining rounds in which this server does not take over. */
+  #adaptingRounds = 0;
+  /** Whether such a wait is still allowed. It is granted once after each period of happiness. */
+  #mayAdapt = false;
   /** The peers that have not connected since startup. */
   readonly #awaited: Set<Pid>;
   /** The remaining ticks during which rounds end as soon as all connected peers have replied. */
@@ -88,7 +106,8 @@ export class LeaderElection {
     // Start with n = 0, so that a restarted leader must be elected again with a new ballot.
     this.#ballot = { configurationId, n: 0, priority, pid };
     this.#followed = promise;
-    if (options.isHurried) this.#hurriedTicks = options.electionTickTimeout;
+    this.#measure();
+    if (options.isHurried) this.#hurry();
   }
 
   get ballot(): Ballot {
@@ -102,6 +121,14 @@ export class LeaderElection {
   }
   get round(): number {
     return this.#round;
+  }
+  /** The round trip to the most distant peer that matters. It is 0 on a local network. */
+  get roundTripTicks(): number {
+    return this.#roundTripTicks;
+  }
+  /** The current length of a round. */
+  get roundTicks(): number {
+    return Math.max(this.#options.electionTickTimeout, 2 * this.#roundTripTicks);
   }
   /** Whether an accept quorum followed this leader in the last full round (H11). */
   get hasAcceptQuorum(): boolean {
@@ -161,6 +188,9 @@ export class LeaderElection {
     this.#replies = new Map();
     this.#ticksInRound = 0;
     this.#isRoundOpen = true;
+    this.#startTicks.set(this.#round, this.#options.roundTrips.nowTick);
+    this.#startTicks.delete(this.#round - TIMED_ROUNDS);
+    this.#measure();
   }
 
   /**
@@ -184,6 +214,7 @@ export class LeaderElection {
   handleReply(from: Pid, reply: HeartbeatReply): void {
     const lastRound = this.#answeredRounds.get(from) ?? 0;
     this.#answeredRounds.set(from, Math.max(lastRound, reply.heartbeatRound));
+    if (reply.heartbeatRound > lastRound) this.#time(from, reply.heartbeatRound);
     if (reply.heartbeatRound !== this.#round) return;
     this.#replies.set(from, reply);
     this.#largestSeenN = Math.max(this.#largestSeenN, reply.followed.n);
@@ -198,15 +229,17 @@ export class LeaderElection {
     this.#connected.add(pid);
     const isLastAwaited = this.#awaited.delete(pid) && this.#awaited.size === 0;
     if (!isLastAwaited || this.#isHappy) return false;
-    this.#hurriedTicks = this.#options.electionTickTimeout;
+    this.#hurry();
     return true;
   }
 
   /** Returns true if a hurried round should start, because the lost peer is the leader. */
   disconnected(pid: Pid): boolean {
     this.#connected.delete(pid);
+    this.#options.roundTrips.forget(pid);
     if (pid !== this.#followed.pid) return false;
-    this.#hurriedTicks = this.#options.electionTickTimeout;
+    this.#adaptingRounds = 0;
+    this.#hurry();
     return true;
   }
 
@@ -215,17 +248,17 @@ export class LeaderElection {
     this.#ticksInRound += 1;
     if (this.#hurriedTicks > 0) this.#hurriedTicks -= 1;
     if (!this.#isRoundOpen) return 'startRound';
-    const { members, electionTickTimeout } = this.#options;
+    const { members } = this.#options;
     // A server without peers already has every answer that it can get (E5).
     const isAlone = members.peers.length === 0 && !this.#isHappy;
-    return isAlone || this.#ticksInRound >= electionTickTimeout ? 'endRound' : 'wait';
+    return isAlone || this.#ticksInRound >= this.roundTicks ? 'endRound' : 'wait';
   }
 
   /** The number of upcoming ticks in which nothing will happen. */
   get quietTicks(): number {
     if (this.#hurriedTicks > 0 || !this.#isRoundOpen) return 0;
     if (this.#options.members.peers.length === 0 && !this.#isHappy) return 0;
-    return Math.max(0, this.#options.electionTickTimeout - this.#ticksInRound - 1);
+    return Math.max(0, this.roundTicks - this.#ticksInRound - 1);
   }
 
   /** True if every connected peer has replied in a hurried round. */
@@ -244,6 +277,8 @@ export class LeaderElection {
     if (!goesOnHurrying) this.#hurriedTicks = 0;
     this.#isRoundOpen = false;
     this.#lastReplies = this.#replies;
+    this.#adaptingRounds = Math.max(0, this.#adaptingRounds - 1);
+    this.#mayAdapt ||= this.#isHappy;
     return { ...result, opensNextNow: !goesOnHurrying };
   }
 
@@ -273,6 +308,33 @@ export class LeaderElection {
    */
   takeFirst(): Ballot {
     return this.#lead(FIRST_N);
+  }
+
+  /** Allows short rounds for one election timeout, and for at least two round trips. */
+  #hurry(): void {
+    this.#hurriedTicks = this.#options.electionTickTimeout + 2 * this.#roundTripTicks;
+  }
+
+  /** Measures the round trip of a reply, even a late one, and adapts the current round to it. */
+  #time(from: Pid, round: number): void {
+    const sentAtTick = this.#startTicks.get(round);
+    if (sentAtTick === undefined) return;
+    const { roundTrips, electionTickTimeout } = this.#options;
+    roundTrips.replied(from, sentAtTick);
+    this.#measure();
+    // Every server has then had a round that was too short, so all are unhappy although the leader
+    // is alive.
+    const tookTicks = roundTrips.nowTick - sentAtTick;
+    const wasTooShort = round < this.#round && tookTicks >= electionTickTimeout;
+    const isAwaited = from === this.#followed.pid && tookTicks <= this.#roundTripTicks;
+    if (!wasTooShort || !isAwaited || !this.#mayAdapt) return;
+    this.#mayAdapt = false;
+    this.#adaptingRounds = ADAPTING_ROUNDS;
+  }
+
+  #measure(): void {
+    const { roundTrips, members } = this.#options;
+    this.#roundTripTicks = roundTrips.longestTicks(members, 2 * this.roundTicks);
   }
 
   /**
@@ -309,7 +371,7 @@ export class LeaderElection {
     this.#hasAcceptQuorum = members.isAcceptQuorum(followers.length + 1);
     // A leader whose disk or Prepare phase has stalled becomes unhappy, to be replaced (P5, L3).
     if (view.flushAgeTicks >= 2 * electionTickTimeout) return false;
-    if (view.fetchAgeTicks >= electionTickTimeout) return false;
+    if (view.fetchAgeTicks >= this.roundTicks) return false;
     const hasQuorum = view.isAccepting
       ? this.#hasAcceptQuorum
       : members.isPrepareQuorum(followers.length + 1);
@@ -329,8 +391,9 @@ export class LeaderElection {
       !this.#isHappy && [...this.#replies.values()].every((reply) => !reply.isHappy);
     const hasReason = isUnhappy || this.#hasStrandedPeer(view);
     if (this.#isOutdated(view)) return { kind: 'unchanged' };
+    if (this.#adaptingRounds > 0) return { kind: 'unchanged' };
     const isOwnDiskSlow = view.flushAgeTicks >= electionTickTimeout;
-    const isOwnFetchSlow = view.fetchAgeTicks >= electionTickTimeout;
+    const isOwnFetchSlow = view.fetchAgeTicks >= this.roundTicks;
     if (!hasQuorum || !hasReason || isOwnDiskSlow || isOwnFetchSlow) return { kind: 'unchanged' };
     return { kind: 'takeover', ballot: this.#takeOver() };
   }

@@ -76,9 +76,9 @@ export class Leader<T> {
   constructor(context: ProtocolContext<T>, ballot: Ballot) {
     this.#context = context;
     this.ballot = ballot;
-    const { log, members, electionTickTimeout } = context;
+    const { log, members, electionTickTimeout, roundTrips } = context;
     const { peers } = members;
-    this.#replication = new Replication({ ballot, log, peers, electionTickTimeout });
+    this.#replication = new Replication({ ballot, log, peers, electionTickTimeout, roundTrips });
     context.log.setPromise(ballot);
     for (const pid of peers) this.prepare(pid);
   }
@@ -274,7 +274,7 @@ export class Leader<T> {
   }
 
   /**
-   * Starts a leadership transfer, which is abandoned after one election timeout (E8). This server
+   * Starts a leadership transfer, which is abandoned after one heartbeat round (E8). This server
    * keeps leading until it promises a higher ballot. Returns false if this leader is not ready or
    * the peer is not synchronised.
    */
@@ -288,12 +288,12 @@ export class Leader<T> {
     this.#replication.tick();
     if (this.#successor !== undefined) {
       this.#successor.ticks += 1;
-      if (this.#successor.ticks >= this.#context.electionTickTimeout) this.#successor = undefined;
+      if (this.#successor.ticks >= this.#context.election.roundTicks) this.#successor = undefined;
     }
     if (this.#fetch === undefined) return;
     this.#fetchAgeTicks += 1;
     this.#fetch.silentTicks += 1;
-    if (this.#fetch.silentTicks >= this.#context.electionTickTimeout) this.#forgetFetch();
+    if (this.#fetch.silentTicks >= this.#context.election.roundTicks) this.#forgetFetch();
   }
 
   /** Resends Prepare to the peers that have not promised, and repeats a lost fetch request. */

@@ -36,11 +36,13 @@ export interface ParticipantStatus {
     readonly acceptedIdx: LogIndex | undefined;
     /** The peer's reply in the last completed heartbeat round, or undefined if it sent none. */
     readonly lastReply: ElectionStatus | undefined;
+    /** How long the peer took to answer a heartbeat, or undefined if it has answered none. */
+    readonly roundTripTicks?: number | undefined;
   }[];
 }
 
 export function statusOf<T>(
-  { election, members }: ProtocolContext<T>,
+  { election, members, roundTrips }: ProtocolContext<T>,
   roles: {
     readonly leadership: Leader<T> | undefined;
     readonly follower: Follower<T>;
@@ -61,6 +63,7 @@ export function statusOf<T>(
       isConnected: election.isConnected(pid),
       acceptedIdx: leadership?.acceptedIdxOf(pid),
       lastReply: election.lastReplyOf(pid),
+      roundTripTicks: roundTrips.ticksTo(pid),
     })),
   };
 }

@@ -212,7 +212,8 @@ export class Participant<T> {
     if (isFlushing || this.proposals.isWaiting || this.#leadership?.isCounting === true) return 0;
     const isAsking = (this.#leadership ?? this.#follower).isWaiting || this.#reads.isWaiting;
     if (!isAsking) return election.quietTicks;
-    return Math.min(election.quietTicks, resendMessageTickTimeout - this.#resendTicks - 1);
+    const untilResend = Math.max(0, resendMessageTickTimeout - this.#resendTicks - 1);
+    return Math.min(election.quietTicks, untilResend);
   }
 
   handle({ from, body }: Message<T>): void {

@@ -7,6 +7,7 @@ import type { LeaderElection } from './leader-election.js';
 import type { Outbox } from './outbox.js';
 import type { Members } from '../model/members.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
+import type { RoundTrips } from './round-trips.js';
 import type { TransferPace } from './transfer-pace.js';
 
 /**
@@ -64,8 +65,10 @@ export interface ProtocolContext<T> {
   readonly election: LeaderElection;
   /** The last DecidedRequest to each server, used to suppress premature retries (L8). */
   readonly asked: Map<Pid, Asked>;
+  readonly roundTrips: RoundTrips;
   readonly transferPace: TransferPace;
   readonly electionTickTimeout: number;
+  /** The configured value plus the current round trip to the peers (E9). */
   readonly resendMessageTickTimeout: number;
   readonly emit: (event: ProtocolEvent) => void;
 }

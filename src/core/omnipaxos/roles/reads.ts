@@ -35,6 +35,8 @@ export class ReadRounds {
   #lastRound = 0;
   #arrived: number[] = [];
   #rounds: ReadRound[] = [];
+  /** Counted as reads come and go, because a long link has thousands of rounds in flight. */
+  #waitingCount = 0;
   /** The latest round that each peer has confirmed, which also confirms all earlier rounds. */
   readonly #confirmed = new Map<Pid, number>();
 
@@ -43,7 +45,7 @@ export class ReadRounds {
   }
 
   get waitingCount(): number {
-    return this.#rounds.reduce((sum, round) => sum + round.ids.length, this.#arrived.length);
+    return this.#waitingCount;
   }
 
   get openRound(): number | undefined {
@@ -52,6 +54,7 @@ export class ReadRounds {
 
   add(id: number): void {
     this.#arrived.push(id);
+    this.#waitingCount += 1;
   }
 
   /** Starts a round for all new reads and returns its number, or undefined if there are none. */
@@ -76,6 +79,7 @@ export class ReadRounds {
     while (this.#rounds[0] !== undefined && this.#isConfirmed(this.#rounds[0].round)) {
       const { ids, readIdx } = this.#rounds[0];
       for (const id of ids) outcomes.push({ kind: 'ready', id, readIdx });
+      this.#waitingCount -= ids.length;
       this.#rounds.shift();
     }
     return outcomes;
@@ -83,6 +87,7 @@ export class ReadRounds {
 
   failAll(code: ReadFailure): ReadOutcome[] {
     const ids = [...this.#rounds.flatMap((round) => round.ids), ...this.#arrived];
+    this.#waitingCount = 0;
     this.#rounds = [];
     this.#arrived = [];
     return ids.map((id) => ({ kind: 'failed', id, code }));

@@ -12,6 +12,7 @@ import { snapshotOffer } from './decided-transfer.js';
 import type { AcceptDecide, Decide, SnapshotOffer } from '../model/messages.js';
 import { reachedBy } from '../model/members.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
+import { maxDistanceTicks, type RoundTrips } from './round-trips.js';
 import { MAX_CHUNK_BYTES, MAX_INFLIGHT_BYTES, MIN_INFLIGHT_BYTES } from '../../limits.js';
 
 interface InflightChunk {
@@ -43,14 +44,18 @@ interface FollowerProgress {
   inflightBytes: number;
   /** The flow control window. It grows with timely replies and shrinks with late ones (R10). */
   windowBytes: number;
+  /** The round trip of the link when nothing is queued on it (E10). */
+  distanceTicks: number;
 }
 
 export class Replication<T> {
   readonly #ballot: Ballot;
   readonly #log: ReplicatedLog<T>;
   readonly #followers: Map<Pid, FollowerProgress>;
-  /** An Accepted that takes longer than this shrinks the window (R10). */
+  /** An Accepted that takes longer than this plus the link's distance shrinks the window (R10). */
   readonly #targetTicks: number;
+  readonly #maxDistanceTicks: number;
+  readonly #roundTrips: RoundTrips;
   #ticks = 0;
   /** The chunk that was last read during the current `sendAll()` call. */
   #lastChunk: Chunk<T> | undefined;
@@ -60,10 +65,13 @@ export class Replication<T> {
     readonly log: ReplicatedLog<T>;
     readonly peers: readonly Pid[];
     readonly electionTickTimeout: number;
+    readonly roundTrips: RoundTrips;
   }) {
     this.#ballot = options.ballot;
     this.#log = options.log;
     this.#targetTicks = Math.max(1, Math.floor(options.electionTickTimeout / 4));
+    this.#maxDistanceTicks = maxDistanceTicks(options.electionTickTimeout);
+    this.#roundTrips = options.roundTrips;
     // Use a map rather than an array, because pids may be sparse and large (A5).
     this.#followers = new Map(options.peers.map((pid) => [pid, startingAt(undefined, 0)]));
   }
@@ -105,11 +113,12 @@ export class Replication<T> {
   accepted(pid: Pid, acceptedIdx: LogIndex): void {
     const follower = this.#followers.get(pid);
     if (follower === undefined) return;
+    this.#updateDistance(pid, follower);
     let acknowledged = 0;
     for (const chunk of follower.inflight) {
       if (chunk.endIdx > acceptedIdx) break;
       follower.inflightBytes -= chunk.sizeBytes;
-      follower.windowBytes = this.#windowAfter(follower.windowBytes, chunk);
+      follower.windowBytes = this.#windowAfter(follower, chunk);
       acknowledged++;
     }
     follower.inflight.splice(0, acknowledged);
@@ -145,15 +154,28 @@ export class Replication<T> {
   }
 
   /**
+   * A heartbeat's round trip includes the queue that the window itself causes, and counting that as
+   * distance would let the window grow without end. So the distance may fall at any time, but rise
+   * only while the window is at its minimum, to which it shrinks when the link becomes longer.
+   */
+  #updateDistance(pid: Pid, follower: FollowerProgress): void {
+    const ticks = Math.min(this.#roundTrips.ticksTo(pid) ?? 0, this.#maxDistanceTicks);
+    if (ticks < follower.distanceTicks || follower.windowBytes === MIN_INFLIGHT_BYTES) {
+      follower.distanceTicks = ticks;
+    }
+  }
+
+  /**
    * Returns the window after a chunk is acknowledged. A timely reply grows it by the chunk's size,
    * which doubles it per round trip. A late one shrinks it to what would have arrived in time.
    */
-  #windowAfter(windowBytes: number, chunk: InflightChunk): number {
+  #windowAfter({ windowBytes, distanceTicks }: FollowerProgress, chunk: InflightChunk): number {
+    const targetTicks = distanceTicks + this.#targetTicks;
     const ageTicks = this.#ticks - chunk.sentAtTick;
-    if (ageTicks <= this.#targetTicks) {
+    if (ageTicks <= targetTicks) {
       return Math.min(MAX_INFLIGHT_BYTES, windowBytes + chunk.sizeBytes);
     }
-    const inTimeBytes = Math.floor((chunk.inflightBytes * this.#targetTicks) / ageTicks);
+    const inTimeBytes = Math.floor((chunk.inflightBytes * targetTicks) / ageTicks);
     return Math.max(MIN_INFLIGHT_BYTES, Math.min(windowBytes, inTimeBytes));
   }
 
@@ -189,5 +211,5 @@ function startingAt(
   announcedDecidedIdx: LogIndex,
 ): FollowerProgress {
   const windowBytes = MIN_INFLIGHT_BYTES;
-  return { nextIdx, announcedDecidedIdx, inflight: [], inflightBytes: 0, windowBytes };
+  return { nextIdx, announcedDecidedIdx, inflight: [], inflightBytes: 0, windowBytes, distanceTicks: 0 };
 }

@@ -5,10 +5,14 @@
  * Only one chunk is in flight at a time. With small chunks, a server could receive less per round
  * trip than clients write, and never catch up. With large chunks, heartbeats would be delayed on a
  * slow link.
+ *
+ * The receiver may be a learner, which answers no heartbeats. Its distance is therefore taken from
+ * the time that a chunk of the minimum size needs (E10).
  */
 
 import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../limits.js';
 import type { LogIndex, Pid } from '../model/ballot.js';
+import { maxDistanceTicks } from './round-trips.js';
 
 interface SentChunk {
   readonly endIdx: LogIndex;
@@ -18,12 +22,15 @@ interface SentChunk {
 
 export class TransferPace {
   readonly #targetTicks: number;
+  readonly #maxDistanceTicks: number;
+  readonly #distanceTicks = new Map<Pid, number>();
   /** The last chunk sent to each server, if it was full (cut short by its size limit). */
   readonly #sent = new Map<Pid, SentChunk>();
   #ticks = 0;
 
   constructor(electionTickTimeout: number) {
     this.#targetTicks = Math.max(1, Math.floor(electionTickTimeout / 4));
+    this.#maxDistanceTicks = maxDistanceTicks(electionTickTimeout);
   }
 
   tick(): void {
@@ -31,13 +38,18 @@ export class TransferPace {
   }
 
   /**
-   * Returns the size limit for the next chunk: what would arrive within the target time at the rate
-   * of the last chunk, but at most twice that chunk's limit.
+   * Returns the size limit for the next chunk: what would arrive within the target time plus the
+   * distance at the rate of the last chunk, but at most twice that chunk's limit.
    */
   maxBytes(to: Pid, fromIdx: LogIndex): number {
     const last = this.#sent.get(to);
     if (last?.endIdx !== fromIdx) return MIN_TRANSFER_BYTES;
-    const factor = Math.min(2, this.#targetTicks / (this.#ticks - last.atTick));
+    const tookTicks = this.#ticks - last.atTick;
+    const isSmallest = last.maxBytes === MIN_TRANSFER_BYTES;
+    const knownTicks = isSmallest ? this.#maxDistanceTicks : (this.#distanceTicks.get(to) ?? 0);
+    const distanceTicks = Math.min(knownTicks, tookTicks);
+    this.#distanceTicks.set(to, distanceTicks);
+    const factor = Math.min(2, (distanceTicks + this.#targetTicks) / tookTicks);
     const bytes = Math.floor(factor * last.maxBytes);
     return Math.max(MIN_TRANSFER_BYTES, Math.min(bytes, MAX_TRANSFER_BYTES));
   }

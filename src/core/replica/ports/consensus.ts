@@ -20,6 +20,7 @@ export type Consensus = Pick<
   | 'handleIncoming'
   | 'tick'
   | 'quietTicks'
+  | 'roundTripTicks'
   | 'reconnected'
   | 'disconnected'
   | 'hasUnflushed'

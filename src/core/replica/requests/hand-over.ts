@@ -30,6 +30,7 @@ export interface HandOverOptions {
   >;
   /** Peers with an open connection. */
   readonly connected: ReadonlySet<number>;
+  readonly roundTripMs: () => number;
 }
 
 interface Task {
@@ -106,7 +107,8 @@ export class HandOver {
       if (task.tried.has(pid) || !consensus.handOver(pid)) continue;
       task.tried.add(pid);
       task.asked = pid;
-      task.attemptEndsAtMs = nowMs + HAND_OVER_ATTEMPT_MS;
+      // Asking a second follower before the first one's Prepare is back would make both take over.
+      task.attemptEndsAtMs = nowMs + HAND_OVER_ATTEMPT_MS + 2 * this.#options.roundTripMs();
       return;
     }
   }

@@ -29,12 +29,16 @@ export interface LeadershipView {
   /** Other nodes with an open connection. */
   readonly connected: ReadonlySet<number>;
   readonly leader: { readonly pid: number; readonly isReady: boolean } | undefined;
+  readonly roundTripMs: number;
 }
 
 export type Disposition =
   | { readonly kind: 'serve' }
   /** Requests wait, and are rejected with `refusal` once they are `timeoutMs` old. */
   | { readonly kind: 'wait'; readonly timeoutMs: number; readonly refusal: Refusal };
+
+/** An election spans about four rounds, each of which lasts two round trips on a long link (E9). */
+const ELECTION_ROUND_TRIPS = 8;
 
 export const SERVE: Disposition = { kind: 'serve' };
 
@@ -49,9 +53,10 @@ export function isAdopted(consensus: Consensus, pid: number): boolean {
 
 export function dispositionOf(view: LeadershipView): Disposition {
   const { pid, leader, connected, members = [] } = view;
+  const extraMs = ELECTION_ROUND_TRIPS * view.roundTripMs;
   if (leader?.pid === pid) {
     if (leader.isReady) return SERVE;
-    return wait(ELECTION_WAIT_MS, notLeader('this node leads, but is not ready yet', 0));
+    return wait(ELECTION_WAIT_MS + extraMs, notLeader('this node leads, but is not ready yet', 0));
   }
   if (leader !== undefined && connected.has(leader.pid)) {
     return wait(0, notLeader(`node ${leader.pid} leads`, leader.pid));
@@ -69,10 +74,10 @@ export function dispositionOf(view: LeadershipView): Disposition {
     });
   }
   if (leader === undefined) {
-    return wait(ELECTION_WAIT_MS, notLeader('no leader is known', 0));
+    return wait(ELECTION_WAIT_MS + extraMs, notLeader('no leader is known', 0));
   }
   const message = `node ${leader.pid} leads, and node ${pid} does not reach it`;
-  return wait(LEADER_LINK_WAIT_MS, notLeader(message, leader.pid));
+  return wait(LEADER_LINK_WAIT_MS + extraMs, notLeader(message, leader.pid));
 }
 
 function wait(timeoutMs: number, refusal: Refusal): Disposition {

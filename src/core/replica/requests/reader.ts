@@ -33,6 +33,7 @@ export interface ReaderOptions {
   readonly logClock: Pick<LogClock, 'isOverdue' | 'timeLeftMs'>;
   /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
+  readonly roundTripMs: () => number;
   /** Answers the request once a snapshot includes at least the current state. */
   readonly makeSnapshot: (read: Read) => void;
 }
@@ -218,7 +219,7 @@ export class Reader {
   }
 
   #waitsForExpiry({ body, arrivedAtMs }: Read, nowMs: number): boolean {
-    if (nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS) return false;
+    if (nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS + 2 * this.#options.roundTripMs()) return false;
     const { logClock } = this.#options;
     if (body.kind === 'get') return logClock.isOverdue(body.key);
     return body.kind === 'getMany' && body.keys.some((key) => logClock.isOverdue(key));

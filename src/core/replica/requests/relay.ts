@@ -34,6 +34,7 @@ export interface RelayOptions {
   readonly pid: number;
   /** The first request id. It must be far from the ids of this node's earlier runs. */
   readonly firstId: number;
+  readonly roundTripMs: () => number;
   readonly consensus: Pick<Consensus, 'routesToLeader' | 'getCurrentLeader'>;
   /** Whether the peer is connected, supports relayed requests, and has space in its send buffer. */
   readonly canSendTo: (pid: number) => boolean;
@@ -159,7 +160,8 @@ export class Relay {
   }
 
   #begin(fields: Waiter & Pick<Relayed, 'request' | 'via' | 'isOwn'>, nowMs: number): void {
-    const timeoutMs = RELAY_TIMEOUT_MS;
+    // One round trip to the neighbour, one from there to the leader, and one to decide.
+    const timeoutMs = RELAY_TIMEOUT_MS + 3 * this.#options.roundTripMs();
     const relayed = this.#relayed.add({ ...fields, timeoutMs, sentAtMs: nowMs });
     if (relayed === undefined) refuse(fields, TOO_MANY);
     else this.#send(relayed, fields.via, nowMs);

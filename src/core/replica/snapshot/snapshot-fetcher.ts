@@ -12,7 +12,6 @@
 import { OmnikvError } from '../../errors.js';
 import {
   CHUNK_TIMEOUT_MS,
-  CHUNKS_PER_SOURCE,
   MAX_CHUNK_TIMEOUT_MS,
   MAX_CHUNKS_UNDER_WAY,
 } from '../../limits.js';
@@ -22,6 +21,7 @@ import type { SnapshotStore, SnapshotWriter } from '../../storage/snapshot/snaps
 import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
 import { decodeChunk, nextDigest, readChunkHeader } from '../../wire/snapshot-codec.js';
 import { ChunkRun } from './chunk-run.js';
+import { FetchWindows } from './fetch-windows.js';
 import { isIntactChunk } from './stored-snapshot.js';
 
 export interface SnapshotFetcherOptions {
@@ -53,6 +53,7 @@ interface Asked {
 export class SnapshotFetcher {
   readonly #options: SnapshotFetcherOptions;
   readonly #writer: SnapshotWriter;
+  readonly #windows = new FetchWindows();
   readonly #run = new ChunkRun();
   /** The outstanding requests, by chunk number. */
   readonly #asked = new Map<number, Asked>();
@@ -144,6 +145,8 @@ export class SnapshotFetcher {
     const { snapshotIdx, digest } = this.#options.offer.snapshot;
     if (this.#isEnded || chunk.snapshotIdx !== snapshotIdx || chunk.digest !== digest) return;
     const { number, bytes } = chunk;
+    const asked = this.#asked.get(number);
+    if (asked?.to === from) this.#windows.answered(from, nowMs - asked.atMs);
     this.#asked.delete(number);
     this.#silent.delete(from);
     if (bytes === undefined || !isIntactChunk(bytes, snapshotIdx, number)) this.#without.add(from);
@@ -188,8 +191,8 @@ export class SnapshotFetcher {
       const count = load.get(to);
       if (count !== undefined) load.set(to, count + 1);
     }
-    const [idlest] = [...load].sort(([, a], [, b]) => a - b);
-    return idlest !== undefined && idlest[1] < CHUNKS_PER_SOURCE ? idlest[0] : undefined;
+    const free = [...load].filter(([pid, count]) => count < this.#windows.sizeOf(pid));
+    return free.sort(([, a], [, b]) => a - b)[0]?.[0];
   }
 
   /** Whether some peers are connected, and none of them has the snapshot. */

@@ -20,6 +20,7 @@ export interface MonitoredNode {
   readonly pid: number;
   readonly clusterId: string;
   readonly version: string;
+  readonly tickMs: number;
   readonly replica: Replica;
   readonly stateMachine: KvStateMachine;
   readonly storage: PersistentStorage<Uint8Array>;
@@ -102,7 +103,7 @@ export class NodeMonitor implements HealthSource {
   }
 
   #writeLinks(out: Exposition): void {
-    const { replica, links } = this.#node;
+    const { replica, links, tickMs } = this.#node;
     const { peers, acceptedIdx } = replica.status();
     out.gauge(
       'omnikv_link_up',
@@ -110,6 +111,14 @@ export class NodeMonitor implements HealthSource {
       peers.map(({ pid, lastReply }) => [
         { peer: pid },
         links.isUp(pid) && lastReply !== undefined,
+      ]),
+    );
+    out.gauge(
+      'omnikv_link_rtt_seconds',
+      'How long the peer took to answer the last heartbeat, rounded down to whole ticks.',
+      peers.map(({ pid, roundTripTicks }) => [
+        { peer: pid },
+        roundTripTicks === undefined ? undefined : (roundTripTicks * tickMs) / 1_000,
       ]),
     );
     out.gauge(

@@ -206,6 +206,11 @@ function drawNetwork(prng: Prng, faults: FaultClasses) {
     /** One-way latency is this minimum plus an exponential delay with mean `meanLatencyUs`. */
     minLatencyUs: meanLatencyUs / 5,
     meanLatencyUs,
+    /** The additional one-way latency between two sites. Node n is at site n modulo `siteCount`. */
+    distanceUs: faults.draw('long links', 0.1, 0, () => {
+      return logUniform(prng.split('distance'), 40_000, 160_000);
+    }),
+    siteCount: prng.split('sites').pick([2, 3, MAX_NODES]),
     /** The bandwidth of one direction of a link. */
     bytesPerSecond: faults.draw('narrow links', 0.3, Infinity, () => {
       return logUniform(prng.split('bandwidth'), 1_000_000, 100_000_000);

@@ -50,8 +50,9 @@ export class Path {
 
   /** Draws a one-way latency in whole microseconds. */
   drawLatencyUs(): number {
-    const { minLatencyUs, meanLatencyUs } = this.#plan;
+    const { minLatencyUs, meanLatencyUs, distanceUs, siteCount } = this.#plan;
     const latencyUs = minLatencyUs + this.prng.exponential(meanLatencyUs);
-    return Math.round(latencyUs + this.weather.extraLatencyUs);
+    const isFar = (this.from - this.to) % siteCount !== 0;
+    return Math.round(latencyUs + (isFar ? distanceUs : 0) + this.weather.extraLatencyUs);
   }
 }
