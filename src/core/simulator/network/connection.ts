@@ -96,6 +96,8 @@ export class Connection {
     }
     this.#chunks = kept;
     this.#first = 0;
+    // The torn chunk is a copy, so the event that waits for the original would ignore it.
+    if (kept.length === 1 && kept[0]?.isFrameEnd === false) this.#armHead();
     const lastArrivalUs = kept.at(-1)?.arrivalUs ?? 0;
     const endUs = Math.max(lastArrivalUs, this.#queue.nowUs + this.path.drawLatencyUs());
     this.#endAt(endUs);
