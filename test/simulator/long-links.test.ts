@@ -28,7 +28,11 @@ class Sites {
     const network = { ...calm.network, distanceUs: 500 * roundTripMs, siteCount };
     const leaderPriorities = Array.from({ length: MAX_NODES }, () => 0);
     const plan = { ...calm, network, cluster: { ...calm.cluster, leaderPriorities } };
-    const world = new World({ plan: { ...plan, clients: { ...plan.clients, count: 0 } }, prng, onExit: () => undefined });
+    const world = new World({
+      plan: { ...plan, clients: { ...plan.clients, count: 0 } },
+      prng,
+      onExit: () => undefined,
+    });
     this.world = world;
     for (const pid of world.pids) world.start(pid);
     const writer = world.addClient(1, {
@@ -169,16 +173,19 @@ describe('on a local network', () => {
     expect(sites.msUntil(() => sites.ballotNumber > ballotNumber)).toBeLessThan(4 * 300);
   });
 
-  it.each(SEEDS)('a slow or recently paused follower does not delay a failover: seed %i', (seed) => {
-    const sites = new Sites({ ...local, nodeCount: 5 }, seed);
-    const { world, leader = 0 } = sites;
-    const [slow = 0, paused = 0] = world.pids.filter((pid) => pid !== leader);
-    delay(sites, [slow], 1_000);
-    world.stop(paused);
-    sites.run(3_000);
-    world.resume(paused);
-    sites.run(20);
-    world.stop(leader);
-    expect(sites.msUntil(() => sites.leader !== undefined)).toBeLessThan(4 * 300);
-  });
+  it.each(SEEDS)(
+    'a slow or recently paused follower does not delay a failover: seed %i',
+    (seed) => {
+      const sites = new Sites({ ...local, nodeCount: 5 }, seed);
+      const { world, leader = 0 } = sites;
+      const [slow = 0, paused = 0] = world.pids.filter((pid) => pid !== leader);
+      delay(sites, [slow], 1_000);
+      world.stop(paused);
+      sites.run(3_000);
+      world.resume(paused);
+      sites.run(20);
+      world.stop(leader);
+      expect(sites.msUntil(() => sites.leader !== undefined)).toBeLessThan(4 * 300);
+    },
+  );
 });

@@ -78,7 +78,8 @@ export class Configurations<T> {
   constructor(options: ConfigurationsOptions<T>) {
     this.#options = options;
     this.#log = options.log;
-    this.#electionTickTimeout = options.protocol.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
+    this.#electionTickTimeout =
+      options.protocol.electionTickTimeout ?? DEFAULT_ELECTION_TICK_TIMEOUT;
     this.#roundTrips = new RoundTrips(this.#electionTickTimeout);
     this.#context = this.#newContext({ isHurried: false });
     this.#part = this.#newPart();

@@ -211,5 +211,12 @@ function startingAt(
   announcedDecidedIdx: LogIndex,
 ): FollowerProgress {
   const windowBytes = MIN_INFLIGHT_BYTES;
-  return { nextIdx, announcedDecidedIdx, inflight: [], inflightBytes: 0, windowBytes, distanceTicks: 0 };
+  return {
+    nextIdx,
+    announcedDecidedIdx,
+    inflight: [],
+    inflightBytes: 0,
+    windowBytes,
+    distanceTicks: 0,
+  };
 }

@@ -10,11 +10,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
-import {
-  CHUNK_TIMEOUT_MS,
-  MAX_CHUNK_TIMEOUT_MS,
-  MAX_CHUNKS_UNDER_WAY,
-} from '../../limits.js';
+import { CHUNK_TIMEOUT_MS, MAX_CHUNK_TIMEOUT_MS, MAX_CHUNKS_UNDER_WAY } from '../../limits.js';
 import type { Configuration } from '../../membership.js';
 import type { SnapshotOffer } from '../../omnipaxos/model/messages.js';
 import type { SnapshotStore, SnapshotWriter } from '../../storage/snapshot/snapshot-store.js';
