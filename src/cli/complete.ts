@@ -6,13 +6,19 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { typedNames } from '../core/admin/index.js';
+import { allPids, typedNames } from '../core/admin/index.js';
 import { scanAll } from '../core/client/scan-pages.js';
-import { connectToCluster, openCluster, type LocalCluster } from '../core/cluster/index.js';
+import {
+  connectToCluster,
+  chooseCluster,
+  locateCluster,
+  reach,
+  type ReachedCluster,
+} from '../core/cluster/index.js';
 import { packagePath } from '../core/package-path.js';
 import { splitLine } from './syntax/line-syntax.js';
 import { scanKey } from './terminal/render-value.js';
-import { givenDirectory } from './base/arguments.js';
+import { givenDirectory, givenUrl } from './base/arguments.js';
 import { withCurrentName } from './base/old-names.js';
 import { looksLikeTtl } from './base/units.js';
 
@@ -90,7 +96,7 @@ async function offerFor(
   const pending = takesValue(words.at(-1) ?? '');
   if (pending !== undefined) {
     if (pending.name !== 'node') return pending.options ?? [];
-    return clusterOf(words).pids.map(String);
+    return allPids(clusterOf(words)).map(String);
   }
   if (start.startsWith('-')) {
     const free = flags.map(({ name }) => `--${name}`).filter((flag) => !words.includes(flag));
@@ -150,8 +156,9 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
   }
 }
 
-function clusterOf(words: readonly string[]): LocalCluster {
-  return openCluster({ directory: givenDirectory(words) ?? process.env.OMNIKV_DIR });
+function clusterOf(words: readonly string[]): ReachedCluster {
+  const given = { directory: givenDirectory(words), url: givenUrl(words) };
+  return reach(locateCluster(chooseCluster(given)));
 }
 
 async function findKeys(words: readonly string[], prefix: string): Promise<readonly string[]> {

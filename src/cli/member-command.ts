@@ -1,9 +1,14 @@
 /** The base class of the commands that change the cluster's membership. */
 
-import { changeMembers } from '../core/admin/index.js';
-import { localProvisioner } from '../core/cluster/index.js';
+import { changeMembers, resolveSelectors } from '../core/admin/index.js';
+import {
+  isRemote,
+  localProvisioner,
+  NO_PROVISIONER,
+  type ReachedCluster,
+} from '../core/cluster/index.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/limits.js';
-import { ClusterCommand, type DirectoryFlags } from './base/cluster-command.js';
+import { ClusterCommand } from './base/cluster-command.js';
 import { byDefault, durationFlag } from './base/flags.js';
 import { renderMembers } from './views/render-members.js';
 
@@ -13,16 +18,24 @@ export function learnTimeoutFlag() {
 }
 
 export abstract class MemberCommand extends ClusterCommand {
+  protected async select(
+    cluster: ReachedCluster,
+    selectors: readonly string[] = [],
+  ): Promise<readonly number[]> {
+    return await resolveSelectors(cluster, { selectors, fallback: 'all', scope: 'cluster' });
+  }
+
   protected async change(
-    flags: DirectoryFlags & { readonly timeout: number },
+    cluster: ReachedCluster,
+    flags: { readonly timeout: number },
     what: { readonly addedCount: number; readonly removed: readonly number[] },
   ): Promise<void> {
-    const cluster = this.findCluster(flags);
     const { interruption } = this;
     interruption.begin();
     const report = await this.step('changing the members', async (onStep) => {
       const { signal } = interruption;
-      return await changeMembers(cluster, localProvisioner(cluster, onStep), {
+      const provisioner = isRemote(cluster) ? NO_PROVISIONER : localProvisioner(cluster, onStep);
+      return await changeMembers(cluster, provisioner, {
         ...what,
         timeoutMs: flags.timeout,
         onStep,

@@ -2,7 +2,7 @@
  * A fast path for the plain forms of get, put, del, incr, decr and cas. Skipping oclif saves about
  * 0.1 s.
  *
- * It handles only keys, values, --dir and --json, with a timeout of 250 ms. Any other flag, a
+ * It handles only keys, values, --dir and --json, with a short timeout. Any other flag, a
  * timeout, and most errors fall back to the full command. If a write's outcome is unknown, the full
  * command retries it with the same request id, so it takes effect at most once (C5). The build
  * bundles this module and its imports into one file, which must never load oclif, zod or the TOML
@@ -10,7 +10,8 @@
  */
 
 import { openHandle } from '../core/client/index.js';
-import { findCluster } from '../core/cluster/directory/find-cluster.js';
+import { addressBookOf } from '../core/cluster/directory/cluster-addresses.js';
+import { chooseCluster, locateCluster } from '../core/cluster/directory/find-cluster.js';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
 import { AnsweredError } from './terminal/answered-error.js';
 import { givenDirectory } from './base/arguments.js';
@@ -32,6 +33,8 @@ const SHORT_VERBS: readonly Verb[] = [GET, PUT, DEL, INCR, DECR, CAS];
 const ANSWERS: readonly number[] = [EXIT.notFound, EXIT.conditionFailed];
 
 const TIMEOUT_MS = 250;
+/** Leaves time for a TLS handshake with a distant host, which the fallback would have to repeat. */
+const NETWORK_TIMEOUT_MS = 1_500;
 
 /** A command line that the fast path fully understands. */
 interface PlainCommand {
@@ -76,7 +79,7 @@ function begin(operation: KeyOperation): void {
 function readPlain([name, ...rest]: readonly string[]): PlainCommand | undefined {
   const verb = SHORT_VERBS.find((each) => each.name === name);
   if (verb === undefined) return undefined;
-  let directory = process.env.OMNIKV_DIR;
+  let directory: string | undefined;
   let isJson = false;
   const words: string[] = [];
   for (let at = 0; at < rest.length; at++) {
@@ -88,7 +91,8 @@ function readPlain([name, ...rest]: readonly string[]): PlainCommand | undefined
     else words.push(word);
   }
   // The full command handles an empty directory, which is an error, and one that looks like a flag.
-  if (directory === '' || directory?.startsWith('-') === true) return undefined;
+  if ((directory ?? process.env.OMNIKV_DIR) === '' || directory?.startsWith('-') === true)
+    return undefined;
   return { verb, words, directory, isJson };
 }
 
@@ -106,10 +110,12 @@ function parsePlain({ verb, words }: PlainCommand): KeyOperation | undefined {
 }
 
 async function ask({ verb, directory }: PlainCommand, operation: KeyOperation): Promise<Answer> {
-  const { clusterId, layout } = findCluster({ directory });
-  const client = openHandle({ clusterId, nodes: layout.endpoints(), deadlineMs: TIMEOUT_MS });
+  const cluster = locateCluster(chooseCluster({ directory }));
+  const nodes = addressBookOf(cluster);
+  const deadlineMs = nodes.isNetworked ? NETWORK_TIMEOUT_MS : TIMEOUT_MS;
+  const client = openHandle({ clusterId: cluster.clusterId, nodes, deadlineMs });
   try {
-    const options = { deadlineMs: TIMEOUT_MS, changesAs: 'oneShots' } as const;
+    const options = { deadlineMs, changesAs: 'oneShots' } as const;
     return await verb.run(client, operation, options);
   } finally {
     client.close();

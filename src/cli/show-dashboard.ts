@@ -5,7 +5,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Cluster } from '../core/cluster/index.js';
+import { findMembers } from '../core/admin/index.js';
+import type { ReachedCluster } from '../core/cluster/index.js';
 import { commandLine } from '../core/text.js';
 import type { Interruption } from './terminal/interruption.js';
 import type { JsonObject, Output } from './terminal/output.js';
@@ -19,7 +20,7 @@ import { browserOpeners } from '../core/platform/system.js';
 const OPENER_TIMEOUT_MS = 2_000;
 
 export interface ShowOptions {
-  readonly cluster: Cluster;
+  readonly cluster: ReachedCluster;
   /** The root directory of the omnikv package. */
   readonly root: string;
   readonly port: number | undefined;
@@ -38,6 +39,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   const { cluster, root, output, isDemo } = options;
   const { signal } = options.interruption;
   const { Dashboard } = await import('../core/dashboard/index.js');
+  await findMembers(cluster);
   const dashboard = await Dashboard.open({
     cluster,
     port: options.port,

@@ -35,7 +35,7 @@ export default class Backup extends ClusterCommand {
     if (isPiped && this.output.isJson) {
       throw usageError('backup', 'the backup and --json cannot both use standard output');
     }
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const file = isPiped ? args.file : resolve(workingDirectory(), args.file);
     const { interruption } = this;
     interruption.begin();

@@ -24,7 +24,7 @@ export default class Batch extends BatchCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Batch);
     const path = args.file ?? '-';
-    this.findCluster(flags);
+    this.reachCluster(flags);
     const input = new Input(path, 'omnikv batch FILE names a file, - is standard input');
     if (path === '-') this.askTerminalFor('operations, one per line');
     await this.runBatch(flags, input).finally(() => input.close());

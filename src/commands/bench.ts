@@ -14,7 +14,7 @@ import { LineFile } from '../cli/operations/line-file.js';
 import { renderTable } from '../cli/terminal/output.js';
 import { shellQuote } from '../core/text.js';
 import { withNextStep } from '../cli/base/unavailable-error.js';
-import type { Cluster } from '../core/cluster/index.js';
+import { connectToCluster, type ClusterLocation } from '../core/cluster/index.js';
 import type { LoadOperation, LoadReport } from '../core/load/index.js';
 import { DEFAULT_SESSION_LIMIT, MAX_VALUE_BYTES } from '../core/limits.js';
 import { nodeClock } from '../core/platform/node/node-clock.js';
@@ -84,7 +84,7 @@ export default class Bench extends ClusterCommand {
     const typicalKeys = flags.record === undefined ? TYPICAL_KEYS : RECORDED_KEYS;
     const options = { ...flags, keys: flags.keys ?? typicalKeys };
     const label = `${options.op} with ${options.concurrency} callers`;
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const report = await this.step(label, async () => {
       const measured = await this.#measure(cluster, options);
       if (measured.operationCount > 0 || measured.firstError === undefined) return measured;
@@ -102,21 +102,17 @@ export default class Bench extends ClusterCommand {
     this.output.success(answer(options, report));
   }
 
-  async #measure(cluster: Cluster, flags: BenchFlags): Promise<LoadReport> {
-    const [{ openHandle }, { startRecording }, { runClosedLoop, runRecordedLoop }] =
-      await Promise.all([
-        import('../core/client/index.js'),
-        import('../core/checker/recording.js'),
-        import('../core/load/index.js'),
-      ]);
+  async #measure(cluster: ClusterLocation, flags: BenchFlags): Promise<LoadReport> {
+    const [{ startRecording }, { runClosedLoop, runRecordedLoop }] = await Promise.all([
+      import('../core/checker/recording.js'),
+      import('../core/load/index.js'),
+    ]);
     if (flags.record === '-' && this.output.isJson) {
       throw usageError('bench', '--record - and --json both need standard output');
     }
     // Open the file first, so that an unwritable path fails before any load is generated.
     const file = flags.record === undefined ? undefined : new LineFile(flags.record);
-    const client = openHandle({
-      clusterId: cluster.clusterId,
-      nodes: cluster.layout.endpoints(),
+    const client = await connectToCluster(cluster, {
       deadlineMs: flags.timeout,
       maxSessions: flags.concurrency,
     });

@@ -21,7 +21,7 @@ export default class Dashboard extends ClusterCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Dashboard);
     const { output, interruption } = this;
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     interruption.begin();
     try {
       const answer = await showDashboard({

@@ -3,7 +3,7 @@ import { BaseCommand } from '../cli/base/base-command.js';
 import { portFlag } from '../cli/base/flags.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { showDashboard } from '../cli/show-dashboard.js';
-import { findCluster } from '../core/cluster/index.js';
+import { openCluster } from '../core/cluster/index.js';
 
 const NODE_COUNT = 5;
 
@@ -36,7 +36,7 @@ export default class Demo extends BaseCommand {
         interruption,
         port: flags.port,
         opensBrowser: !flags['no-open'],
-        cluster: findCluster({ directory: lab.dir }),
+        cluster: openCluster({ directory: lab.dir }),
         root: this.config.root,
         isDemo: true,
         exitNote: 'the demo cluster is then removed',

@@ -23,7 +23,10 @@ export default class Destroy extends ClusterCommand {
     const { flags } = await this.parse(Destroy);
     checkDirectoryFlag(flags);
     const named = resolve(flags.dir ?? workingDirectory());
-    const finished = flags.yes ? await finishDestroy(named) : undefined;
+    const finished =
+      flags.yes && this.clusterName(flags).url === undefined
+        ? await finishDestroy(named)
+        : undefined;
     if (finished !== undefined) {
       this.#render(named, finished);
       return;

@@ -118,7 +118,6 @@ export default class Export extends ClusterCommand {
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
     if (backup !== undefined) return await openBackup(backup);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
-    const { file, path } = await openNewSnapshot(this.findCluster(flags), options);
-    return { file, name: path };
+    return await openNewSnapshot(this.reachCluster(flags), options);
   }
 }

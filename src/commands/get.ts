@@ -1,4 +1,5 @@
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
+import type { StoreFlags } from '../cli/operations/store-command.js';
 import type { VersionedValue } from '../core/client/index.js';
 import { collectStatus } from '../core/admin/index.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
@@ -35,11 +36,8 @@ export default class Get extends VerbCommand {
   }
 
   /** Returns the nodes that have decided this value. A version is the log index of the write. */
-  async #nodesWith(
-    { version }: VersionedValue,
-    flags: { readonly dir: string | undefined; readonly timeout: number },
-  ): Promise<readonly number[]> {
-    const { nodes } = await collectStatus(this.findCluster(flags), {
+  async #nodesWith({ version }: VersionedValue, flags: StoreFlags): Promise<readonly number[]> {
+    const { nodes } = await collectStatus(this.reachCluster(flags), {
       timeoutMs: flags.timeout,
     });
     return nodes.filter(({ status }) => (status?.decidedIdx ?? 0) > version).map(({ pid }) => pid);

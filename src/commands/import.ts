@@ -73,7 +73,7 @@ export default class Import extends BatchCommand {
     if (delimiter !== undefined && !/^[^"\r\n]+$/.test(delimiter)) {
       throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
     }
-    if (!isDryRun) this.findCluster(flags);
+    if (!isDryRun) this.reachCluster(flags);
     const input = new Input(
       args.file ?? '-',
       'omnikv import FILE names a file, - is standard input',

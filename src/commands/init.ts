@@ -1,7 +1,8 @@
 import { resolve } from 'node:path';
 
 import { boolean, string } from '@oclif/core/flags';
-import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -11,7 +12,7 @@ import { formatEndpoint } from '../core/endpoint.js';
 import { MAX_INIT_NODES } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
-export default class Init extends ClusterCommand {
+export default class Init extends BaseCommand {
   static override summary = 'Create a cluster in this directory, or in --dir.';
   static override description =
     'Writes config/cluster.toml, config/node1.toml … and creates the data directories. The directory ' +

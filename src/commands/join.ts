@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 
 import { string as argument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
@@ -12,7 +13,7 @@ import { parseNetwork } from '../core/config/network-config.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
-export default class Join extends ClusterCommand {
+export default class Join extends BaseCommand {
   static override summary = 'Redeem an invitation on this host.';
   static override description =
     'Creates a node, or the credentials of a client, in this directory or in --dir. A node needs --listen, ' +

@@ -2,22 +2,23 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { BaseCommand } from '../cli/base/base-command.js';
+import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
-import type { RestoreReport } from '../core/backup/index.js';
+import type { NodeSource, RestoreReport } from '../core/backup/index.js';
 import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
-export default class Restore extends ClusterCommand {
+export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup.';
   static override description =
     'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
     'keep running. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
-    'for when half of the nodes or more are lost for good. Of the remaining nodes it uses the most ' +
+    'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes it uses the most ' +
     'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
     'and all locks are free. TTLs are shortened by the age of the data, so keys that have expired ' +
     'since then do not come back.';
@@ -35,6 +36,8 @@ export default class Restore extends ClusterCommand {
     from: string({
       description: 'the data directory of a stopped cluster instead',
       helpValue: 'DIR',
+      multiple: true,
+      multipleNonGreedy: true,
     }),
     nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
@@ -48,7 +51,7 @@ export default class Restore extends ClusterCommand {
     if ((args.file === undefined) === (flags.from === undefined)) {
       throw usageError('restore', 'restore needs a FILE, or --from and the data of a node');
     }
-    if (args.file === '' || flags.from === '') {
+    if (args.file === '' || flags.from?.includes('') === true) {
       throw usageError('restore', 'the name of what to restore is empty');
     }
     if (args.file === '-' && process.stdin.isTTY) {
@@ -58,7 +61,7 @@ export default class Restore extends ClusterCommand {
       );
     }
     const report = await this.step('restoring', async () => {
-      const node = flags.from === undefined ? undefined : await nodeSource(pathOf(flags.from));
+      const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
       const source = node ?? (await backupSource(args.file!));
       this.interruption.begin();
       const made = await restoreCluster({
@@ -73,18 +76,23 @@ export default class Restore extends ClusterCommand {
         this.interruption.end();
         source.close();
       });
-      return { ...made, undecidedCount: node?.undecidedCount, from: node?.path };
+      return { made, node };
     });
-    this.#show(report);
+    this.#show(report.made, report.node);
   }
 
-  #show(
-    report: RestoreReport & { undecidedCount: number | undefined; from: string | undefined },
-  ): void {
-    const { undecidedCount, movedTo, pids, directory, from, state } = report;
+  #show(report: RestoreReport, node: NodeSource | undefined): void {
+    const { movedTo, pids, directory, state } = report;
+    const { undecidedCount, path: from, members, seenPids = [] } = node ?? {};
+    const seenMembers = members?.filter((pid) => seenPids.includes(pid));
     this.output.line(`a cluster of ${counted(pids.length, 'node')} in ${directory}`);
     if (from !== undefined) {
       this.output.note(`it has the data of ${from}; writes that this node never had are lost`);
+    }
+    if (members !== undefined) {
+      this.output.note(
+        `the data of ${seenMembers?.length} of ${counted(members.length, 'member')} was compared`,
+      );
     }
     if (undecidedCount !== undefined && undecidedCount > 0) {
       this.output.note(
@@ -110,6 +118,8 @@ export default class Restore extends ClusterCommand {
       movedTo: movedTo ?? null,
       undecidedCount: undecidedCount ?? null,
       from: from ?? null,
+      oldMembers: members ?? null,
+      comparedMembers: seenMembers ?? null,
       agedByMs: state.ageing.ageMs,
       expiringKeyCount: state.expiringKeyCount,
       expiredKeyCount: state.overdueKeyCount,

@@ -38,7 +38,7 @@ export default class Shell extends StoreCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Shell);
-    this.findCluster(flags);
+    this.reachCluster(flags);
     const isInteractive = flags.command === undefined && process.stdin.isTTY;
     const shell = this.#newShell(flags, isInteractive);
     try {

@@ -20,6 +20,7 @@ import {
 } from '../cli/views/render-status.js';
 import { collectOverview, statusToJson } from '../core/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
+import { dataDirectoryOf, isRemote } from '../core/cluster/index.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -48,7 +49,7 @@ export default class Status extends ClusterCommand {
       return;
     }
     const { flags } = await this.parse(Status);
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const { status, overview } = await this.step('asking the nodes', async () => {
       return await collectOverview(cluster, { timeoutMs: flags.timeout });
     });
@@ -63,11 +64,11 @@ export default class Status extends ClusterCommand {
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(line);
-    const gateway = await renderGatewayStatus(this.output, cluster);
+    const gateway = isRemote(cluster) ? {} : await renderGatewayStatus(this.output, cluster);
     for (const note of statusNotes(status)) this.output.note(note);
     this.conclude(
       { ...statusToJson(status), ...gateway },
-      healthError(status, cluster.layout.dataDirectory),
+      healthError(status, dataDirectoryOf(cluster)),
     );
   }
 }

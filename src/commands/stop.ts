@@ -4,6 +4,7 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
 import { stopNodes } from '../core/cluster/index.js';
+import { allPids } from '../core/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/limits.js';
 import {
   chooseProcesses,
@@ -41,6 +42,6 @@ export default class Stop extends ClusterCommand {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
     renderStop(this.output, report, gateway);
-    if (pids.length < cluster.pids.length) await this.noteLostQuorum(cluster);
+    if (pids.length < allPids(cluster).length) await this.noteLostQuorum(cluster);
   }
 }

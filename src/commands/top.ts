@@ -4,7 +4,7 @@ import { durationFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { StatusWatch } from '../cli/views/status-watch.js';
 import { TopRun } from '../cli/views/top-run.js';
-import { watchCluster } from '../core/admin/index.js';
+import { findMembers, watchCluster } from '../core/admin/index.js';
 
 const DEFAULT_INTERVAL_MS = 500;
 
@@ -42,7 +42,8 @@ export default class Top extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Top);
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
+    await findMembers(cluster);
     const statusWatch = flags.watch ? new StatusWatch() : undefined;
     const top = new TopRun(this.output, await openPastEvents(cluster), statusWatch);
     await watchCluster(cluster, {

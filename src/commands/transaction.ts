@@ -27,7 +27,7 @@ export default class Transaction extends VerbCommand {
     const { args, flags } = await this.parse(Transaction);
     const { statements = '-' } = args;
     if (statements === '-') {
-      this.findCluster(flags);
+      this.reachCluster(flags);
       this.askTerminalFor('the statements');
     }
     const script = statements === '-' ? await readScript() : argument(statements);

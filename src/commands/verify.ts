@@ -45,7 +45,7 @@ export default class Verify extends LogCommand {
   }
 
   async #verifyStates(flags: DirectoryFlags & { readonly timeout: number }): Promise<void> {
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const report = await this.step('comparing the nodes', async () => {
       return await verifyCluster(cluster, { timeoutMs: flags.timeout });
     });
@@ -54,7 +54,7 @@ export default class Verify extends LogCommand {
   }
 
   async #verifyFiles(flags: DirectoryFlags, selectors: readonly string[]): Promise<void> {
-    const cluster = this.findCluster(flags);
+    const cluster = this.findCluster(flags, 'verify --files');
     const nodes: JsonObject[] = [];
     const errors: OmnikvError[] = [];
     for (const target of await this.targets(cluster, selectors)) {

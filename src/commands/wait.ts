@@ -28,8 +28,11 @@ export default class Wait extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Wait);
-    const cluster = this.findCluster(flags);
-    const condition = parseWaitCondition(flags.for, cluster.pids);
+    const cluster = this.reachCluster(flags);
+    const condition = parseWaitCondition(
+      flags.for,
+      cluster.network.isEnabled ? undefined : cluster.pids,
+    );
     const { status } = await this.step(`waiting for ${flags.for}`, async () => {
       await waitFor(cluster, { condition, timeoutMs: flags.timeout });
       return await collectOverview(cluster, { timeoutMs: flags.timeout });

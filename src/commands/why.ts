@@ -3,7 +3,7 @@ import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
-import { lostMajority } from '../cli/views/render-status.js';
+import { checkHosts, lostMajority } from '../cli/views/render-status.js';
 import {
   commandsOf,
   renderWhy,
@@ -17,6 +17,7 @@ import {
   withFailureRemedies,
   type ClusterExplanation,
 } from '../core/admin/index.js';
+import { dataDirectoryOf } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
 
 const SHOWN_PAST = 6;
@@ -40,7 +41,7 @@ export default class Why extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Why);
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const why = await this.step('asking the nodes', async () => {
       return await explainCluster(cluster, { timeoutMs: flags.timeout });
     });
@@ -51,13 +52,13 @@ export default class Why extends ClusterCommand {
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
     const answer = flags['as-leader'] ? whyLeaderCommandToJson(why) : whyToJson(why);
-    this.conclude({ ...answer, lately }, errorOf(why, cluster.layout.dataDirectory));
+    this.conclude({ ...answer, lately }, errorOf(why, dataDirectoryOf(cluster)));
   }
 }
 
 function errorOf(
   { stuck, deadNodes = [] }: ClusterExplanation,
-  dataDirectory: string,
+  dataDirectory: string | undefined,
 ): OmnikvError | undefined {
   switch (stuck.kind) {
     case 'moves':
@@ -68,13 +69,15 @@ function errorOf(
       });
     case 'stuck': {
       const [smallest] = stuck.remedies.sets;
-      const { needed, nodeCount, withoutData } = stuck;
-      if (smallest === undefined && nodeCount - withoutData.length < needed) {
+      const { needed, nodeCount, withoutData, unreachable } = stuck;
+      const isLost = smallest === undefined && nodeCount - withoutData.length < needed;
+      if (isLost && dataDirectory !== undefined) {
         return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory);
       }
-      const commands = smallest === undefined ? ['omnikv logs'] : commandsOf(smallest.remedies);
+      const check = unreachable.length > 0 ? checkHosts(unreachable) : 'omnikv logs';
+      const commands = smallest === undefined ? [check] : commandsOf(smallest.remedies);
       const suggestions = withFailureRemedies(deadNodes, commands);
-      const message = `no node reaches a quorum of ${needed}`;
+      const message = `no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum of ${needed}`;
       return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions });
     }
   }

@@ -419,3 +419,15 @@ export const REDIS_UNANSWERED_BUDGET_BYTES = 64 * MiB;
 export const REDIS_UNREAD_BUDGET_BYTES = 128 * MiB;
 export const MAX_REDIS_INCOMPLETE_BYTES = 256 * MiB;
 export const MAX_REDIS_TOTAL_UNREAD_BYTES = 512 * MiB;
+
+/** A client on another host downloads a snapshot in pieces of this size. */
+export const SNAPSHOT_PIECE_BYTES = 256 * 1024;
+
+/** How many pieces of a snapshot one connection may have requested and not yet received. */
+export const MAX_SNAPSHOT_PIECES_IN_FLIGHT = 8;
+
+/** A node closes a snapshot file that a client has not read from for this long. */
+export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
+
+/** The log lines that a node keeps in memory, for `why` and `top` on other hosts. */
+export const MAX_RECENT_EVENTS = 200;

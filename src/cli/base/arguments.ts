@@ -9,17 +9,17 @@ import { OmnikvError } from '../../core/errors.js';
 
 /**
  * Rewrites `omnikv help put` as `omnikv put --help`, replaces deprecated command names, and moves a
- * leading --dir or --json after the command.
+ * leading --dir, --url or --json after the command.
  */
 export function prepareArguments(argv: readonly string[]): readonly string[] {
   let rest = [...argv];
   const leading: string[] = [];
   for (;;) {
     const [first, second] = rest;
-    if (first === '--json' || first?.startsWith('--dir=') === true) {
+    if (first === '--json' || (first !== undefined && /^--(?:dir|url)=/.test(first))) {
       leading.push(first);
       rest = rest.slice(1);
-    } else if (first === '--dir' && second !== undefined) {
+    } else if ((first === '--dir' || first === '--url') && second !== undefined) {
       leading.push(first, second);
       rest = rest.slice(2);
     } else break;
@@ -44,11 +44,20 @@ export function wantsJson(argv: readonly string[]): boolean {
  * suggested commands need not repeat it.
  */
 export function givenDirectory(argv: readonly string[]): string | undefined {
+  return valueOf('--dir', argv);
+}
+
+/** Returns the value of --url, and ignores OMNIKV_URL for the same reason. */
+export function givenUrl(argv: readonly string[]): string | undefined {
+  return valueOf('--url', argv);
+}
+
+function valueOf(flag: string, argv: readonly string[]): string | undefined {
   const words = beforeDashes(argv);
-  const at = words.findLastIndex((word) => word === '--dir' || word.startsWith('--dir='));
+  const at = words.findLastIndex((word) => word === flag || word.startsWith(`${flag}=`));
   const word = words[at];
   if (word === undefined) return undefined;
-  return word === '--dir' ? words[at + 1] : word.slice('--dir='.length);
+  return word === flag ? words[at + 1] : word.slice(flag.length + 1);
 }
 
 function beforeDashes(argv: readonly string[]): readonly string[] {

@@ -12,7 +12,7 @@ import { Command } from '@oclif/core/command';
 import { boolean, string } from '@oclif/core/flags';
 import { EXIT, OmnikvError } from '../../core/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
-import { givenDirectory, wantsJson } from './arguments.js';
+import { givenDirectory, givenUrl, wantsJson } from './arguments.js';
 import { commandBegins } from '../terminal/end-process.js';
 import type { Effect } from '../terminal/end-process.js';
 import { Interruption } from '../terminal/interruption.js';
@@ -45,6 +45,7 @@ export abstract class BaseCommand extends Command {
   protected readonly output = new Output({
     isJson: wantsJson(this.argv),
     directory: givenDirectory(this.argv),
+    url: givenUrl(this.argv),
   });
 
   /**
@@ -126,8 +127,8 @@ export abstract class BaseCommand extends Command {
   }
 
   #flagNames(): string[] {
-    const { flags } = this.ctor;
+    const { flags, baseFlags } = this.ctor;
     const own = Object.keys(flags).filter((name) => flags[name]?.hidden !== true);
-    return [...own, ...Object.keys(BaseCommand.baseFlags), 'help'];
+    return [...own, ...Object.keys(baseFlags), 'help'];
   }
 }

@@ -1,19 +1,32 @@
 /**
- * The base class and helpers of the commands that act on a cluster directory.
+ * The base class and helpers of the commands that act on a cluster.
  *
  * The cluster module is loaded here and no earlier, so that help and usage errors stay fast.
  */
 
 import { string } from '@oclif/core/args';
-import { openCluster, type LocalCluster } from '../../core/cluster/index.js';
+import { string as stringFlag } from '@oclif/core/flags';
+import {
+  chooseCluster,
+  isRemote,
+  knownAddresses,
+  locateCluster,
+  reach,
+  type LocalCluster,
+  type ReachedCluster,
+} from '../../core/cluster/index.js';
 import { describeFailures, findDeadNodes, whoRuns } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
+import { givenDirectory } from './arguments.js';
+import { COMMAND_PLACES } from './command-places.js';
+import { withoutLocalAdvice } from './unavailable-error.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
-/** The `--dir` flag as oclif parses it. */
+/** The flags that name a cluster, as oclif parses them. `dir` includes `OMNIKV_DIR`. */
 export interface DirectoryFlags {
   readonly dir?: string | undefined;
+  readonly url?: string | undefined;
 }
 
 interface NodesArgumentOptions {
@@ -36,9 +49,56 @@ export function nodesArgument(options: NodesArgumentOptions) {
 }
 
 export abstract class ClusterCommand extends BaseCommand {
-  protected findCluster(flags: DirectoryFlags): LocalCluster {
+  static override baseFlags = {
+    ...BaseCommand.baseFlags,
+    url: stringFlag({
+      description: 'a cluster on other hosts, as omnikv://HOST?credentials=FILE (or OMNIKV_URL)',
+      helpValue: 'URL',
+      helpGroup: 'GLOBAL',
+    }),
+  };
+
+  #isRemote = false;
+
+  /** Opens the cluster for a command that needs only a connection to it. */
+  protected reachCluster(flags: DirectoryFlags): ReachedCluster {
     checkDirectoryFlag(flags);
-    return openCluster({ directory: flags.dir });
+    const cluster = reach(locateCluster(this.clusterName(flags)));
+    this.#isRemote = isRemote(cluster);
+    return cluster;
+  }
+
+  /**
+   * Opens the cluster for a command that needs the processes or files of its nodes. Throws
+   * `OMNIKV_NOT_HERE` if they are on other hosts; that error calls the command `name`.
+   */
+  protected findCluster(flags: DirectoryFlags, name = this.commandName): LocalCluster {
+    const cluster = this.reachCluster(flags);
+    if (isRemote(cluster)) {
+      const source = cluster.layout === undefined ? 'a URL' : 'a guest directory';
+      const message = `${name} acts on the processes or files of nodes, and ${source} has none`;
+      const hosts = knownAddresses(cluster).join(', ');
+      throw new OmnikvError('OMNIKV_NOT_HERE', message, {
+        suggestions: [`Run it in the cluster directory on the host of a node: ${hosts}`],
+      });
+    }
+    const [remote] = COMMAND_PLACES.oneHost.includes(name) ? cluster.network.remotePids : [];
+    if (remote === undefined) return cluster;
+    const message = `${name} needs all nodes on one host, and node ${remote} is on another`;
+    throw new OmnikvError('OMNIKV_NOT_HERE', message, {
+      suggestions: ['Between hosts, use nft to cut links and tc to slow them down.'],
+    });
+  }
+
+  /** The usual advice for an unreachable cluster is to start it, which needs a node here. */
+  override async catch(thrown: Error): Promise<void> {
+    await super.catch(this.#isRemote ? withoutLocalAdvice(thrown) : thrown);
+  }
+
+  /** A flag takes precedence over both variables. */
+  protected clusterName({ dir, url }: DirectoryFlags): ReturnType<typeof chooseCluster> {
+    const directory = givenDirectory(this.argv) === undefined ? undefined : dir;
+    return chooseCluster({ directory, url });
   }
 
   /** Starting a node erases the record of its death, so this prints the cause beforehand. */
@@ -55,7 +115,8 @@ export abstract class ClusterCommand extends BaseCommand {
     const nodes = await whoRuns(cluster);
     if (nodes.running >= nodes.needed) return;
     const next = nodes.down.length > 0 ? 'recover' : 'resume';
-    this.output.note(`${describeTooFew(nodes)}: no writes until omnikv ${next}`);
+    const isLocal = nodes.down.length + nodes.paused.length > 0;
+    this.output.note(describeTooFew(nodes) + (isLocal ? `: no writes until omnikv ${next}` : ''));
   }
 }
 

@@ -3,7 +3,7 @@
  * inspect the nodes' processes.
  */
 
-import { manage, type Cluster } from '../../core/cluster/index.js';
+import { isRemote, manage, type ClusterLocation } from '../../core/cluster/index.js';
 import {
   describeFailures,
   findDeadNodes,
@@ -24,12 +24,15 @@ const UNAVAILABLE: readonly ErrorId[] = [
  * Adds the commands that bring back nodes that are down or paused to an availability error. Returns
  * any other error unchanged.
  */
-export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Error> {
+export async function withNextStep(cluster: ClusterLocation, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;
+  if (isRemote(cluster)) return withoutLocalAdvice(thrown);
   const managed = manage(cluster);
   const nodes = await whoRuns(managed);
   const { down, paused } = nodes;
-  if (down.length + paused.length === 0) return thrown;
+  if (down.length + paused.length === 0) {
+    return nodes.unreachable.length === 0 ? thrown : withoutLocalAdvice(thrown);
+  }
   if (down.length === nodes.of) {
     const dead = await findDeadNodes(managed);
     const facts = [
@@ -50,4 +53,11 @@ export async function withNextStep(cluster: Cluster, thrown: Error): Promise<Err
   const code = isReason ? 'OMNIKV_NO_QUORUM' : thrown.code;
   const message = isReason ? describeTooFew(nodes) : thrown.message;
   return new OmnikvError(code, message, { suggestions, cause: thrown });
+}
+
+/** The usual advice for these errors is to start nodes, which is not possible from here. */
+export function withoutLocalAdvice(error: Error): Error {
+  if (!(error instanceof OmnikvError) || !UNAVAILABLE.includes(error.code)) return error;
+  const suggestions = ['Check the network, and that the nodes run on their hosts.'];
+  return new OmnikvError(error.code, error.message, { suggestions, cause: error });
 }

@@ -7,7 +7,7 @@
  */
 
 import type { Client } from '../../core/client/index.js';
-import { connectToCluster, type Cluster } from '../../core/cluster/index.js';
+import { connectToCluster, type ClusterLocation } from '../../core/cluster/index.js';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { ClusterCommand } from '../base/cluster-command.js';
@@ -24,7 +24,7 @@ export interface StoreFlags extends DirectoryFlags {
 const MAX_SHOWN_COMMAND = 1_000;
 
 export abstract class StoreCommand extends ClusterCommand {
-  #cluster: Cluster | undefined;
+  #cluster: ClusterLocation | undefined;
   #client: Client | undefined;
   #isInterrupted = false;
 
@@ -43,7 +43,7 @@ export abstract class StoreCommand extends ClusterCommand {
 
   /** Opens a client for the cluster's current nodes. The caller closes it. */
   protected async openClient(flags: StoreFlags): Promise<Client> {
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     this.#cluster = cluster;
     this.#client = await connectToCluster(cluster, { deadlineMs: flags.timeout });
     return this.#client;

@@ -8,6 +8,7 @@
  * used only on a terminal.
  */
 
+import { parseClusterUrl } from '../../core/cluster-url.js';
 import type { OmnikvError } from '../../core/errors.js';
 import { escapeControls, printable, shellQuote } from '../../core/text.js';
 import { wrapText } from './wrap-text.js';
@@ -29,6 +30,8 @@ export interface OutputOptions {
    * The value of --dir. It is added to suggested commands, so that they act on the same cluster.
    */
   readonly directory?: string | undefined;
+  /** The value of --url, which is added in the same way. */
+  readonly url?: string | undefined;
   /** This option and the following ones default to those of the process. */
   readonly stdout?: OutputStream;
   readonly stderr?: OutputStream;
@@ -57,8 +60,9 @@ export type Colour = keyof typeof COLOURS;
 
 export class Output {
   readonly isJson: boolean;
-  readonly #options: Required<Omit<OutputOptions, 'directory'>>;
-  readonly #directory: string | undefined;
+  readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
+  /** The flag that named the cluster, with its value. */
+  readonly #clusterFlag: string | undefined;
   readonly #notes: string[] = [];
   #warningCount = 0;
 
@@ -66,7 +70,7 @@ export class Output {
     const { stdout, stderr, env: environment } = process;
     this.#options = { stdout, stderr, environment, ...options };
     this.isJson = options.isJson;
-    this.#directory = options.directory;
+    this.#clusterFlag = clusterFlagOf(options);
   }
 
   get isTerminal(): boolean {
@@ -201,13 +205,13 @@ export class Output {
   }
 
   /**
-   * Adds --dir to the commands in `text`. Without it, a copied command could act on another
+   * Adds --dir or --url to the commands in `text`. Without it, a copied command could act on another
    * cluster.
    */
   #advise(text: string): string {
     const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);
-    if (this.#directory === undefined || /(?<!\S)--dir(?![\w-])/.test(flags)) return text;
-    const command = `omnikv --dir ${shellQuote(this.#directory)} `;
+    if (this.#clusterFlag === undefined || /(?<!\S)--(?:dir|url)(?![\w-])/.test(flags)) return text;
+    const command = `omnikv ${this.#clusterFlag} `;
     return text.replaceAll(QUOTED_OR_COMMAND, (_, quoted: string | undefined) => quoted ?? command);
   }
 
@@ -259,4 +263,16 @@ export function renderTable(rows: readonly (readonly string[])[]): string[] {
       .join('  ')
       .trimEnd(),
   );
+}
+
+/** An invalid URL is never repeated, because it may contain a password or a key. */
+function clusterFlagOf({ directory, url }: OutputOptions): string | undefined {
+  if (directory !== undefined) return `--dir ${shellQuote(directory)}`;
+  if (url === undefined) return undefined;
+  try {
+    parseClusterUrl(url);
+    return `--url ${shellQuote(url)}`;
+  } catch {
+    return undefined;
+  }
 }

@@ -94,7 +94,7 @@ function nodeCells(node: NodeOverview, overview: ClusterOverview): readonly stri
 function stateOf(node: NodeOverview): string {
   const { state, isAnswering, isLeader, isPreparing, follows, relaysThrough } = node;
   if (state !== 'running') return state;
-  if (!isAnswering) return 'does not answer';
+  if (!isAnswering) return node.isRemote === true ? 'unreachable' : 'does not answer';
   if (isPreparing) return 'takes over';
   if (isLeader) return node.isQuorumConnected ? 'leader' : 'was leader';
   if (follows === undefined) return 'follows no leader';

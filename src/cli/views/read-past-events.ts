@@ -1,27 +1,38 @@
 /** Reads a cluster's past events from the ends of its nodes' logs. */
 
-import type { Cluster } from '../../core/cluster/index.js';
+import { isRemote, type ReachedCluster } from '../../core/cluster/index.js';
 import { LogTail } from './log-tail.js';
 import { loggerFileOf } from '../base/node-config-file.js';
 import { pastEventsOf, type Past } from '../../core/admin/events/past-events.js';
+import { fetchRemoteLines } from '../../core/admin/events/remote-events.js';
 import { parseLogLine } from './render-log-line.js';
 
 /** The number of lines to read per node, which is enough for the latest events. */
 const LAST_LINES = 400;
 
-/** Returns a function that rereads the logs on each call. */
+/**
+ * Returns a function that rereads the logs of the nodes on this host on each call. The nodes on
+ * other hosts are asked only once, now.
+ */
 export async function openPastEvents(
-  cluster: Cluster,
+  cluster: ReachedCluster,
   lineCount = LAST_LINES,
 ): Promise<() => Past> {
-  const logs = await Promise.all(
-    cluster.pids.map(async (pid) => ({ pid, path: await loggerFileOf(cluster, pid) })),
-  );
+  const logs = isRemote(cluster)
+    ? []
+    : await Promise.all(
+        cluster.pids.map(async (pid) => ({ pid, path: await loggerFileOf(cluster, pid) })),
+      );
+  const remoteLines = await fetchRemoteLines(cluster);
   return () => {
     const lines = logs.flatMap(({ pid, path }) => {
       return new LogTail(path).readLast(lineCount).map((text) => parseLogLine(pid, text));
     });
     const nowEpochMs = Date.now();
-    return { nowEpochMs, events: pastEventsOf(lines, nowEpochMs) };
+    const isNetworked = cluster.network.remotePids.length > 0;
+    return {
+      nowEpochMs,
+      events: pastEventsOf([...lines, ...remoteLines], nowEpochMs, isNetworked),
+    };
   };
 }

@@ -12,10 +12,12 @@ const HEADER = ['NODE', 'STANDING', 'PROCESS', 'DECIDED'] as const;
 
 export function memberTable(status: ClusterStatus, configuration: Configuration): string[] {
   const { outsiders } = overviewOf(status);
-  const rows = status.nodes.map(({ pid, state, osPid, status: node }) => {
+  const hasAddresses = status.nodes.some(({ address }) => address !== undefined);
+  const rows = status.nodes.map(({ pid, state, osPid, address, status: node }) => {
     const nonMember = outsiders.find((other) => other.pid === pid);
     const standing = nonMember === undefined ? 'member' : describeNonMember(nonMember);
-    return [String(pid), standing, String(osPid ?? state), String(node?.decidedIdx ?? '-')];
+    const cells = [String(pid), standing, String(osPid ?? state), String(node?.decidedIdx ?? '-')];
+    return hasAddresses ? [...cells, address ?? '-'] : cells;
   });
   const gone = configuration.members.filter((pid) =>
     status.nodes.every((node) => node.pid !== pid),
@@ -24,7 +26,7 @@ export function memberTable(status: ClusterStatus, configuration: Configuration)
   const needed = Math.max(readQuorumSize, writeQuorumSize);
   return [
     ...renderTable([
-      HEADER,
+      hasAddresses ? [...HEADER, 'ADDRESS'] : HEADER,
       ...rows,
       ...gone.map((pid) => [String(pid), 'member', 'no file', '-']),
     ]),
@@ -37,8 +39,10 @@ export function renderMembers(output: Output, report: MemberReport): void {
   const { configuration, added, removed } = report;
   const { members, configurationId, sinceIdx, readQuorumSize, writeQuorumSize } = configuration;
   if (added.length > 0) output.line(`${nodeList(added)} ${added.length === 1 ? 'is' : 'are'} in`);
-  for (const { pid, movedTo } of removed)
-    output.line(`node ${pid} is out; its data is in ${movedTo}`);
+  for (const { pid, movedTo } of removed) {
+    const data = movedTo === null ? 'stays on its host until omnikv destroy' : `is in ${movedTo}`;
+    output.line(`node ${pid} is out; its data ${data}`);
+  }
   output.line(`the members are ${members.join(', ')}`);
   const needed = Math.max(readQuorumSize, writeQuorumSize);
   const spare = members.length - needed;

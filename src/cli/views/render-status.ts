@@ -12,7 +12,7 @@ import { describeUsage, quotaWarning, storeOf } from '../../core/admin/status/st
 import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
-import { formatDiskSpace } from '../../core/admin/diagnosis/describe-diagnosis.js';
+import { formatDiskSpace, nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import { formatDuration, shellQuote } from '../../core/text.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable } from '../terminal/output.js';
@@ -108,8 +108,13 @@ function unappliedFaultNotes({ faults, nodes }: ClusterStatus): string[] {
  * A node that is not a member is left over from a `member` command that is still running or was
  * interrupted.
  */
-function nonMemberNote({ pid, standing }: ClusterStatus['nodes'][number]): string {
+function nonMemberNote({ pid, standing, isRemote }: ClusterStatus['nodes'][number]): string {
   const remove = `omnikv member remove ${pid}`;
+  if (isRemote === true) {
+    return standing === 'removed'
+      ? `node ${pid} is no longer a member`
+      : `node ${pid} is not a member yet; it joins while it runs, and ${remove} abandons it`;
+  }
   return standing === 'removed'
     ? `node ${pid} is no longer a member; ${remove} stops it and moves its data aside`
     : `node ${pid} is not a member yet; if omnikv member was interrupted, repeat it or run ${remove}`;
@@ -135,24 +140,38 @@ export function lostMajority(
 
 /**
  * Returns undefined if the cluster is healthy. `dataDirectory` appears in suggested commands, so it
- * must be a path that the user can use.
+ * must be a path that the user can use. It is undefined if this host has no node.
  */
-export function healthError(status: ClusterStatus, dataDirectory: string): OmnikvError | undefined {
+export function healthError(
+  status: ClusterStatus,
+  dataDirectory: string | undefined,
+): OmnikvError | undefined {
   if (status.difference !== undefined) {
     return new OmnikvError('OMNIKV_STATES_DIFFER', describeDifference(status.difference));
   }
   return status.health === 'healthy' ? undefined : whatIsMissing(status, dataDirectory);
 }
 
-function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvError {
+/** The advice for nodes on other hosts that do not answer. */
+export function checkHosts(pids: readonly number[]): string {
+  return `check the network, and the ${pids.length === 1 ? 'host' : 'hosts'} of ${nodeList(pids)}`;
+}
+
+function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined): OmnikvError {
   const members = status.nodes.filter(({ standing }) => standing === 'member');
-  const missing = members.filter((node) => node.state !== 'running').map((node) => node.pid);
+  const missing = members
+    .filter((node) => node.state !== 'running' && node.isRemote !== true)
+    .map((node) => node.pid);
+  const unreachable = members
+    .filter((node) => node.isRemote === true && node.status === undefined)
+    .map((node) => node.pid);
   const down = pidsThatAre(status, 'down');
   const lost = members.filter(({ hasData }) => !hasData).map(({ pid }) => pid);
   const withData = members.filter(({ hasData }) => hasData);
   const recoverable = down.filter((pid) => !lost.includes(pid));
   const paused = pidsThatAre(status, 'paused');
-  const running = `${status.runningCount} of ${members.length} nodes running`;
+  const isSure = members.every(({ state }) => state !== 'unreachable');
+  const running = `${status.runningCount} of ${members.length} nodes ${isSure ? 'running' : 'reachable'}`;
   const overview = overviewOf(status);
   const cut = cutLinks(overview);
   const full = status.nodes.filter((node) => lacksDiskSpace(node.status)).map(({ pid }) => pid);
@@ -160,6 +179,7 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
     ...(paused.length > 0 ? [`omnikv resume ${paused.join(',')}`] : []),
     ...(recoverable.length > 0 ? [`omnikv recover ${recoverable.join(',')}`] : []),
     ...(lost.length > 0 ? [`omnikv member replace ${lost.join(',')}`] : []),
+    ...(unreachable.length > 0 ? [checkHosts(unreachable)] : []),
     ...(cut.length > 0 ? ['omnikv heal'] : []),
     ...(full.length > 0
       ? ['free space on that disk, or omnikv del large values: some space is reserved for deletes']
@@ -170,7 +190,11 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
       ? ['omnikv leader move']
       : []),
   ];
-  if (status.health === 'noQuorum' && 2 * lost.length >= members.length) {
+  if (
+    status.health === 'noQuorum' &&
+    2 * lost.length >= members.length &&
+    dataDirectory !== undefined
+  ) {
     // The lost nodes cannot be recovered, and the rest have no quorum to add replacements.
     return lostMajority({ lost: lost.length, of: members.length }, dataDirectory);
   }
@@ -179,14 +203,19 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string): OmnikvErro
     // A node that reaches a quorum takes over by itself, so other problems can wait.
     const comesByItself = candidatesOf(overview).length > 0 || suggestions.length === 0;
     const next = comesByItself ? ['omnikv wait --for leader'] : suggestions;
-    return new OmnikvError('OMNIKV_NO_QUORUM', `${running}; no leader serves`, {
-      suggestions: withFailureRemedies(withData, isStopped ? ['omnikv start'] : next),
-    });
+    return new OmnikvError(
+      'OMNIKV_NO_QUORUM',
+      `${running}; no leader ${isSure ? 'serves' : 'found'}`,
+      {
+        suggestions: withFailureRemedies(withData, isStopped ? ['omnikv start'] : next),
+      },
+    );
   }
   if (suggestions.length === 0) suggestions.push('omnikv logs');
   const causes = [
     ...(full.length > 0 ? [`disk nearly full: node ${full.join(', ')}`] : []),
     ...(missing.length > 0 ? [`not running: ${missing.join(', ')}`] : []),
+    ...(unreachable.length > 0 ? [`unreachable: ${unreachable.join(', ')}`] : []),
     ...(cut.length > 0 ? [`cut: ${cut.join(', ')}`] : []),
   ];
   const cause = causes.length > 0 ? causes.join('; ') : 'see the notes';

@@ -177,21 +177,24 @@ function describeJoining(pids: readonly number[]): string[] {
 }
 
 function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string[] {
-  const { needed, nodeCount, down, withoutData, paused, cutLinks, nodes, remedies } = why;
+  const { needed, nodeCount, down, withoutData, paused, unreachable, cutLinks, nodes, remedies } =
+    why;
   const missing = [
     ...(down.length > 0 ? [`down: ${nodeList(down)}`] : []),
     ...(withoutData.length > 0 ? [`without data: ${nodeList(withoutData)}`] : []),
     ...(paused.length > 0 ? [`paused: ${nodeList(paused)}`] : []),
+    ...(unreachable.length > 0 ? [`unreachable from this host: ${nodeList(unreachable)}`] : []),
     ...describeJoining(why.joining),
     ...(cutLinks.length > 0 ? [`cut: ${cutLinks.join(', ')}`] : []),
   ];
+  const hasKnownCause = withoutData.length + unreachable.length > 0;
   return [
-    `stuck: no node reaches a quorum, ${needed} of ${nodeCount}`,
+    `stuck: no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum, ${needed} of ${nodeCount}`,
     ...(missing.length > 0 ? missing.map((line) => `  ${line}`) : []),
     ...nodes.map(({ pid, reached, missing: peers }) => {
       return `  node ${pid} reaches ${reached}, itself included${becauseOf(peers)}`;
     }),
-    ...(withoutData.length === 0 || remedies.sets.length > 0 ? renderRemedies(remedies) : []),
+    ...(!hasKnownCause || remedies.sets.length > 0 ? renderRemedies(remedies) : []),
   ];
 }
 
@@ -247,9 +250,19 @@ export function whyStuckToJson(why: StuckExplanation): JsonObject {
     case 'willMove':
       return { isStuck: false, leader: null, candidates: why.candidates };
     case 'stuck': {
-      const { needed, down, withoutData, paused, cutLinks, nodes, remedies } = why;
+      const { needed, down, withoutData, paused, unreachable, cutLinks, nodes, remedies } = why;
       const sets = remedies.sets.map(remedyToJson);
-      return { isStuck: true, needed, down, withoutData, paused, cutLinks, nodes, remedies: sets };
+      return {
+        isStuck: true,
+        needed,
+        down,
+        withoutData,
+        paused,
+        unreachable,
+        cutLinks,
+        nodes,
+        remedies: sets,
+      };
     }
   }
 }

@@ -17,7 +17,7 @@ export default class Leader extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Leader);
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const status = await this.step('asking the nodes', async () => {
       return await collectStatus(cluster, { timeoutMs: flags.timeout });
     });

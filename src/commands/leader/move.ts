@@ -20,11 +20,12 @@ export default class LeaderMove extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LeaderMove);
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     let to: number | undefined;
     if (args.node !== undefined) {
       const isRandom = args.node === 'random';
-      const options = { selectors: [isRandom ? 'followers' : args.node], fallback: 'all' } as const;
+      const selectors = [isRandom ? 'followers' : args.node];
+      const options = { selectors, fallback: 'all', scope: 'cluster' } as const;
       const found = await resolveSelectors(cluster, options);
       const at = Math.floor(Math.random() * found.length);
       const pids = isRandom ? found.slice(at, at + 1) : found;

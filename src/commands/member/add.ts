@@ -24,6 +24,6 @@ export default class MemberAdd extends MemberCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MemberAdd);
-    await this.change(flags, { addedCount: flags.count, removed: [] });
+    await this.change(this.findCluster(flags), flags, { addedCount: flags.count, removed: [] });
   }
 }

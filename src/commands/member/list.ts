@@ -15,7 +15,7 @@ export default class MemberList extends ClusterCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MemberList);
-    const cluster = this.findCluster(flags);
+    const cluster = this.reachCluster(flags);
     const status = await this.step('asking the nodes', async () => {
       return await collectStatus(cluster, { timeoutMs: flags.timeout });
     });
@@ -24,7 +24,7 @@ export default class MemberList extends ClusterCommand {
       const running = nodes.filter(({ state }) => state === 'running').length;
       const message = `no node reports the members: ${running} of ${nodes.length} nodes running`;
       throw new OmnikvError('OMNIKV_UNREACHABLE', message, {
-        suggestions: [running === 0 ? 'omnikv start' : 'omnikv status'],
+        suggestions: [running === 0 && cluster.pids.length > 0 ? 'omnikv start' : 'omnikv status'],
       });
     }
     for (const line of memberTable(status, configuration)) this.output.line(line);

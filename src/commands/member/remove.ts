@@ -1,6 +1,5 @@
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { resolveSelectors } from '../../core/admin/index.js';
 
 export default class MemberRemove extends MemberCommand {
   static override summary = 'Remove nodes permanently while clients work.';
@@ -17,8 +16,8 @@ export default class MemberRemove extends MemberCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MemberRemove);
-    const selectors = args.nodes ?? [];
-    const removed = await resolveSelectors(this.findCluster(flags), { selectors, fallback: 'all' });
-    await this.change(flags, { addedCount: 0, removed });
+    const cluster = this.reachCluster(flags);
+    const removed = await this.select(cluster, args.nodes);
+    await this.change(cluster, flags, { addedCount: 0, removed });
   }
 }

@@ -1,6 +1,10 @@
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { resolveSelectors } from '../../core/admin/index.js';
+import { renderInvitation } from '../../cli/views/render-access.js';
+import { createInvitation } from '../../core/admin/index.js';
+import type { ReachedCluster } from '../../core/cluster/index.js';
+import { OmnikvError } from '../../core/errors.js';
+import { DEFAULT_INVITATION_MS } from '../../core/limits.js';
 
 export default class MemberReplace extends MemberCommand {
   static override summary = 'Replace nodes with new ones, for example after a lost disk.';
@@ -20,8 +24,29 @@ export default class MemberReplace extends MemberCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(MemberReplace);
-    const selectors = args.nodes ?? [];
-    const removed = await resolveSelectors(this.findCluster(flags), { selectors, fallback: 'all' });
-    await this.change(flags, { addedCount: removed.length, removed });
+    const cluster = this.reachCluster(flags);
+    const removed = await this.select(cluster, args.nodes);
+    const remote = removed.find((pid) => !cluster.pids.includes(pid));
+    if (remote === undefined)
+      await this.change(cluster, flags, { addedCount: removed.length, removed });
+    else if (removed.length === 1) await this.#invite(cluster, remote);
+    else {
+      const message = `node ${remote} is on another host, and such nodes are replaced one at a time`;
+      throw new OmnikvError('OMNIKV_USAGE', message, {
+        suggestions: [`omnikv member replace ${remote}`],
+      });
+    }
+  }
+
+  /** No command can create a node on another host, so the new host joins with an invitation. */
+  async #invite(cluster: ReachedCluster, replaces: number): Promise<void> {
+    const offer = { role: 'node', replaces } as const;
+    const client = await cluster.connect();
+    try {
+      const created = await createInvitation(client, { offer, validForMs: DEFAULT_INVITATION_MS });
+      renderInvitation(this.output, offer, created);
+    } finally {
+      client.close();
+    }
   }
 }

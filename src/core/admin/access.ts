@@ -7,6 +7,7 @@ import { OmnikvError } from '../errors.js';
 import {
   checkOffer,
   INVITATION_ID_BYTES,
+  invitationOf,
   type Invitation,
   type Offer,
 } from '../kv/model/access.js';
@@ -71,6 +72,14 @@ export async function revokeAccess(
   }
   await changeAccess(client, { kind: 'withdraw', id: nameOrId });
   return 'invitation';
+}
+
+/** Withdraws the invitations of nodes that are not members yet. The leader then removes them. */
+export async function abandonJoiningNodes(client: Client, pids: readonly number[]): Promise<void> {
+  const { state } = await client.send({ kind: 'accessState' });
+  for (const { id } of pids.flatMap((pid) => invitationOf(state, pid) ?? [])) {
+    await changeAccess(client, { kind: 'withdraw', id });
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Locates a cluster as the command line does, and opens a handle on it. */
 
 import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
-import { findCluster } from '../cluster/directory/find-cluster.js';
+import { chooseCluster, locateCluster } from '../cluster/directory/find-cluster.js';
 import { checkOptions } from '../client/kv/call-check.js';
 import type { DirectoryOptions, Kv } from '../client/kv/kv.js';
 import { KvHandle } from '../client/kv/kv-handle.js';
@@ -15,12 +15,14 @@ import type { Client, SocketOptions } from '../compat/client-types.js';
 export interface ConnectOptions extends DirectoryOptions, Partial<SocketOptions> {}
 
 /**
- * Returns a handle on the cluster in `dir`, in `OMNIKV_DIR`, or in or above the working directory.
+ * Returns a handle on the cluster that `url` or `dir` names, or else `OMNIKV_URL` or `OMNIKV_DIR`,
+ * or else the one in or above the working directory. A string is short for `{ url }`.
+ *
  * The handle connects on its first call and reconnects automatically, so the nodes need not be
  * running yet. Rejects with OMNIKV_NOT_A_CLUSTER if no cluster is found.
  */
 export function connect(
-  options?: DirectoryOptions & { readonly clusterId?: undefined },
+  options?: string | (DirectoryOptions & { readonly clusterId?: undefined }),
 ): Promise<Kv>;
 /** @deprecated Use `await connect({ dir })`, which returns a `Kv`. */
 export function connect(options: SocketOptions): Client;
@@ -28,21 +30,19 @@ export function connect(options: SocketOptions): Client;
 export function connect(options: ConnectOptions): Promise<Kv> & Client;
 /** TypeScript uses the last signature for `ReturnType<typeof connect>`. */
 export function connect(options?: ConnectOptions): Promise<Kv>;
-export function connect(options: ConnectOptions = {}): Promise<Kv> | Client {
-  return hasSockets(options) ? connectToSockets(options) : connectToDirectory(options);
+export function connect(options: ConnectOptions | string = {}): Promise<Kv> | Client {
+  if (typeof options === 'string') return openKv({ url: options });
+  return hasSockets(options) ? connectToSockets(options) : openKv(options);
 }
 
 function hasSockets(options: ConnectOptions | null): options is SocketOptions {
   return options?.clusterId !== undefined && options.nodes !== undefined;
 }
 
-async function connectToDirectory(options: DirectoryOptions): Promise<Kv> {
+async function openKv(options: DirectoryOptions): Promise<Kv> {
   try {
     checkOptions('connect', options);
-    const { OMNIKV_DIR = '' } = process.env;
-    const cluster = findCluster({
-      directory: options.dir ?? (OMNIKV_DIR === '' ? undefined : OMNIKV_DIR),
-    });
+    const cluster = locateCluster(chooseCluster({ directory: options.dir, url: options.url }));
     const limits = { deadlineMs: options.deadlineMs, signal: options.signal };
     return new KvHandle(await connectToCluster(cluster, limits), limits);
   } catch (error) {

@@ -1,7 +1,7 @@
 /** Backups, restores and the state behind an export. */
 
 export { openNewSnapshot } from './new-snapshot.js';
-export { nodeSource } from './node-source.js';
+export { nodeSource, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
 export { readSnapshot } from './read-snapshot.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';

@@ -1,52 +1,64 @@
 /**
- * Asks the leader for a new snapshot that contains every acknowledged write, and opens its file.
+ * Asks the leader for a new snapshot that contains every acknowledged write, and opens its file. If
+ * the leader is on another host, the file is first downloaded to a temporary one.
  *
  * An existing snapshot may lack recent writes. The open file stays readable even if the node
- * deletes or replaces it.
+ * deletes or replaces it. The caller verifies the content.
  */
 
 import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
 import { hasCode } from '../cluster/directory/cluster-files.js';
-import type { Cluster } from '../cluster/directory/find-cluster.js';
+import { isRemote, type ClusterLocation } from '../cluster/directory/find-cluster.js';
 import type { CallOptions, Client } from '../client/index.js';
-import type { FileHandle } from '../platform/ports/index.js';
+import { errorIdOf, OmnikvError } from '../errors.js';
 import { snapshotFile } from '../storage/index.js';
 import { ioError } from '../storage/format/storage-errors.js';
+import { downloadSnapshot } from './download-snapshot.js';
+import type { OpenBackup } from './open-backup.js';
 
-/** A busy node may replace a snapshot by the next one before it is opened. */
+/** A busy node may replace a snapshot before it is opened, and a host may fail during a download. */
 const MAX_ATTEMPTS = 5;
 
-export interface NewSnapshot {
-  readonly path: string;
-  /** The caller must close this file. */
-  readonly file: FileHandle;
-}
-
 export async function openNewSnapshot(
-  cluster: Cluster,
+  cluster: ClusterLocation,
   options: CallOptions,
-): Promise<NewSnapshot> {
+): Promise<OpenBackup> {
   const client = await connectToCluster(cluster);
   try {
     for (let attempt = 1; ; attempt += 1) {
-      const path = await makeSnapshot(cluster, client, options);
-      try {
-        return { path, file: cluster.fileSystem.open(path, 'read') };
-      } catch (error) {
-        const isGone = hasCode(error, 'ENOENT') && attempt < MAX_ATTEMPTS;
-        if (!isGone) throw ioError(path, 'opening', error);
-      }
+      const opened = await openOnce(cluster, client, options);
+      if (!(opened instanceof Error)) return opened;
+      if (attempt === MAX_ATTEMPTS) throw opened;
     }
   } finally {
     client.close();
   }
 }
 
-async function makeSnapshot(
-  { layout }: Cluster,
+/** Returns an error that another snapshot may avoid, and throws any other. */
+async function openOnce(
+  cluster: ClusterLocation,
   client: Client,
   options: CallOptions,
-): Promise<string> {
+): Promise<OpenBackup | Error> {
   const { node, snapshotIdx } = await client.send({ kind: 'snapshot' }, options);
-  return snapshotFile(layout.nodeDataDirectory(node), snapshotIdx);
+  if (!isRemote(cluster) && cluster.pids.includes(node)) {
+    const path = snapshotFile(cluster.layout.nodeDataDirectory(node), snapshotIdx);
+    try {
+      return { name: path, file: cluster.fileSystem.open(path, 'read') };
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) return ioError(path, 'opening', error);
+      throw ioError(path, 'opening', error);
+    }
+  }
+  try {
+    const name = `the snapshot of node ${node}`;
+    const file = await downloadSnapshot(client, { node, snapshotIdx }, options.signal);
+    if (file !== undefined) return { name, file };
+    return new OmnikvError('OMNIKV_IO', `${name} was replaced before it could be downloaded`);
+  } catch (error) {
+    const code = errorIdOf(error);
+    if (code === 'OMNIKV_UNREACHABLE' || code === 'OMNIKV_SHUTTING_DOWN') return error as Error;
+    throw error;
+  }
 }

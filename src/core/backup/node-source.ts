@@ -14,7 +14,7 @@ import { KvStateMachine } from '../kv/kv-state-machine.js';
 import { machine } from '../platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
 import { compareLogs } from '../omnipaxos/model/ballot.js';
-import { readIdentity, snapshotFile } from '../storage/index.js';
+import { readIdentity, readMembershipFile, snapshotFile } from '../storage/index.js';
 import type { DirectoryIdentity } from '../storage/format/identity.js';
 import { inspectLog, type InspectedItem } from '../storage/inspection.js';
 import { withIo } from '../storage/format/storage-errors.js';
@@ -28,15 +28,20 @@ export interface NodeSource extends StateSource {
   readonly path: string;
   /** The number of entries that the node had accepted but did not know to be decided. */
   readonly undecidedCount: number;
+  /** The nodes whose logs were compared. */
+  readonly seenPids: readonly number[];
+  /** The members at the end of the chosen log; undefined if its data does not name them. */
+  readonly members: readonly number[] | undefined;
 }
 
 /**
- * `given` is the data directory of one node, or a directory of several, in which case the most
- * up-to-date node is used. Throws OMNIKV_DATA_MISSING, OMNIKV_DATA_IN_USE or OMNIKV_CORRUPT_DATA.
+ * Each of `given` is the data directory of one node, or a directory of several. The most up-to-date
+ * of all these nodes is used. Throws OMNIKV_DATA_MISSING, OMNIKV_DATA_IN_USE, OMNIKV_CORRUPT_DATA, or
+ * OMNIKV_USAGE if the nodes belong to different clusters.
  */
-export async function nodeSource(given: string): Promise<NodeSource> {
-  const { path, state } = await newestNode(given);
-  const { clusterId } = identityOf(path);
+export async function nodeSource(...given: readonly string[]): Promise<NodeSource> {
+  const nodes = await readNodes(given);
+  const { path, state, clusterId } = newestOf(nodes);
   const replay = new Replay(path, state.snapshotIdx);
   for await (const { record, state: then } of recordsOf(path)) {
     if (record.kind !== 'batch') continue;
@@ -59,6 +64,8 @@ export async function nodeSource(given: string): Promise<NodeSource> {
     path,
     snapshotIdx: state.acceptedIdx,
     undecidedCount: state.acceptedIdx - state.decidedIdx,
+    seenPids: [...new Set(nodes.map(({ pid }) => pid))].sort((a, b) => a - b),
+    members: changedMembersOf(stateMachine) ?? foundersOf(path),
     *parts() {
       const frozen = stateMachine.freeze();
       try {
@@ -77,7 +84,52 @@ export async function nodeSource(given: string): Promise<NodeSource> {
 
 interface StoppedNode {
   readonly path: string;
+  readonly clusterId: string;
+  readonly pid: number;
   readonly state: LogRecord['state'];
+}
+
+async function readNodes(given: readonly string[]): Promise<readonly StoppedNode[]> {
+  const nodes: StoppedNode[] = [];
+  for (const path of given.flatMap(nodePathsIn)) {
+    await refuseRunning(path);
+    const { clusterId, pid } = identityOf(path);
+    const other = nodes.find((node) => node.clusterId !== clusterId);
+    if (other !== undefined) {
+      throw new OmnikvError('OMNIKV_USAGE', `${other.path} and ${path} are of different clusters`, {
+        suggestions: ['Name only the data of the cluster to restore.'],
+      });
+    }
+    let state = EMPTY_STATE;
+    for await (const record of recordsOf(path)) ({ state } = record);
+    nodes.push({ path, clusterId, pid, state });
+  }
+  return nodes;
+}
+
+function nodePathsIn(given: string): readonly string[] {
+  const names = fileSystem.status(given)?.kind === 'directory' ? fileSystem.list(given) : [];
+  const paths = names.filter((name) => /^node\d+$/.test(name)).map((name) => join(given, name));
+  const kept = paths.filter((path) => fileSystem.status(`${path}/IDENTITY`) !== undefined);
+  return kept.length > 0 ? kept : [given];
+}
+
+/** Undefined if the members never changed. */
+function changedMembersOf(stateMachine: KvStateMachine): readonly number[] | undefined {
+  const frozen = stateMachine.freeze();
+  const head = frozen.next();
+  frozen.thaw();
+  return head?.kind === 'head' ? head.configuration?.members : undefined;
+}
+
+/** The initial members. They only feed a note, so a damaged file must not stop the restore. */
+function foundersOf(path: string): readonly number[] | undefined {
+  try {
+    const stored = readMembershipFile(fileSystem, path);
+    return stored && [stored.pid, ...stored.peers].sort((a, b) => a - b);
+  } catch {
+    return undefined;
+  }
 }
 
 /**
@@ -85,18 +137,7 @@ interface StoppedNode {
  * log has every acknowledged write. With fewer, a node that was catching up may have decided
  * entries beyond the end of that log, and is then preferred.
  */
-async function newestNode(given: string): Promise<StoppedNode> {
-  const names = fileSystem.status(given)?.kind === 'directory' ? fileSystem.list(given) : [];
-  const paths = names.filter((name) => /^node\d+$/.test(name)).map((name) => join(given, name));
-  const kept = paths.filter((path) => fileSystem.status(`${path}/IDENTITY`) !== undefined);
-  const nodes: StoppedNode[] = [];
-  for (const path of kept.length > 0 ? kept : [given]) {
-    await refuseRunning(path);
-    identityOf(path);
-    let state = EMPTY_STATE;
-    for await (const record of recordsOf(path)) ({ state } = record);
-    nodes.push({ path, state });
-  }
+function newestOf(nodes: readonly StoppedNode[]): StoppedNode {
   const best = nodes.reduce((a, b) => (compareLogs(b.state, a.state) > 0 ? b : a));
   const surest = nodes.reduce((a, b) => (b.state.decidedIdx > a.state.decidedIdx ? b : a));
   return surest.state.decidedIdx > best.state.acceptedIdx ? surest : best;

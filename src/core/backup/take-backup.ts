@@ -6,7 +6,7 @@
  * failure or interruption leaves no file behind.
  */
 
-import type { Cluster } from '../cluster/directory/find-cluster.js';
+import type { ClusterLocation } from '../cluster/directory/find-cluster.js';
 import { errorIdOf } from '../errors.js';
 import { writeOutput } from '../files/index.js';
 import { countKeys } from '../kv/model/record.js';
@@ -34,14 +34,14 @@ export interface BackupReport {
 
 /** Throws OMNIKV_IO, OMNIKV_DISK_FULL, OMNIKV_INTERRUPTED, or any error of a cluster read. */
 export async function takeBackup(
-  cluster: Cluster,
+  cluster: ClusterLocation,
   { file, timeoutMs, signal, note }: TakeBackupOptions,
 ): Promise<BackupReport> {
   const report = { file, snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
   async function* chunks(): AsyncGenerator<Uint8Array, void> {
     const snapshot = await openNewSnapshot(cluster, { deadlineMs: timeoutMs, signal });
     try {
-      for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.path)) {
+      for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.name)) {
         report.snapshotIdx = snapshotIdx;
         report.keyCount += part.kind === 'rows' ? countKeys(part.records) : 0;
         report.sizeBytes += chunk.length;

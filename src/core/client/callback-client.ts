@@ -72,9 +72,19 @@ export class CallbackClient implements Sender {
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
     // Each exchange checks that the response has the kind that belongs to its request.
     const settleAny = settle as Settle<unknown>;
-    if (isQuery(request)) this.ask(request, options, settleAny);
-    else if (options.isOneShot === true) this.execute(request, options, settleAny);
-    else this.change(request, options, settleAny);
+    if (options.node === undefined || !this.#dispatcher.mayLearnOf(options.node)) {
+      this.#start(request, options, settleAny);
+      return;
+    }
+    const resolve = (): void => this.#start(request, options, settleAny);
+    const reject = (error: OmnikvError): void => settle.reject(error);
+    this.ask({ kind: 'members' }, { ...options, node: undefined }, { resolve, reject });
+  }
+
+  #start(request: Request, options: SendOptions, settle: Settle<unknown>): void {
+    if (isQuery(request)) this.ask(request, options, settle);
+    else if (options.isOneShot === true) this.execute(request, options, settle);
+    else this.change(request, options, settle);
   }
 
   /** Sends a write under a session. */

@@ -4,6 +4,7 @@ import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_SESSIONS } from '../limits.js';
 import { CallbackClient } from './callback-client.js';
 import { Client } from './client.js';
+import { AddressBook } from './dispatch/address-book.js';
 import type { HandleOptions } from './options.js';
 import { realPorts } from './real-ports.js';
 import { socketConnector } from './dispatch/socket-connector.js';
@@ -34,13 +35,19 @@ export type { NodeStatus } from '../wire/node-status.js';
  * Pending calls keep the process alive; idle connections do not.
  */
 export function openHandle(options: HandleOptions): Client {
-  const findNodes = (): readonly number[] => [...options.nodes.keys()];
+  const findNodes = (): readonly number[] => {
+    const pids = [...options.nodes.keys()];
+    return options.onlyNode === undefined ? pids : [options.onlyNode];
+  };
   if (findNodes().length === 0)
     throw new OmnikvError('OMNIKV_USAGE', 'a cluster has at least one node');
   const ports = options.ports ?? realPorts;
   const { clusterId, nodes, deadlineMs, signal } = options;
   const { scheduler } = ports;
+  const addresses = nodes instanceof AddressBook ? nodes : undefined;
+  const credentials = addresses && (() => addresses.credentials());
   const sender = new CallbackClient({
+    addresses,
     findNodes: () => {
       try {
         return findNodes();
@@ -49,7 +56,7 @@ export function openHandle(options: HandleOptions): Client {
         return [];
       }
     },
-    connector: options.connector ?? socketConnector({ clusterId, nodes, scheduler }),
+    connector: options.connector ?? socketConnector({ clusterId, nodes, credentials, scheduler }),
     ports,
     maxSessions: options.maxSessions ?? MAX_CLIENT_SESSIONS,
     deadlineMs,

@@ -14,7 +14,10 @@ declare global {
 export interface HandleOptions extends CallOptions {
   /** The cluster id from cluster.toml. Connections to nodes of another cluster are rejected. */
   readonly clusterId: string;
+  /** With an `AddressBook`, the client can reach other hosts and follows the members. */
   readonly nodes: Endpoints;
+  /** Restricts the client to this one of the nodes. */
+  readonly onlyNode?: number | undefined;
   /** Replaces the real clock, scheduler and randomness, for tests. */
   readonly ports?: ClientPorts;
   /** Replaces the socket transport, for tests. */

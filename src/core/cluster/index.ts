@@ -1,5 +1,5 @@
 /**
- * A cluster directory on this machine, and the processes of its nodes.
+ * Finds a cluster, and manages its directory and the processes of its nodes on this machine.
  *
  * This module prints nothing; it reports progress through `onStep`.
  */
@@ -8,14 +8,22 @@ export { CHAOS_KINDS, parseChaosKinds } from './chaos-draws.js';
 export { runChaos, type ChaosAction, type ChaosReport } from './chaos.js';
 export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-cluster.js';
 export { connectToCluster } from './directory/connect-to-cluster.js';
-export { findCluster, type Cluster, type ClusterEnvironment } from './directory/find-cluster.js';
+export {
+  chooseCluster,
+  findCluster,
+  isRemote,
+  locateCluster,
+  type Cluster,
+  type ClusterEnvironment,
+  type ClusterLocation,
+} from './directory/find-cluster.js';
 export { requireNoClusterIn, writeGuestDirectory } from './directory/guest-directory.js';
 export { removeGroupAccess } from './directory/group-access.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
 export { DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';
 export { joinCluster, rejoinIfPassedOver, type JoinReport } from './join-cluster.js';
-export { localProvisioner } from './local-members.js';
+export { localProvisioner, NO_PROVISIONER } from './local-members.js';
 export { runInForeground } from './processes/foreground.js';
 export { manage, openCluster, type LocalCluster } from './processes/local-cluster.js';
 export { pauseNodes, type PauseReport } from './processes/pause-nodes.js';
@@ -34,4 +42,5 @@ export {
 } from './redis/gateway-process.js';
 export { findGateway, isGatewayConfigured, type GatewayAddress } from './redis/gateway-record.js';
 export { gatewaySettings } from './redis/gateway-settings.js';
+export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './reach-cluster.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';

@@ -121,7 +121,7 @@ export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport |
   const { layout } = cluster;
   const [pid, ...others] = cluster.pids;
   if (pid === undefined || others.length > 0 || !(await wasRemoved(cluster, pid))) return undefined;
-  const path = invitationFile(layout, pid);
+  const path = layout.invitationFile(pid);
   if (!existsSync(path)) return undefined;
   const { loadNodeConfig } = await import('../config/node-config.js');
   const { network } = loadNodeConfig({ fileSystem, layout, pid });
@@ -202,7 +202,7 @@ async function install(
     forgetNode(cluster, pid);
     await createData(cluster, pid, peers);
     createKeyFile(layout.nodeCredentialsFile(pid), credentials);
-    createKeyFile(invitationFile(layout, pid), options.invitation);
+    createKeyFile(layout.invitationFile(pid), options.invitation);
     writeFileAtomically(fileSystem, layout.addressesFile(pid), encodeAddressesFile(roster));
     // The certificate comes first, because it is what marks the key as omnikv's.
     createKeyFile(layout.authorityFile, welcome.authorityCertificate);
@@ -231,10 +231,6 @@ async function createData(cluster: Cluster, pid: number, peers: readonly number[
 
 function writeText(path: string, text: string): void {
   writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
-}
-
-function invitationFile(layout: ClusterLayout, pid: number): string {
-  return join(layout.nodeDataDirectory(pid), 'invitation');
 }
 
 /** The keys of calls that have not finished. */

@@ -25,6 +25,16 @@ import { failureOf, launchNodes } from './processes/launch-nodes.js';
 import { stopNodes } from './processes/stop-nodes.js';
 import { requireOwner } from '../platform/node/ownership.js';
 
+/** Without a cluster directory, nodes can only be removed, and there are no files to move. */
+export const NO_PROVISIONER: NodeProvisioner = {
+  lock: () => Promise.resolve({ release: () => undefined }),
+  joiningPids: () => [],
+  create: () => Promise.resolve(),
+  start: () => Promise.resolve([]),
+  stop: () => Promise.resolve(),
+  retire: () => Promise.resolve([]),
+};
+
 export function localProvisioner(cluster: Cluster, onStep?: OnStep): NodeProvisioner {
   return {
     lock: () => lockMembers(cluster),

@@ -102,6 +102,11 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'node.pem');
   }
 
+  /** Only a node that joined by invitation has this file. */
+  invitationFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'invitation');
+  }
+
   /** The node's cache of the other nodes' addresses. See `addresses-file.ts`. */
   addressesFile(pid: number): string {
     return join(this.nodeDataDirectory(pid), 'addresses.json');

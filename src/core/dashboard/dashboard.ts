@@ -14,9 +14,11 @@ import { join } from 'node:path';
 
 import { openHandle, type Client } from '../client/index.js';
 import { hasCode } from '../cluster/directory/cluster-files.js';
-import { manage, type Cluster } from '../cluster/index.js';
-import { watchCluster } from '../admin/index.js';
+import { addressBookOf } from '../cluster/directory/cluster-addresses.js';
+import { isRemote, type ReachedCluster } from '../cluster/index.js';
+import { allPids, watchCluster } from '../admin/index.js';
 import type { Past } from '../admin/events/past-events.js';
+import { formatEndpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import { ActionRunner } from './actions.js';
 import { Guard, newSecret, RUN_PATH, TOKEN_PATH } from './guard.js';
@@ -54,7 +56,7 @@ const PAGE_FILES = {
 } as const;
 
 export interface DashboardOptions {
-  readonly cluster: Cluster;
+  readonly cluster: ReachedCluster;
   /** Default: the port of the previous run if it is free, otherwise any free port. */
   readonly port: number | undefined;
   /** The directory of the built page. */
@@ -100,7 +102,6 @@ export class Dashboard {
     { server, token, left }: { server: Server; token: string; left: readonly number[] },
   ) {
     const { cluster, entry, readPast, isDemo } = options;
-    const { directory } = cluster.layout;
     this.port = portOf(server);
     this.url = urlOf(this.port, token);
     this.#server = server;
@@ -113,13 +114,13 @@ export class Dashboard {
     this.#keyClient = connect(undefined);
     this.#writers = new Writers({ connect, onKeys: remember, left });
     const actions = new ActionRunner({
-      run: async (words) => await runOmnikv({ entry, directory }, words),
+      run: async (words) => await runOmnikv({ entry, cluster }, words),
       nowMs: Date.now,
     });
     const timeline = new Timeline();
     const scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });
     let idleAtMs = 0;
-    this.watched = watchCluster(manage(cluster), {
+    this.watched = watchCluster(cluster, {
       intervalMs: () => (performance.now() < idleAtMs ? POLL_MS : IDLE_POLL_MS),
       durationMs: undefined,
       signal: this.#end.signal,
@@ -162,7 +163,7 @@ export class Dashboard {
     { actions, timeline }: { readonly actions: ActionRunner; readonly timeline: Timeline },
   ): Routes {
     const run = this.#run;
-    const directory = shortName(cluster.layout.directory);
+    const directory = titleOf(cluster);
     return {
       [`GET ${RUN_PATH}`]: async () => await json(JSON.stringify({ run })),
       'GET /api/scenes': async ({ query }) => {
@@ -174,7 +175,7 @@ export class Dashboard {
         return await json(`${head},"scenes":[${scenes.join(',')}]}`);
       },
       'GET /api/test': async () => {
-        const body = testFileOf(actions.last, cluster.pids.length);
+        const body = testFileOf(actions.last, allPids(cluster).length);
         const type = 'text/plain; charset=utf-8';
         return await Promise.resolve({ type, body, fileName: TEST_FILE_NAME });
       },
@@ -183,7 +184,7 @@ export class Dashboard {
         return await json(JSON.stringify(action));
       },
       'POST /api/writers': async ({ body }) => {
-        const nodes = readNodes(body, cluster.pids);
+        const nodes = readNodes(body, allPids(cluster));
         await this.#writers.set(nodes);
         return await json(JSON.stringify({ nodes }));
       },
@@ -214,13 +215,10 @@ async function listen(wanted: number | undefined, last: number | undefined): Pro
   }
 }
 
-function connector(cluster: Cluster) {
-  const { clusterId, layout } = cluster;
-  const nodes = layout.endpoints();
-  return (node: number | undefined) => {
-    const only = { get: (pid: number) => nodes.get(pid), keys: () => [node!].values() };
-    return openHandle({ clusterId, nodes: node === undefined ? nodes : only });
-  };
+function connector(cluster: ReachedCluster) {
+  const nodes = addressBookOf(cluster);
+  return (onlyNode: number | undefined) =>
+    openHandle({ clusterId: cluster.clusterId, nodes, onlyNode });
 }
 
 function pageRoutes(pageDirectory: string): Routes {
@@ -249,6 +247,11 @@ function keyRoutes(client: Client): Routes {
 
 async function json(body: string): Promise<Answer> {
   return await Promise.resolve({ type: 'application/json', body });
+}
+
+function titleOf(cluster: ReachedCluster): string {
+  if (!isRemote(cluster)) return shortName(cluster.layout.directory);
+  return cluster.seeds.map(formatEndpoint).join(', ');
 }
 
 /** Abbreviates the home directory as `~`. */

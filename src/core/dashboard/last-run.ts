@@ -11,8 +11,9 @@ import {
   readIfThere,
   writeFileAtomically,
 } from '../cluster/directory/cluster-files.js';
-import type { Cluster } from '../cluster/directory/find-cluster.js';
+import type { ReachedCluster } from '../cluster/index.js';
 import { machine } from '../platform/machine.js';
+import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
 import type { ProcessIdentity } from '../platform/ports/processes.js';
 import { otherOwnerOf } from '../platform/node/ownership.js';
 
@@ -29,18 +30,19 @@ interface Stored extends LastRun, ProcessIdentity {
 
 /** Returns undefined if no dashboard has run in this directory, or if the file is invalid. */
 export async function readLastRun(
-  cluster: Cluster,
+  cluster: ReachedCluster,
 ): Promise<(LastRun & { readonly osPid: number; readonly isRunning: boolean }) | undefined> {
-  const { fileSystem, layout } = cluster;
+  const { layout } = cluster;
+  if (layout === undefined) return undefined;
   const stored = readIfThere(fileSystem, layout.dashboardFile, parse);
   if (stored === undefined || stored.place !== layout.identity) return undefined;
   return { ...stored, isRunning: (await machine.processes.inspect(stored)) !== undefined };
 }
 
-/** Does nothing if the cluster has been destroyed. */
-export function writeLastRun(cluster: Cluster, run: LastRun): void {
-  const { fileSystem, layout } = cluster;
-  if (fileSystem.status(layout.clusterFile) === undefined) return;
+/** Does nothing if the cluster has been destroyed, or if a URL names it. */
+export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
+  const { layout } = cluster;
+  if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;
   // The owner's next dashboard could not read a file that root wrote.
   if (otherOwnerOf(layout, cluster.pids) !== undefined) return;
   const stored: Stored = {

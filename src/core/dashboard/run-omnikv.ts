@@ -2,11 +2,12 @@
  * Runs a CLI command in a child process.
  *
  * The child has its own process group, so that Ctrl-C in the dashboard's terminal does not
- * interrupt it halfway. OMNIKV_DIR is overridden, so that it cannot act on another cluster.
+ * interrupt it halfway. OMNIKV_DIR and OMNIKV_URL are overridden, so that it cannot act on another cluster.
  */
 
 import { execa } from 'execa';
 
+import { isRemote, type ClusterLocation } from '../cluster/index.js';
 import type { CommandResult } from './actions.js';
 
 /** Longer than the timeout of any command that a page may run. */
@@ -15,18 +16,19 @@ const TIMEOUT_MS = 120_000;
 export interface RunOptions {
   /** The path of `bin/run.js`. */
   readonly entry: string;
-  /** The cluster's directory. */
-  readonly directory: string;
+  readonly cluster: ClusterLocation;
 }
 
 /** Never rejects. A process that cannot start is reported as a failed command. */
 export async function runOmnikv(
-  { entry, directory }: RunOptions,
+  { entry, cluster }: RunOptions,
   words: readonly string[],
 ): Promise<CommandResult> {
+  const directory = cluster.layout?.directory;
+  const url = isRemote(cluster) ? cluster.url : undefined;
   const result = await execa(process.execPath, [entry, ...words], {
     cwd: directory,
-    env: { NO_COLOR: '1', OMNIKV_DIR: directory },
+    env: { NO_COLOR: '1', OMNIKV_DIR: directory, OMNIKV_URL: url },
     stdin: 'ignore',
     detached: true,
     timeout: TIMEOUT_MS,

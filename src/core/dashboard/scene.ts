@@ -68,7 +68,10 @@ export interface RunResponse {
 export interface ScenesAnswer {
   /** Identifies this run of the dashboard. Scene numbers restart in every run. */
   readonly run: string;
-  /** The cluster's directory, with the home directory abbreviated as `~`. */
+  /**
+   * The cluster's directory, with the home directory abbreviated as `~`. If the cluster has no node
+   * on this host, its seed addresses.
+   */
   readonly directory: string;
   /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;

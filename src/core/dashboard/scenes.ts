@@ -118,6 +118,7 @@ function healthOf(diagnosis: Diagnosis): Scene['health'] {
     case 'noLeader':
       return diagnosis.candidates.length > 0 ? 'changing' : 'unavailable';
     case 'tooFewRun':
+    case 'tooFewReached':
       return 'unavailable';
     case 'stopped':
       return 'stopped';

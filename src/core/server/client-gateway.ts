@@ -21,6 +21,7 @@ import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, OVER_QUOTA } from './older-clients.js';
+import type { SnapshotDownload } from './snapshot-download.js';
 import { ticketBytes } from '../kv/locks.js';
 
 export interface ClientGatewayOptions {
@@ -33,6 +34,9 @@ export interface ClientGatewayOptions {
   readonly exceedsQuota: (operation: Operation) => boolean;
   /** Returns the `NodeStatus` as JSON. */
   readonly describeStatus: () => string;
+  /** Returns the node's recent events as JSON. */
+  readonly describeEvents: () => string;
+  readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
@@ -58,6 +62,7 @@ export class ClientGateway {
   readonly #options: ClientGatewayOptions;
   /** The connections with responses queued in this turn. One may be listed several times. */
   #answered: ClientGatewayConnection[] = [];
+  readonly #downloads = new WeakMap<ClientGatewayConnection, SnapshotDownload>();
 
   constructor(options: ClientGatewayOptions) {
     this.#options = options;
@@ -80,7 +85,7 @@ export class ClientGateway {
           serial === undefined ? request : withSerial(request, serial),
         );
       },
-      onClose: () => undefined,
+      onClose: () => void this.#downloads.get(connection)?.close(),
     });
   }
 
@@ -149,6 +154,12 @@ export class ClientGateway {
       case 'status':
         reply({ kind: 'status', json: options.describeStatus() });
         return;
+      case 'events':
+        reply({ kind: 'events', json: options.describeEvents() });
+        return;
+      case 'snapshotBytes':
+        void this.#downloadOf(connection).read(body).then(reply);
+        return;
       case 'reloadFaults':
         options.reloadFaults();
         reply({ kind: 'faultsReloaded' });
@@ -175,6 +186,12 @@ export class ClientGateway {
       default:
         unreachable(body);
     }
+  }
+
+  #downloadOf(connection: ClientGatewayConnection): SnapshotDownload {
+    const download = this.#downloads.get(connection) ?? this.#options.newDownload();
+    this.#downloads.set(connection, download);
+    return download;
   }
 
   /** Queues a response of the replica until the end of the turn. */

@@ -14,12 +14,14 @@ import { EXIT, OmnikvError } from '../errors.js';
 import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../limits.js';
 import { FileLogger } from '../platform/node/file-logger.js';
 import { machine } from '../platform/machine.js';
+import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
 import { serveHealth } from './monitor/health-server.js';
 import { notifyWhenReady } from './monitor/systemd.js';
+import { RecentEvents } from './recent-events.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
 import { readVersion } from '../package-path.js';
@@ -69,14 +71,15 @@ async function run(): Promise<void> {
     copyTo: isSupervised ? process.stderr : undefined,
   });
   const version = readVersion();
-  logger.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
+  const events = new RecentEvents(logger, nodeClock);
+  events.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
   const node = await ServerNode.open({
     layout,
     clusterId,
     config,
     runDirectory,
     version,
-    logger,
+    logger: events,
     onFatal: fatal.end,
   });
   const http = args.http;
@@ -88,7 +91,7 @@ async function run(): Promise<void> {
   process.on('SIGHUP', () => node.reloadCertificates());
   process.on('SIGCONT', () => node.continued());
   await node.start();
-  logger.info('started', { socket: layout.socketPath(pid) });
+  events.info('started', { socket: layout.socketPath(pid) });
   if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
 }
 

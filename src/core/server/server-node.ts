@@ -19,7 +19,6 @@ import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { nodeSocketFiles } from '../platform/node/socket-file.js';
-import type { Logger } from '../platform/ports/index.js';
 import { LoopDelay } from '../replica/loop-delay.js';
 import { Replica } from '../replica/replica.js';
 import { TickDriver } from '../replica/tick-driver.js';
@@ -52,8 +51,10 @@ import {
   sendRelay,
   sendToPeers,
 } from './peer-gateway.js';
+import type { RecentEvents } from './recent-events.js';
 import { RunFileWatchdog } from './run-file-watchdog.js';
 import type { RunDirectory } from './run-directory.js';
+import { SnapshotDownload } from './snapshot-download.js';
 import { describeProtocol } from './status.js';
 import { versionOfLevel } from '../wire/handshake-codec.js';
 
@@ -64,7 +65,7 @@ export interface ServerNodeOptions {
   readonly config: NodeConfig;
   readonly runDirectory: RunDirectory;
   readonly version: string;
-  readonly logger: Logger;
+  readonly logger: RecentEvents;
   readonly onFatal: (error: unknown) => never;
   /** Decides when invited nodes enter, and which members they replace. */
   readonly admission?: AdmissionPolicy | undefined;
@@ -148,6 +149,8 @@ export class ServerNode {
         this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
         this.#replica.status().isServing,
       describeStatus: () => this.#describeStatus(),
+      describeEvents: () => logger.describe(),
+      newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
       reloadFaults: () => this.#faults.reload(),
       requestDigest: (atIdx) => this.#replica.snapshots?.digests.request(atIdx),
       reconfigure: (change) => this.#reconfigure(change),

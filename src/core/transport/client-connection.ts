@@ -85,6 +85,10 @@ export class ClientConnection {
     return this.#version;
   }
 
+  get receivedBytes(): number {
+    return this.#socket?.traffic.bytesReceived ?? 0;
+  }
+
   /**
    * Queues a request on an open connection. As with a Node stream, false means that the request was
    * queued but the caller should wait for `drained` before sending more. Throws, without queueing

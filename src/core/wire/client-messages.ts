@@ -73,6 +73,10 @@ export type ClientRequestBody =
    * reports it.
    */
   | { readonly kind: 'digest'; readonly atIdx: number }
+  /** Reads a piece of a snapshot file that this node has stored, for a backup on another host. */
+  | { readonly kind: 'snapshotBytes'; readonly snapshotIdx: number; readonly position: number }
+  /** Reads the node's recent log lines about elections, links and members. */
+  | { readonly kind: 'events' }
   /** Asks any node which nodes it knows of, and where they are. */
   | { readonly kind: 'members' }
   /** Reads the credentials, the invitations and the nodes. */
@@ -178,6 +182,13 @@ export type ServerReplyBody =
   | { readonly kind: 'faultsReloaded' }
   /** The snapshot is complete and stored on the disk of `node`. */
   | { readonly kind: 'snapshotMade'; readonly node: number; readonly snapshotIdx: number }
+  /**
+   * `SNAPSHOT_PIECE_BYTES` of the file, or fewer at its end. `sizeBytes` is the size of the file,
+   * or 0 if the node no longer has it.
+   */
+  | { readonly kind: 'snapshotBytes'; readonly sizeBytes: number; readonly bytes: Uint8Array }
+  /** `json` is an array of log lines, oldest first. Each has its age as `ageMs`, and no time. */
+  | { readonly kind: 'events'; readonly json: string }
   /**
    * The change was proposed. The client polls the configuration to learn whether it was decided.
    */

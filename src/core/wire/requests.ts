@@ -370,6 +370,37 @@ export const REQUESTS = {
       prefix: prefix.read(reader),
     }),
   },
+  snapshotBytes: {
+    code: 18,
+    sinceVersion: NETWORK_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'snapshotBytes',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => {
+      writer.uint(body.snapshotIdx);
+      writer.uint(body.position);
+    },
+    read: (reader) => ({
+      kind: 'snapshotBytes',
+      snapshotIdx: reader.uint(),
+      position: reader.uint(),
+    }),
+  },
+  events: {
+    code: 19,
+    sinceVersion: NETWORK_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'events',
+    role: 'reader',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'events' }),
+  },
   members: {
     code: 16,
     sinceVersion: NETWORK_VERSION,

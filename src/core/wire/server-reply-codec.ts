@@ -16,6 +16,7 @@ import {
   MAX_LISTED_TICKETS,
   MAX_PID,
   MAX_SCAN_LIMIT,
+  SNAPSHOT_PIECE_BYTES,
 } from '../limits.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
@@ -151,6 +152,26 @@ export const REPLIES: ReplyTable = {
       const node = reader.uintUpTo(MAX_PID, 'node');
       return { kind: 'snapshotMade', node, snapshotIdx: reader.uint() };
     },
+  },
+  snapshotBytes: {
+    code: 17,
+    write: (writer, body) => {
+      writer.uint(body.sizeBytes);
+      writer.bytes(body.bytes);
+    },
+    read: (reader) => {
+      const sizeBytes = reader.uint();
+      return {
+        kind: 'snapshotBytes',
+        sizeBytes,
+        bytes: reader.bytes(SNAPSHOT_PIECE_BYTES, 'piece'),
+      };
+    },
+  },
+  events: {
+    code: 18,
+    write: (writer, body) => writer.text(body.json),
+    read: (reader) => ({ kind: 'events', json: reader.text(MAX_CLIENT_FRAME_BYTES, 'events') }),
   },
   reconfiguring: { code: 11, write: noFields, read: () => ({ kind: 'reconfiguring' }) },
   changes: {

@@ -76,6 +76,7 @@ function labelOf(overview: ClusterOverview, node: NodeOverview, kind: NodeKind):
     case 'down':
       return kind;
     case 'silent':
+      if (node.isRemote === true) return 'unreachable';
       return node.state === 'starting' ? 'starting' : 'no response';
     case 'outside':
       return 'no vote';

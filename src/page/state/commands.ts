@@ -20,17 +20,33 @@ export interface Action {
   readonly tone: 'plain' | 'danger' | 'primary';
 }
 
+const ONE_HOST_ONLY = 'Link faults need all nodes on this host.';
+const OWN_HOST_ONLY = "Only a command on the node's own host can do this.";
+
+function spansHosts({ nodes, outsiders }: ClusterOverview): boolean {
+  return [...nodes, ...outsiders].some(({ isRemote }) => isRemote === true);
+}
+
+function disabled(action: Action, reason: string): Action {
+  return { ...action, words: undefined, description: reason };
+}
+
+/** Disables a link fault if the nodes are on several hosts. */
+function faultAction(overview: ClusterOverview, action: Action): Action {
+  return spansHosts(overview) ? disabled(action, ONE_HOST_ONLY) : action;
+}
+
 /** The Heal button is always shown, and is highlighted while a link has a fault. */
 export function healing(overview: ClusterOverview): Action {
   const isBroken = overview.links.some(({ fault }) => fault !== undefined);
   const tone = isBroken ? 'primary' : 'plain';
-  return {
+  return faultAction(overview, {
     key: 'h',
     label: 'Heal',
     description: 'Removes the faults of all links.',
     words: ['heal'],
     tone,
-  };
+  });
 }
 
 const SCENARIOS = [
@@ -60,17 +76,23 @@ export function scenarios(overview: ClusterOverview): readonly Action[] {
   const isPossible = overview.nodes.length >= 3;
   return SCENARIOS.map(({ name, label, description }) => {
     const words = isPossible ? ['scenario', name] : undefined;
-    return { key: undefined, label, description, words, tone: 'plain' };
+    return faultAction(overview, { key: undefined, label, description, words, tone: 'plain' });
   });
 }
 
 export function actionsOn(overview: ClusterOverview, selection: Selection): readonly Action[] {
-  if (selection.kind === 'link') return linkActions(selection);
+  if (selection.kind === 'link') {
+    return linkActions(selection).map((action) => faultAction(overview, action));
+  }
   const { pid } = selection;
   const node = overview.nodes.find((candidate) => candidate.pid === pid);
   const nonMember = overview.outsiders.find((candidate) => candidate.pid === pid);
   const state = node?.state ?? nonMember?.state ?? 'down';
-  return [...processActions(pid, state), ...memberActions(pid, node, overview.nodes.length)];
+  const isRemote = (node ?? nonMember)?.isRemote === true;
+  const onProcess = processActions(pid, state).map((action) => {
+    return isRemote ? disabled(action, OWN_HOST_ONLY) : action;
+  });
+  return [...onProcess, ...memberActions(pid, node, overview)];
 }
 
 function processActions(pid: number, state: NodeOverview['state']): readonly Action[] {
@@ -90,17 +112,17 @@ function processActions(pid: number, state: NodeOverview['state']): readonly Act
 function memberActions(
   pid: number,
   node: NodeOverview | undefined,
-  nodeCount: number,
+  overview: ClusterOverview,
 ): readonly Action[] {
-  const hasOthers = node !== undefined && nodeCount > 1;
+  const hasOthers = node !== undefined && overview.nodes.length > 1;
   const canLead = hasOthers && node.state === 'running' && !node.isLeader;
   return [
-    {
+    faultAction(overview, {
       key: 'i',
       label: 'Isolate',
       tone: 'plain',
       words: hasOthers ? ['cut', `${pid}-others`] : undefined,
-    },
+    }),
     {
       key: 'l',
       label: 'Make leader',

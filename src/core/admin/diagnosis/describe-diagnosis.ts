@@ -23,6 +23,10 @@ export function describeDiagnosis(diagnosis: Diagnosis): string {
       const also = paused.length === 0 ? '' : `; ${nodeList(paused)} ${isOrAre(paused)} paused`;
       return `no leader: ${describeTooFew({ running, of, needed })}${also}`;
     }
+    case 'tooFewReached': {
+      const { unreachable } = diagnosis;
+      return `no leader found: ${describeTooFew(diagnosis)}; ${nodeList(unreachable)} ${isOrAre(unreachable)} unreachable`;
+    }
     case 'takingOver':
       return `node ${diagnosis.pid} is taking over${inBallot(diagnosis.n)}`;
     case 'leaderWithoutQuorum': {
@@ -45,8 +49,10 @@ export function describeTooFew(nodes: {
   readonly running: number;
   readonly of: number;
   readonly needed: number;
+  readonly unreachable?: readonly number[];
 }): string {
-  return `${nodes.running} of ${nodes.of} nodes running, and a leader needs ${nodes.needed}`;
+  const state = (nodes.unreachable?.length ?? 0) > 0 ? 'reachable' : 'running';
+  return `${nodes.running} of ${nodes.of} nodes ${state}, and a leader needs ${nodes.needed}`;
 }
 
 function describeSpare(spare: number | undefined): string[] {

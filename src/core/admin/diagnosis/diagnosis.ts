@@ -8,6 +8,7 @@
  * |-------------------------------|----------------------|---------------------------------------|
  * | a node with its quorum        |                      | leads, with remarks on the others     |
  * | (any)                         | no node runs         | stopped                               |
+ * | (any)                         | too few are reached  | tooFewReached                         |
  * | (any)                         | too few nodes run    | tooFewRun                             |
  * | a node, not serving yet       | that node            | takingOver                            |
  * | a node without its quorum     | some, or none        | leaderWithoutQuorum, with candidates  |
@@ -46,6 +47,14 @@ export type Diagnosis =
       readonly of: number;
       readonly needed: number;
       readonly paused: readonly number[];
+    }
+  /** The nodes on other hosts that do not answer may be running, and may even have a leader. */
+  | {
+      readonly kind: 'tooFewReached';
+      readonly of: number;
+      readonly needed: number;
+      readonly running: number;
+      readonly unreachable: readonly number[];
     }
   | { readonly kind: 'takingOver'; readonly pid: number; readonly n: number | undefined }
   | {
@@ -87,7 +96,13 @@ export type Remark =
 
 type AbsentState = Exclude<NodeState, 'running'>;
 
-const ABSENT_STATES: readonly AbsentState[] = ['down', 'paused', 'starting', 'stale'];
+const ABSENT_STATES: readonly AbsentState[] = [
+  'down',
+  'paused',
+  'starting',
+  'stale',
+  'unreachable',
+];
 /** Smaller lags are not reported, because under load a follower is always slightly behind. */
 const LAG_TO_MENTION = 10_000;
 
@@ -106,6 +121,10 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
   const needed = quorumSize(overview);
   const paused = pidsOf(nodes.filter((node) => node.state === 'paused'));
   if (nodes.every((node) => node.state === 'down')) return { kind: 'stopped' };
+  const unreachable = pidsOf(nodes.filter((node) => node.state === 'unreachable'));
+  if (running < needed && unreachable.length > 0) {
+    return { kind: 'tooFewReached', running, of: nodes.length, needed, unreachable };
+  }
   if (running < needed) return { kind: 'tooFewRun', running, of: nodes.length, needed, paused };
   const claimant = leader ?? claimantOf(overview);
   const candidates = pidsOf(candidatesOf(overview)).filter((pid) => pid !== claimant?.pid);
@@ -149,7 +168,7 @@ function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
     const absent = others.filter((node) => node.state === state);
     if (absent.length > 0) remarks.push({ kind: 'absent', state, pids: pidsOf(absent) });
   }
-  const silent = others.filter((node) => node.state === 'running' && !node.isAnswering);
+  const silent = overview.nodes.filter((node) => node.state === 'running' && !node.isAnswering);
   if (silent.length > 0) remarks.push({ kind: 'silent', pids: pidsOf(silent) });
   for (const { pid, lag = 0 } of answering) {
     if (lag >= LAG_TO_MENTION) remarks.push({ kind: 'behind', pid, lag });

@@ -88,6 +88,7 @@ function remediesOfNode({ pid, state, hasData }: NodeOverview): readonly Remedy[
     case 'paused':
       return [{ kind: 'resume', pid }];
     case 'stale':
+    case 'unreachable':
       return undefined;
   }
 }

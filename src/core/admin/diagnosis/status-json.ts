@@ -64,6 +64,8 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     standing: node.standing,
     osPid: node.osPid ?? null,
     state: node.state,
+    isRemote: node.isRemote ?? false,
+    address: node.address ?? null,
     role: status?.role ?? null,
     phase: status?.phase ?? null,
     leader: status?.leader ?? null,

@@ -3,7 +3,7 @@
  * what is still missing.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { errorIdOf, OmnikvError } from '../../errors.js';
 import { nowMs } from '../../platform/node/real-time.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../nodes/current-members.js';
@@ -11,7 +11,7 @@ import type { Membership } from '../../membership.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import { describeAnswers } from '../status/cluster-status.js';
 import { diagnose } from './diagnosis.js';
-import type { ManagedCluster, NodeAnswer } from '../nodes/managed-cluster.js';
+import { notHere, type ManagedCluster, type NodeAnswer } from '../nodes/managed-cluster.js';
 
 export type WaitCondition =
   | { readonly kind: 'leader' }
@@ -24,8 +24,14 @@ export type WaitCondition =
 
 const ALLOWED = 'leader, quorum, synced, decided=N, node=N:up, node=N:down';
 
-/** Throws `OMNIKV_USAGE`, or `OMNIKV_UNKNOWN_NODE`. */
-export function parseWaitCondition(text: string, pids: readonly number[]): WaitCondition {
+/**
+ * Throws `OMNIKV_USAGE`, or `OMNIKV_UNKNOWN_NODE` for a node that is not among `pids`. Without
+ * `pids` any node is accepted, because one on another host may be about to join.
+ */
+export function parseWaitCondition(
+  text: string,
+  pids: readonly number[] | undefined,
+): WaitCondition {
   if (text === 'leader' || text === 'quorum' || text === 'synced') return { kind: text };
   const decided = /^decided=([0-9]{1,15})$/.exec(text);
   if (decided !== null) return { kind: 'decided', idx: Number(decided[1]) };
@@ -35,7 +41,7 @@ export function parseWaitCondition(text: string, pids: readonly number[]): WaitC
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv wait --for leader'] });
   }
   const pid = Number(node[1]);
-  if (!pids.includes(pid)) {
+  if (pids?.includes(pid) === false) {
     const message = `there is no node ${pid} in this cluster (nodes ${pids.join(', ')})`;
     throw new OmnikvError('OMNIKV_UNKNOWN_NODE', message);
   }
@@ -49,18 +55,29 @@ export interface WaitForOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Throws `OMNIKV_WAIT_TIMEOUT` (exit 124), naming what is missing. */
+/**
+ * Throws `OMNIKV_WAIT_TIMEOUT` (exit 124), naming what is missing. Throws `OMNIKV_NOT_HERE` for
+ * `node=N:down` on another host, because only a node's own host can tell that it is down.
+ */
 export async function waitFor(cluster: ManagedCluster, options: WaitForOptions): Promise<void> {
   const { condition, timeoutMs, signal } = options;
   const startedMs = nowMs();
+  const timedOut = (missing: string): OmnikvError => {
+    const waitedMs = Math.min(Math.round(nowMs() - startedMs), timeoutMs);
+    return new OmnikvError('OMNIKV_WAIT_TIMEOUT', `after ${waitedMs / 1000} s ${missing}`);
+  };
+  if (condition.kind === 'node' && condition.state === 'down' && cluster.network.isEnabled) {
+    if (!cluster.pids.includes(condition.pid)) throw notHere(cluster, condition.pid);
+  }
   await askUntil(cluster, timeoutMs, async (answers, isOver) => {
     const membership = await membersInForce(cluster, answers);
     const found = whatIsMissing(condition, answers, membership);
     const missing = found ?? (await describeLostQuorum(cluster, condition, answers));
     if (missing === undefined) return true;
     if (!isOver && signal?.aborted !== true) return undefined;
-    const waitedMs = Math.min(Math.round(nowMs() - startedMs), timeoutMs);
-    throw new OmnikvError('OMNIKV_WAIT_TIMEOUT', `after ${waitedMs / 1000} s ${missing}`);
+    throw timedOut(missing);
+  }).catch((error: unknown) => {
+    throw errorIdOf(error) === 'OMNIKV_UNREACHABLE' ? timedOut((error as Error).message) : error;
   });
 }
 

@@ -46,6 +46,7 @@ export type StuckExplanation =
       /** Nodes whose data is missing, so that `recover` cannot bring them back. */
       readonly withoutData: readonly number[];
       readonly paused: readonly number[];
+      readonly unreachable: readonly number[];
       readonly joining: readonly number[];
       readonly cutLinks: readonly string[];
       /** For each running node, how many nodes it reaches and why it misses the others. */
@@ -84,6 +85,7 @@ export function explainStuck(overview: ClusterOverview): StuckExplanation {
     down: pidsThatAre('down'),
     withoutData: overview.nodes.filter(({ hasData }) => !hasData).map(({ pid }) => pid),
     paused: pidsThatAre('paused'),
+    unreachable: pidsThatAre('unreachable'),
     joining,
     cutLinks: cutLinks(overview),
     nodes: running.map((node) => ({

@@ -75,13 +75,15 @@ const CAUSES: ReadonlySet<string> = new Set(['linksCut', 'crashed', 'stopped', '
 
 /**
  * Returns the events, oldest first. `lines` has the lines of all nodes, each node's in log order.
+ * `isNetworked` says that a connection can be lost although both of its nodes run.
  */
 export function pastEventsOf(
   lines: readonly LoggedLine[],
   nowEpochMs: number,
+  isNetworked = false,
 ): readonly PastEvent[] {
   const entries = lines.flatMap(toEntry).sort((a, b) => a.atEpochMs - b.atEpochMs);
-  const past = new PastReader(entries);
+  const past = new PastReader(entries, isNetworked);
   for (const [index, entry] of entries.entries()) past.take(entry, index);
   return past.endingAt(nowEpochMs);
 }
@@ -96,6 +98,7 @@ function toEntry({ pid, fields }: LoggedLine): Entry[] {
 
 class PastReader {
   readonly #entries: readonly Entry[];
+  readonly #isNetworked: boolean;
   readonly #events: PastEvent[] = [];
   readonly #up = new Set<number>();
   /** Keyed by direction, such as `1>2`. */
@@ -107,7 +110,8 @@ class PastReader {
   /** When the current write outage began; undefined if there is none. */
   #lostAtMs: number | undefined;
 
-  constructor(entries: readonly Entry[]) {
+  constructor(entries: readonly Entry[], isNetworked: boolean) {
+    this.#isNetworked = isNetworked;
     this.#entries = entries;
     // Only the tail of each log is read, so a node was already up unless its first line shows
     // otherwise.
@@ -221,6 +225,7 @@ class PastReader {
 
   /**
    * Treats a lost connection as a crash of `pid` if that node's next log line, if any, is a start.
+   * Across a network, only that start proves a crash.
    */
   #peerDown({ pid: witness, atEpochMs }: Entry, index: number, pid: number): void {
     if (!this.#up.has(pid)) return;
@@ -230,7 +235,8 @@ class PastReader {
       last?.event === 'peer-down' &&
       last.fields.peer === witness &&
       atEpochMs - last.atEpochMs < BOTH_ENDS_MS;
-    if (sawItToo || (next !== undefined && next.event !== 'starting')) return;
+    const isCrash = next === undefined ? !this.#isNetworked : next.event === 'starting';
+    if (sawItToo || !isCrash) return;
     this.#up.delete(pid);
     this.#nodes('crashed', { pid, atEpochMs });
     if (pid === this.#leader) this.#lostAtMs ??= atEpochMs;

@@ -16,7 +16,13 @@ import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeRemark } from '../diagnosis/describe-diagnosis.js';
 import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from '../nodes/current-members.js';
-import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
+import { abandonJoiningNodes } from '../access.js';
+import {
+  allPids,
+  type ManagedCluster,
+  type NodeAnswer,
+  type OnStep,
+} from '../nodes/managed-cluster.js';
 
 export interface MemberChange {
   readonly addedCount: number;
@@ -29,11 +35,11 @@ export interface MemberChange {
 export interface MemberReport {
   readonly configuration: Configuration;
   readonly added: readonly number[];
-  /** The removed nodes, each with the new location of its data. */
-  readonly removed: readonly { readonly pid: number; readonly movedTo: string }[];
+  /** The removed nodes, each with the new location of its data, or null if it is on another host. */
+  readonly removed: readonly { readonly pid: number; readonly movedTo: string | null }[];
 }
 
-/** Creates, starts and retires nodes, wherever they run. */
+/** Creates, starts and retires the nodes on this host. */
 export interface NodeProvisioner {
   /** Excludes other membership changes. Throws `OMNIKV_CLUSTER_BUSY`. */
   lock(): Promise<{ release(): Promise<void> | void }>;
@@ -64,6 +70,8 @@ const TRANSIENT: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_UNREACHABLE',
 ]);
 const ATTEMPT_MS = 1_000;
+/** Leaves time to connect to a distant leader. */
+const REMOTE_ATTEMPT_MS = 3_000;
 const QUERY_MS = 5_000;
 const SILENT = 'the new nodes do not answer yet';
 /**
@@ -86,6 +94,9 @@ export async function changeMembers(
   try {
     const { inForce, answers } = await queryMembers(cluster, change);
     validateChange(cluster, inForce, change);
+    const elsewhere = change.removed.filter((pid) => !cluster.pids.includes(pid));
+    const joining = elsewhere.filter((pid) => !inForce.members.includes(pid));
+    if (joining.length > 0) await abandon(cluster, joining);
     let configuration = inForce;
     const added: number[] = [];
     for (const step of stepsOf(change, answers)) {
@@ -96,11 +107,17 @@ export async function changeMembers(
     // Retire the nodes last, so that a repeat of an interrupted command can still resolve their
     // ids.
     const leaving = change.removed.filter((pid) => cluster.pids.includes(pid));
-    const removed = leaving.length === 0 ? [] : await provisioner.retire(leaving);
+    const retired = leaving.length === 0 ? [] : await provisioner.retire(leaving);
+    const removed = [...retired, ...elsewhere.map((pid) => ({ pid, movedTo: null }))];
     return { configuration, added, removed };
   } finally {
     await guard.release();
   }
+}
+
+async function abandon(cluster: ManagedCluster, pids: readonly number[]): Promise<void> {
+  const client = await cluster.connect();
+  await abandonJoiningNodes(client, pids).finally(() => client.close());
 }
 
 interface Step extends MemberChange {
@@ -160,7 +177,7 @@ async function queryMembers(
     const message = `a membership change needs a leader, and no node leads: ${running} of ${answers.length} nodes running`;
     throw new OmnikvError('OMNIKV_NO_QUORUM', message, {
       suggestions: [
-        'omnikv recover',
+        cluster.network.remotePids.length > 0 ? 'omnikv status' : 'omnikv recover',
         'if a majority has lost its data for good, run omnikv restore --from with the data of a surviving node',
       ],
     });
@@ -185,7 +202,16 @@ function validateChange(
     const message = 'a cluster needs at least one member; omnikv destroy removes the whole cluster';
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv member list'] });
   }
-  const unknown = change.removed.filter((pid) => ![...members, ...cluster.pids].includes(pid));
+  const isLastHere = cluster.pids.length > 0 && cluster.pids.every(isRemoved);
+  if (change.addedCount === 0 && isLastHere && cluster.network.remotePids.length > 0) {
+    // The command would lose its rights halfway, and could not confirm the change.
+    const message = `this host reaches the cluster with the certificate of node ${cluster.pids.join(', ')}, which the removal revokes`;
+    throw new OmnikvError('OMNIKV_NOT_HERE', message, {
+      suggestions: ["Run this command on another node's host, or with an admin's credentials."],
+    });
+  }
+  const known = [...members, ...allPids(cluster)];
+  const unknown = change.removed.filter((pid) => !known.includes(pid));
   if (unknown.length === 0) return;
   const message = `there is no node ${unknown.join(', ')}; the members are ${members.join(', ')}`;
   throw new OmnikvError('OMNIKV_UNKNOWN_NODE', message);
@@ -265,6 +291,7 @@ class Change {
   async run(): Promise<Configuration> {
     await this.#launch(this.#added.slice(0, 1));
     const client = await this.#cluster.connect();
+    const deadlineMs = this.#cluster.network.isEnabled ? REMOTE_ATTEMPT_MS : ATTEMPT_MS;
     try {
       return await askUntil(this.#cluster, this.#change.timeoutMs, async (answers, isOver) => {
         await this.#throwIfEnded();
@@ -286,7 +313,7 @@ class Change {
         if (inForce === undefined || isChanged || leader === undefined || !areUp) return undefined;
         if (this.#isAnyApplying(answers)) return undefined;
         await this.#propose(inForce, (next) =>
-          client.send({ kind: 'reconfigure', ...next }, { deadlineMs: ATTEMPT_MS }),
+          client.send({ kind: 'reconfigure', ...next }, { deadlineMs }),
         );
         return undefined;
       });

@@ -35,7 +35,11 @@ export async function moveLeader(
   try {
     const { leader: from } = await findLeader(cluster, timeoutMs);
     if (from === to) return { outcome: 'ledAlready', from, leader: from };
-    if (to !== undefined && (await cluster.stateOf(to)) !== 'starting') {
+    if (
+      to !== undefined &&
+      cluster.pids.includes(to) &&
+      (await cluster.stateOf(to)) !== 'starting'
+    ) {
       await requireRunning(cluster, (pid, state) => `node ${pid} cannot lead: it is ${state}`, [
         to,
       ]);

@@ -11,6 +11,7 @@ import { NodeContact } from './node-contact.js';
 import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
 
 const ASK_MS = 500;
+const REMOTE_ASK_MS = 1_500;
 
 /**
  * A `joining` node is copying the log and does not vote yet. A `removed` node may still run, but is
@@ -45,10 +46,10 @@ export function quorumSizeOf({ readQuorumSize, writeQuorumSize }: FlexibleQuorum
   return Math.max(readQuorumSize, writeQuorumSize);
 }
 
-/** Returns which members are down or paused, how many run, and how many a leader needs. */
+/** Returns which members are down, paused or unreachable, how many run, and how many a leader needs. */
 export async function whoRuns(cluster: ManagedCluster) {
   const contact = new NodeContact(cluster);
-  const answers = await contact.ask(cluster.pids, ASK_MS).finally(() => contact.close());
+  const answers = await contact.ask(ASK_MS, REMOTE_ASK_MS).finally(() => contact.close());
   const membership = await membersInForce(cluster, answers);
   const members = answers.filter(({ pid }) => membership.members.includes(pid));
   const pidsOf = (isWanted: (kind: string) => boolean) => {
@@ -56,6 +57,14 @@ export async function whoRuns(cluster: ManagedCluster) {
   };
   const down = pidsOf((kind) => kind === 'down' || kind === 'stale');
   const paused = pidsOf((kind) => kind === 'paused');
-  const running = members.length - down.length - paused.length;
-  return { down, paused, running, of: members.length, needed: quorumSizeOf(membership) };
+  const unreachable = pidsOf((kind) => kind === 'unreachable');
+  const running = members.length - down.length - paused.length - unreachable.length;
+  return {
+    down,
+    paused,
+    unreachable,
+    running,
+    of: members.length,
+    needed: quorumSizeOf(membership),
+  };
 }

@@ -1,11 +1,11 @@
 /**
- * What the admin module needs from a cluster. `cluster/` implements it for nodes that run on this
- * machine. Nothing in it assumes local files or processes.
+ * What the admin module needs from a cluster, whose nodes may run on this host, on other hosts, or
+ * both. `cluster/` implements it.
  */
 
 import type { Client, NodeStatus } from '../../client/index.js';
 import type { LinksFile } from '../../config/links-file.js';
-import type { ErrorId } from '../../errors.js';
+import { OmnikvError, type ErrorId } from '../../errors.js';
 import type { Membership } from '../../membership.js';
 
 /** Receives the progress of a long command, as one line without a final period. */
@@ -14,16 +14,18 @@ export type OnStep = (step: string) => void;
 /**
  * `starting` means that the node was spawned and has not opened its data yet. `stale` means that a
  * conflicting process exists which may not be the node, and is therefore never signalled (S5).
+ * A node on another host is either `running` or `unreachable`: from here, a dead node cannot be told
+ * from a dead network.
  */
-export type NodeState = 'running' | 'starting' | 'paused' | 'down' | 'stale';
+export type NodeState = 'running' | 'starting' | 'paused' | 'down' | 'stale' | 'unreachable';
 
 /** The result of asking one node for its status. */
 export interface NodeAnswer {
   readonly pid: number;
-  /** The state of the node's process. Only a `running` node is asked for its status. */
+  /** The state of the node's process. A node on this host is asked only if it is `running`. */
   readonly process: { readonly kind: NodeState };
   readonly status: NodeStatus | undefined;
-  /** Why a running node gave no status. */
+  /** Why a running or unreachable node gave no status. */
   readonly problem: string | undefined;
 }
 
@@ -52,12 +54,24 @@ export interface NodeDetails {
   readonly isDataOpenToAll: boolean;
 }
 
+/** What the cluster's clients have learned about other hosts. It changes as they learn more. */
+export interface ClusterNetwork {
+  /** False if the cluster has no network, and so no nodes on other hosts. */
+  readonly isEnabled: boolean;
+  /** The members and the joining nodes on other hosts, ascending. */
+  readonly remotePids: readonly number[];
+  /** The `HOST:PORT` of any node, if it has one. */
+  addressOf(pid: number): string | undefined;
+}
+
 export interface ManagedCluster {
   readonly clusterId: string;
-  /** All known nodes, ascending. The list changes when nodes are added or removed. */
+  /** The nodes on this host, ascending. The list changes when nodes are added or removed. */
   readonly pids: readonly number[];
+  readonly network: ClusterNetwork;
   /** The caller closes the client. */
   readonly connect: () => Promise<Client>;
+  /** This and the next two functions are only for nodes on this host. */
   readonly stateOf: (pid: number) => Promise<NodeState>;
   /** False if a connection attempt is certain to fail. */
   readonly isListening: (pid: number) => boolean;
@@ -68,4 +82,18 @@ export interface ManagedCluster {
   readonly readLinks: () => LinksFile;
   /** Changes the stored link faults atomically. The nodes still have to be told to reload them. */
   readonly updateLinks: (change: (file: LinksFile) => LinksFile, onStep?: OnStep) => Promise<void>;
+}
+
+/** The known nodes on all hosts, ascending. */
+export function allPids({ pids, network }: ManagedCluster): readonly number[] {
+  return [...new Set([...pids, ...network.remotePids])].sort((a, b) => a - b);
+}
+
+/** The error for a command that needs the process or the files of a node on another host. */
+export function notHere({ network }: ManagedCluster, pid: number): OmnikvError {
+  const address = network.addressOf(pid);
+  const place = address === undefined ? 'on another host' : `at ${address}`;
+  return new OmnikvError('OMNIKV_NOT_HERE', `node ${pid} runs ${place}`, {
+    suggestions: ['Run this command in the cluster directory on that host.'],
+  });
 }

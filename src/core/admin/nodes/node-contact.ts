@@ -6,9 +6,15 @@
 
 import type { Client } from '../../client/index.js';
 import { nodeStatus } from '../../client/results.js';
-import { OmnikvError } from '../../errors.js';
+import { errorIdOf, OmnikvError } from '../../errors.js';
 import { nowMs, realScheduler, sleep } from '../../platform/node/real-time.js';
-import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
+import {
+  allPids,
+  type ManagedCluster,
+  type NodeAnswer,
+  type NodeState,
+} from './managed-cluster.js';
+import { RemoteContact, withHearsay } from './remote-contact.js';
 
 const POLL_MS = 20;
 /** The poll interval grows with the time already waited, because each poll slows the nodes. */
@@ -17,6 +23,10 @@ const MAX_PAUSE_MS = 300;
 const STATE_POLL_MS = 50;
 /** The timeout of one poll, so that a hung node does not hold back the others' responses. */
 const MAX_ASK_MS = 1_000;
+/** The same for a node on another host, whose first response follows a handshake over the network. */
+const MAX_REMOTE_ASK_MS = 2_500;
+/** Even the last poll before a deadline gives a node on another host time for a round trip. */
+const MIN_REMOTE_ASK_MS = 500;
 
 /**
  * Polls all nodes until `evaluate` returns something other than undefined. Once `isOver` is true,
@@ -38,9 +48,13 @@ export async function askUntil<Result>(
     for (;;) {
       const leftMs = Math.max(deadlineMs - nowMs(), 1);
       const askedAtMs = nowMs();
-      const answers = await contact.ask(cluster.pids, Math.min(leftMs, MAX_ASK_MS));
+      const answers = await contact.poll(leftMs).catch((error: unknown) => {
+        // No seed has answered yet, so there are no nodes to evaluate.
+        if (errorIdOf(error) === 'OMNIKV_UNREACHABLE' && nowMs() < deadlineMs) return undefined;
+        throw error;
+      });
       const pauseMs = pauseAfter(nowMs() - askedAtMs);
-      const result = await evaluate(answers, nowMs() >= deadlineMs, contact);
+      const result = answers && (await evaluate(answers, nowMs() >= deadlineMs, contact));
       if (result !== undefined) return result;
       const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (nowMs() - startedAtMs));
       await sleep(Math.min(pollMs, MAX_PAUSE_MS, leftMs));
@@ -57,19 +71,35 @@ export function pauseAfter(tookMs: number): number {
 
 export class NodeContact {
   readonly #cluster: ManagedCluster;
+  readonly #remote: RemoteContact;
   #client: Promise<Client> | undefined;
 
   constructor(cluster: ManagedCluster) {
     this.#cluster = cluster;
+    this.#remote = new RemoteContact(cluster, () => (this.#client ??= cluster.connect()));
+  }
+
+  /** Like `ask`, with the short timeouts of a repeated poll. `leftMs` shortens them further. */
+  async poll(leftMs = Number.POSITIVE_INFINITY): Promise<readonly NodeAnswer[]> {
+    const remoteMs = Math.max(Math.min(leftMs, MAX_REMOTE_ASK_MS), MIN_REMOTE_ASK_MS);
+    return await this.ask(Math.min(leftMs, MAX_ASK_MS), remoteMs);
   }
 
   /**
-   * Requests the status of the running nodes. For the others, only the process state is returned.
+   * Requests the status of all nodes, in order of id. For a node on this host that is not running,
+   * only the process state is returned. Throws as `RemoteContact.askAll` does.
    */
-  async ask(pids: readonly number[], timeoutMs: number): Promise<readonly NodeAnswer[]> {
-    return await Promise.all(pids.map((pid) => this.askOne(pid, timeoutMs)));
+  async ask(timeoutMs: number, remoteMs = timeoutMs): Promise<readonly NodeAnswer[]> {
+    const cluster = this.#cluster;
+    const { pids, network } = cluster;
+    const askLocal = Promise.all(pids.map((pid) => this.askOne(pid, timeoutMs)));
+    if (!network.isEnabled) return await askLocal;
+    const answers = await this.#remote.askAll(askLocal, remoteMs);
+    const current = [...pids, ...allPids(cluster)];
+    return withHearsay(answers.filter(({ pid }) => current.includes(pid)));
   }
 
+  /** Asks a node on this host. */
   async askOne(pid: number, timeoutMs: number): Promise<NodeAnswer> {
     const { stateOf, isListening } = this.#cluster;
     const process = { kind: await stateOf(pid) };
@@ -129,6 +159,7 @@ export function servingLeader(answers: readonly NodeAnswer[]): NodeAnswer | unde
   return [...serving].sort((a, b) => followers(b.pid) - followers(a.pid))[0];
 }
 
+/** Looks only at the nodes on this host. */
 export async function nodesThatAre(
   cluster: ManagedCluster,
   ...states: readonly NodeState[]

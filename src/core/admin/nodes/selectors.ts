@@ -6,23 +6,31 @@
 import { nearest } from '../../text.js';
 import { OmnikvError } from '../../errors.js';
 import { askUntil, nodesThatAre, servingLeader } from './node-contact.js';
-import type { ManagedCluster } from './managed-cluster.js';
+import { allPids, notHere, type ManagedCluster } from './managed-cluster.js';
+import { findMembers } from './remote-contact.js';
 
 export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
 type Word = (typeof NODE_WORDS)[number];
 
 const LEADER_TIMEOUT_MS = 1_000;
+/** Leaves time to connect to a distant host. */
+const REMOTE_LEADER_TIMEOUT_MS = 3_000;
 
 export interface ResolveSelectorsOptions {
   /** The arguments that the user typed. Each may be a comma-separated list. */
   readonly selectors: readonly string[];
   /** The selector to use if `selectors` is empty. */
   readonly fallback: 'all' | 'down' | 'paused';
+  /**
+   * With `host` (the default), a word such as `all` selects among the nodes on this host, and a
+   * node on another host is an error. With `cluster`, any node can be selected.
+   */
+  readonly scope?: 'host' | 'cluster';
 }
 
 /**
- * Returns distinct pids in ascending order. Throws `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` if
- * a selector needs a leader and there is none.
+ * Returns distinct pids in ascending order. Throws `OMNIKV_UNKNOWN_NODE`, `OMNIKV_NOT_HERE`, or
+ * `OMNIKV_NO_QUORUM` if a selector needs a leader and there is none.
  */
 export async function resolveSelectors(
   cluster: ManagedCluster,
@@ -33,22 +41,32 @@ export async function resolveSelectors(
   if (words.length === 0 && options.selectors.length > 0) {
     throw unknown(cluster, `${JSON.stringify(options.selectors.join(' '))} names no node`);
   }
+  const isWide = options.scope === 'cluster';
+  const isUnknown = (digits: string) => !cluster.pids.includes(Number(digits));
+  if (isWide || words.flatMap((word) => digitsOf(word) ?? []).some(isUnknown))
+    await findMembers(cluster);
   const parsed =
     words.length === 0 ? [options.fallback] : words.map((word) => parse(cluster, word));
   const resolved = new Set<number>();
   for (const item of parsed) {
-    const pids = typeof item === 'number' ? [item] : await resolveWord(cluster, item);
-    for (const pid of pids) resolved.add(pid);
+    const pids = typeof item === 'number' ? [item] : await resolveWord(cluster, item, isWide);
+    const usable = isWide ? pids : pids.filter((pid) => cluster.pids.includes(pid));
+    if (usable.length === 0 && pids.length > 0) throw notHere(cluster, pids[0]!);
+    for (const pid of usable) resolved.add(pid);
   }
   return [...resolved].sort((a, b) => a - b);
 }
 
+/** Also accepts `node1`, the form used in the names of log and configuration files. */
+function digitsOf(word: string): string | undefined {
+  return /^(?:node)?([0-9]+)$/.exec(word)?.[1];
+}
+
 function parse(cluster: ManagedCluster, word: string): number | Word {
-  // Also accept `node1`, the form used in the names of log and configuration files.
-  const digits = /^(?:node)?([0-9]+)$/.exec(word)?.[1];
+  const digits = digitsOf(word);
   if (digits !== undefined) {
     const pid = Number(digits);
-    if (cluster.pids.includes(pid)) return pid;
+    if (allPids(cluster).includes(pid)) return pid;
     throw unknown(cluster, `there is no node ${digits} in this cluster`);
   }
   const known = NODE_WORDS.find((candidate) => candidate === word);
@@ -64,26 +82,35 @@ function parse(cluster: ManagedCluster, word: string): number | Word {
 async function resolveWord(
   cluster: ManagedCluster,
   word: Word | 'paused',
+  isWide: boolean,
 ): Promise<readonly number[]> {
+  const pids = isWide ? allPids(cluster) : cluster.pids;
+  const timeoutMs = cluster.network.isEnabled ? REMOTE_LEADER_TIMEOUT_MS : LEADER_TIMEOUT_MS;
+  const findRunning = async () => {
+    if (pids.length === cluster.pids.length) return await nodesThatAre(cluster, 'running');
+    return await askUntil(cluster, timeoutMs, (answers) => {
+      return answers.filter(({ process }) => process.kind === 'running').map(({ pid }) => pid);
+    });
+  };
   switch (word) {
     case 'all':
-      return cluster.pids;
+      return pids;
     case 'down':
       // Include nodes with a conflicting process, so that starting them reports the conflict.
       return await nodesThatAre(cluster, 'down', 'stale');
     case 'paused':
       return await nodesThatAre(cluster, 'paused');
     case 'leader':
-      return [(await findLeader(cluster, LEADER_TIMEOUT_MS)).leader];
+      return [(await findLeader(cluster, timeoutMs)).leader];
     case 'followers': {
-      const { leader, running } = await findLeader(cluster, LEADER_TIMEOUT_MS);
+      const { leader, running } = await findLeader(cluster, timeoutMs);
       return running.filter((pid) => pid !== leader);
     }
     case 'random':
-      return pick(await nodesThatAre(cluster, 'running'), 1, word);
+      return pick(await findRunning(), 1, word);
     case 'minority': {
-      const count = Math.floor((cluster.pids.length - 1) / 2);
-      return pick(await nodesThatAre(cluster, 'running'), count, word);
+      const count = Math.floor((allPids(cluster).length - 1) / 2);
+      return pick(await findRunning(), count, word);
     }
   }
 }
@@ -117,5 +144,5 @@ function pick(pids: readonly number[], count: number, word: Word): readonly numb
 }
 
 function unknown(cluster: ManagedCluster, reason: string): OmnikvError {
-  return new OmnikvError('OMNIKV_UNKNOWN_NODE', `${reason} (nodes ${cluster.pids.join(', ')})`);
+  return new OmnikvError('OMNIKV_UNKNOWN_NODE', `${reason} (nodes ${allPids(cluster).join(', ')})`);
 }

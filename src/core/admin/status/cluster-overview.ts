@@ -37,6 +37,8 @@ export interface HeartbeatOverview {
 export interface NodeOverview {
   readonly pid: number;
   readonly state: NodeState;
+  /** Set if the node runs on another host. */
+  readonly isRemote?: boolean | undefined;
   /** False if the node's disk is lost or not mounted. */
   readonly hasData: boolean;
   /** The node is running and reported its status. Most of the fields below need that report. */
@@ -72,6 +74,7 @@ export interface NodeOverview {
 export interface NonMemberOverview {
   readonly pid: number;
   readonly state: NodeState;
+  readonly isRemote?: boolean | undefined;
   readonly standing: Exclude<Standing, 'member'>;
   readonly decidedIdx: number | undefined;
   readonly lag: number | undefined;
@@ -127,11 +130,12 @@ export function snapshotStepOf(status: NodeStatus | undefined): SnapshotStep | u
 }
 
 function nonMemberOf(view: NodeView, highestIdx: number): readonly NonMemberOverview[] {
-  const { pid, state, standing, status } = view;
+  const { pid, state, isRemote, standing, status } = view;
   if (standing === 'member') return [];
   const decidedIdx = status?.decidedIdx;
   const lag = decidedIdx === undefined ? undefined : highestIdx - decidedIdx;
-  return [{ pid, state, standing, decidedIdx, lag, learned: learnedOf(status, highestIdx) }];
+  const learned = learnedOf(status, highestIdx);
+  return [{ pid, state, isRemote, standing, decidedIdx, lag, learned }];
 }
 
 /** The fraction of the log that a joining node has, from 0 to 1. */
@@ -190,6 +194,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
   return {
     pid: view.pid,
     state: view.state,
+    isRemote: view.isRemote,
     hasData: view.hasData,
     isAnswering: status !== undefined,
     isLeader,

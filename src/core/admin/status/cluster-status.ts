@@ -3,10 +3,12 @@
  */
 
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
+import { epochMs } from '../../platform/node/real-time.js';
 import type { DirectedFault } from '../../wire/link-fault.js';
 import type { LinkStatus, NodeStatus } from '../../wire/node-status.js';
 import { linkFaultsOf } from '../faults/link-faults.js';
 import { NodeContact, servingLeader } from '../nodes/node-contact.js';
+import { leaderByHearsay } from '../nodes/remote-contact.js';
 import type { Configuration, FlexibleQuorum } from '../../membership.js';
 import {
   membersInForce,
@@ -26,6 +28,10 @@ export interface NodeView extends NodeDetails {
   readonly pid: number;
   readonly standing: Standing;
   readonly state: NodeState;
+  /** Set if the node runs on another host. */
+  readonly isRemote?: boolean | undefined;
+  /** The `HOST:PORT` at which other hosts reach the node. */
+  readonly address?: string | undefined;
   /** Undefined if the node is not running or did not respond. */
   readonly status: NodeStatus | undefined;
 }
@@ -60,7 +66,7 @@ export async function collectStatus(
   const contact = new NodeContact(cluster);
   try {
     const timeoutMs = options.timeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS;
-    return await describeAnswers(cluster, await contact.ask(cluster.pids, timeoutMs));
+    return await describeAnswers(cluster, await contact.ask(timeoutMs));
   } finally {
     contact.close();
   }
@@ -79,7 +85,10 @@ export async function describeAnswers(
       const standing =
         configuration === undefined ? byItself : standingOf(answer.pid, configuration);
       const { pid, process, status } = answer;
-      return { ...(await cluster.detailsOf(answer)), pid, standing, state: process.kind, status };
+      const isRemote = cluster.network.isEnabled && !cluster.pids.includes(pid);
+      const details = isRemote ? remoteDetailsOf(answer) : await cluster.detailsOf(answer);
+      const address = cluster.network.addressOf(pid);
+      return { ...details, pid, standing, state: process.kind, isRemote, address, status };
     }),
   );
   const members = nodes.filter((node) => node.standing === 'member');
@@ -88,7 +97,8 @@ export async function describeAnswers(
   // A leader takes a heartbeat round to notice dead followers, but their processes show it at once.
   const hasEnoughNodes = runningCount === members.length || runningCount >= quorum.writeQuorumSize;
   const memberAnswers = answers.filter(({ pid }) => members.some((member) => member.pid === pid));
-  const leader = hasEnoughNodes ? servingLeader(answers)?.pid : undefined;
+  const claimant = servingLeader(answers)?.pid ?? leaderByHearsay(cluster, answers);
+  const leader = hasEnoughNodes ? claimant : undefined;
   const { differing } = new DigestBook().note(memberAnswers.flatMap(({ status }) => status ?? []));
   const isWell = areAllHealthy(memberAnswers) && differing === undefined;
   return {
@@ -101,6 +111,19 @@ export async function describeAnswers(
     faults: faultsIn(cluster),
     nodes,
     difference: differing && differenceOf(differing),
+  };
+}
+
+/** Only the node's own report is known here, so nothing is claimed about its files. */
+function remoteDetailsOf({ status, problem }: NodeAnswer): NodeDetails {
+  return {
+    osPid: status?.osPid,
+    startedAt: status && new Date(epochMs() - status.uptimeMs).toISOString(),
+    version: status?.version,
+    problem,
+    isConfigChanged: false,
+    hasData: true,
+    isDataOpenToAll: false,
   };
 }
 

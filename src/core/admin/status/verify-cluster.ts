@@ -118,7 +118,8 @@ function tooFew(nodes: readonly VerifiedNode[]): OmnikvError {
   const count = (state: VerifiedNode['state']) =>
     nodes.filter((node) => node.state === state).length;
   const running = count('running') + count('starting');
-  const runs = `${running} of ${nodes.length} nodes ${running === 1 ? 'runs' : 'run'}`;
+  const verbs = count('unreachable') > 0 ? ['answers', 'answer'] : ['runs', 'run'];
+  const runs = `${running} of ${nodes.length} nodes ${verbs[running === 1 ? 0 : 1]}`;
   return new OmnikvError('OMNIKV_UNREACHABLE', `nothing to compare: ${runs}`, {
     suggestions: [
       ...(count('paused') > 0 ? ['omnikv resume'] : []),

@@ -1,6 +1,6 @@
 /**
  * Polls a cluster's status repeatedly over persistent connections, without locking or writing. An
- * unresponsive node delays a poll by at most one second.
+ * unresponsive node delays a poll by at most a few seconds.
  */
 
 import { nowMs, sleep } from '../../platform/node/real-time.js';
@@ -27,8 +27,6 @@ export interface ClusterSample {
   readonly atMs: number;
 }
 
-const MAX_ASK_MS = 1_000;
-
 /** Resolves with the last sample when the time is over; polls at least once. */
 export async function watchCluster(
   cluster: ManagedCluster,
@@ -44,7 +42,7 @@ export async function watchCluster(
   try {
     for (let pollAtMs = 0; ;) {
       const askedMs = elapsed();
-      const status = await describeAnswers(cluster, await contact.ask(cluster.pids, MAX_ASK_MS));
+      const status = await describeAnswers(cluster, await contact.poll());
       const sample = { status, overview: overviewOf(status), atMs: elapsed() };
       onSample(sample);
       pollAtMs = Math.max(pollAtMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));

@@ -26,6 +26,8 @@ export interface NodeConnection {
    * event loop are sent in one write.
    */
   send(request: ClientRequest): boolean;
+  /** The bytes received so far, which grow while a response is still incomplete. */
+  receivedBytes?(): number;
   close(): void;
 }
 

@@ -13,13 +13,16 @@ import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
 import type { Timer } from '../../platform/ports/index.js';
 import type { ServerReplyBody } from '../../wire/client-messages.js';
 import { AbortWatch } from './abort-watch.js';
+import type { AddressBook } from './address-book.js';
 import { Call, CallList, type CallLimits, type CallRoute } from './call.js';
 import type { ClientPorts, Connector, NodeHello } from './connector.js';
 import type { Exchange } from '../exchanges/exchange.js';
-import { NodeLink, type LinkEnd, type LinkOwner } from './node-link.js';
+import { ReadExchange } from '../exchanges/read-exchange.js';
+import { MemberFollower } from './member-follower.js';
+import { NodeLink, REMOTE_CONNECT_TIMEOUT_MS, type LinkEnd, type LinkOwner } from './node-link.js';
 import { NodeSearch } from './node-search.js';
 import { abortedError, actionAfter, errorOf, isQuorumMissing, type Refusal } from './outcome.js';
-import { NO_NODE, Routing } from './routing.js';
+import { CONNECT_BACKOFF_MAX_MS, NO_NODE, Routing } from './routing.js';
 
 const TICK_MS = 10;
 /** A tick visits every call, and a handle may have tens of thousands of long polls. */
@@ -41,12 +44,17 @@ const RELAY_PERIOD_MS = 1_000;
 /** The minimum interval between two calls of `findNodes`. */
 const FIND_NODES_PERIOD_MS = 250;
 
+/** The limits of the client's own requests for the members. */
+const MEMBERS_LIMITS: CallLimits = { deadlineMs: 5_000, signal: undefined };
+
 export interface DispatcherOptions {
   /**
    * Lists the node ids. Members change, so this is called again when no node is available or a node
    * names an unknown leader.
    */
   readonly findNodes: () => readonly number[];
+  /** The source of `findNodes`, if the cluster may have nodes on other hosts. */
+  readonly addresses?: AddressBook | undefined;
   readonly connector: Connector;
   readonly ports: ClientPorts;
 }
@@ -62,6 +70,7 @@ export class Dispatcher implements LinkOwner {
   readonly #options: DispatcherOptions;
   readonly #ports: ClientPorts;
   readonly #routing: Routing;
+  readonly #follower: MemberFollower | undefined;
   readonly #links = new Map<number, NodeLink>();
   readonly #ordinary: CallGroup = { calls: new CallList(), tickMs: TICK_MS, timer: undefined };
   readonly #longPolls: CallGroup = {
@@ -83,6 +92,9 @@ export class Dispatcher implements LinkOwner {
     this.#options = options;
     this.#ports = options.ports;
     this.#routing = new Routing(options.ports.random);
+    const { addresses, ports } = options;
+    this.#follower =
+      addresses && new MemberFollower(addresses, ports, (node) => this.#askForMembers(node));
     this.#findNodes(this.nowMs());
   }
 
@@ -104,8 +116,24 @@ export class Dispatcher implements LinkOwner {
   }
 
   hasNode(pid: number): boolean {
-    if (!this.#routing.pids.includes(pid)) this.#findNodes(this.nowMs());
+    if (this.#routing.pids.includes(pid)) return true;
+    // Another client may have added the node to the address book, which clients can share.
+    if (this.isRemote(pid)) this.#findNodesNow();
+    else this.#findNodes(this.nowMs());
     return this.#routing.pids.includes(pid);
+  }
+
+  /** Whether the node is unknown, but may be a member on another host. */
+  mayLearnOf(pid: number): boolean {
+    return !this.hasNode(pid) && this.#options.addresses?.isNetworked === true;
+  }
+
+  isRemote(pid: number): boolean {
+    return this.#options.addresses?.isRemote(pid) === true;
+  }
+
+  nameOf(pid: number): string {
+    return this.#options.addresses?.describe(pid) ?? `node ${pid}`;
   }
 
   /** Starts the deadline of the call. Call `send` when it can be sent. */
@@ -138,12 +166,14 @@ export class Dispatcher implements LinkOwner {
     else if (this.#isHopeless(call)) this.#fail(call);
     else {
       const pids = pinned === undefined ? this.#routing.pids : [pinned];
-      call.wakeAtMs = this.#routing.earliestRetryMs(pids);
+      // A slow connection attempt can fail, and end its node's backoff, before its timeout.
+      call.wakeAtMs = Math.min(this.#routing.earliestRetryMs(pids), nowMs + CONNECT_BACKOFF_MAX_MS);
     }
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#follower?.close();
     this.#ordinary.timer?.cancel();
     this.#longPolls.timer?.cancel();
     for (const link of this.#links.values()) link.close();
@@ -161,10 +191,12 @@ export class Dispatcher implements LinkOwner {
     this.#relayUntilMs = 0;
     this.#floorIdx = Math.max(this.#floorIdx, hello.appliedIdx);
     this.#wakeAll();
-    if (hello.leader === 0) return;
     if (this.#routing.leader === 0) this.#routing.learnLeader(hello.leader, this.nowMs());
-    if (hello.leader === link.pid) return;
-    for (const call of link.takeUnsent()) {
+    const isFollower = hello.leader !== 0 && hello.leader !== (hello.pid ?? link.pid);
+    const unsent = isFollower ? link.takeUnsent() : [];
+    // This request goes first, so that the members are known when any other response arrives.
+    this.#follower?.connected(link.pid);
+    for (const call of unsent) {
       // The node is not the leader and would only redirect the call. Calls that name their first
       // node, or that any node can answer, stay on this link.
       if (call.exchange.isForLeader && call.route.first === undefined) this.send(call);
@@ -186,6 +218,10 @@ export class Dispatcher implements LinkOwner {
       return;
     }
     this.#floorIdx = Math.max(this.#floorIdx, appliedIdxIn(body));
+    if (body.kind === 'members') {
+      this.#options.addresses?.learn(body);
+      this.#findNodesNow();
+    }
     if (call.exchange.isForLeader) this.#routing.served(link.pid);
     const { isInDoubt, requestId } = call.exchange;
     // The exchange runs the caller's callback, which may abort the signal of this very call.
@@ -206,25 +242,49 @@ export class Dispatcher implements LinkOwner {
         this.#fail(call, { isInDoubt: true });
         return;
       case 'broken':
-        this.#end(call, brokenAnswer(link.pid, body, { isInDoubt, requestId }));
+        this.#end(call, brokenAnswer(this.nameOf(link.pid), body, { isInDoubt, requestId }));
         return;
     }
   }
 
   linkClosed(link: NodeLink, ended: LinkEnd): void {
     const nowMs = this.nowMs();
+    const wasOpen = this.#routing.isOpen(link.pid);
     this.#routing.closed(link.pid, nowMs, ended.cause);
+    if (ended.cause.code === 'OMNIKV_WRONG_CLUSTER' && this.isRemote(link.pid)) {
+      this.#options.addresses?.displace(link.pid);
+      this.#findNodesNow();
+    }
     if (ended.isHung) this.#routing.suspect(link.pid, nowMs);
     for (const call of ended.sent) {
       call.exchange.attemptLost();
       this.#pause(call, link.pid);
     }
     this.#sendElsewhere(link, ended.unsent);
+    if (wasOpen) this.#follower?.disconnected();
   }
 
   linkSlow(link: NodeLink, unsent: readonly Call[]): void {
-    this.#routing.suspect(link.pid, this.nowMs());
+    // A distant node's redirect takes longer than a backoff, and would lead back to this link. So
+    // the link is avoided until its attempt has succeeded or failed.
+    const forMs = this.isRemote(link.pid) ? REMOTE_CONNECT_TIMEOUT_MS : undefined;
+    this.#routing.suspect(link.pid, this.nowMs(), forMs);
     this.#sendElsewhere(link, unsent);
+  }
+
+  /** `linkAnswered` takes the list from the response. After a failure, the old list stays. */
+  #askForMembers(node: number | undefined): void {
+    if (this.#isClosed) return;
+    const ignore = { resolve: () => undefined, reject: () => undefined };
+    const exchange = new ReadExchange({ kind: 'members' }, ignore);
+    const call = this.admit(exchange, { lane: 'urgent' }, MEMBERS_LIMITS);
+    if (node === undefined) this.send(call);
+    else this.#links.get(node)!.submit(call, call.startedAtMs);
+  }
+
+  #findNodesNow(): void {
+    this.#findNodesAtMs = -Infinity;
+    this.#findNodes(this.nowMs());
   }
 
   /**
@@ -277,6 +337,7 @@ export class Dispatcher implements LinkOwner {
 
   #refused(link: NodeLink, call: Call, refusal: Refusal): void {
     const action = actionAfter(refusal.code);
+    if (action === 'askAnother') this.#follower?.redirectedBy(link.pid);
     if (call.isLongPoll && call.route.only === undefined) {
       // A removed node rejects a long poll without naming the nodes that replaced it.
       this.#findNodes(this.nowMs());
@@ -405,13 +466,25 @@ export class Dispatcher implements LinkOwner {
       requestId: call.exchange.requestId,
       refusal: call.refusal,
       waitedMs: this.nowMs() - call.startedAtMs,
-      nodeCount: this.#routing.pids.length,
+      nodeCount: this.#routing.nodeCount,
       reachableCount: this.#routing.reachableCount,
       connectError: this.#routing.lastErrorOf(pids),
     };
     const { only } = call.route;
     const isDown = only !== undefined && !this.#links.get(only)!.isOpen;
-    this.#end(call, isDown ? nodeDown(only, ending.connectError) : errorOf(ending));
+    this.#end(call, isDown ? this.#nodeDown(only, ending.connectError) : errorOf(ending));
+  }
+
+  #nodeDown(pid: number, cause: OmnikvError | undefined): OmnikvError {
+    if (cause !== undefined && cause.code !== 'OMNIKV_UNREACHABLE') return cause;
+    // A client cannot tell whether a node on another host is down.
+    if (this.isRemote(pid)) {
+      return cause ?? new OmnikvError('OMNIKV_UNREACHABLE', `${this.nameOf(pid)} does not answer`);
+    }
+    return new OmnikvError('OMNIKV_NODE_DOWN', `node ${pid} does not answer`, {
+      cause,
+      suggestions: [`omnikv recover ${pid}`],
+    });
   }
 
   #end(call: Call, error: OmnikvError): void {
@@ -448,21 +521,13 @@ export function closedError(): OmnikvError {
   return new OmnikvError('OMNIKV_SHUTTING_DOWN', 'the client handle was closed');
 }
 
-function nodeDown(pid: number, cause: OmnikvError | undefined): OmnikvError {
-  if (cause !== undefined && cause.code !== 'OMNIKV_UNREACHABLE') return cause;
-  return new OmnikvError('OMNIKV_NODE_DOWN', `node ${pid} does not answer`, {
-    cause,
-    suggestions: [`omnikv recover ${pid}`],
-  });
-}
-
 function brokenAnswer(
-  pid: number,
+  node: string,
   body: ServerReplyBody,
   { isInDoubt, requestId }: { readonly isInDoubt: boolean; readonly requestId: string | undefined },
 ): OmnikvError {
   const kind = body.kind === 'executed' ? body.reply.kind : body.kind;
-  const message = `node ${pid} answered with "${kind}", which is not an answer to the request`;
+  const message = `${node} answered with "${kind}", which is not an answer to the request`;
   const error = new OmnikvError('OMNIKV_PROTOCOL', message);
   // A malformed response does not resolve a write whose outcome was in doubt (C4).
   return isInDoubt ? new UnknownOutcomeError(message, { requestId, cause: error }) : error;

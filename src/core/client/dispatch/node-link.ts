@@ -14,7 +14,9 @@ import { InFlightCalls } from './in-flight-calls.js';
 import type { ConnectionHandlers, Connector, NodeConnection, NodeHello } from './connector.js';
 
 const CONNECT_TIMEOUT_MS = 1_000;
-/** A handshake normally takes a millisecond. After this long, queued calls try another node. */
+/** Over a network, a name lookup and three round trips precede the end of the handshake. */
+export const REMOTE_CONNECT_TIMEOUT_MS = 3_000;
+/** A local handshake normally takes a millisecond. After this long, queued calls try another node. */
 const SLOW_CONNECT_MS = 200;
 const SILENCE_MS = 500;
 /**
@@ -26,6 +28,10 @@ const DEADLINE_SHARE = 0.95;
 export interface LinkOwner {
   readonly floorIdx: number;
   nowMs(): number;
+  /** Whether the node is on another host. */
+  isRemote(pid: number): boolean;
+  /** The node's name in messages. */
+  nameOf(pid: number): string;
   /** Whether requests should ask to be relayed, because the leader is unreachable (X7). */
   needsRelayAt(nowMs: number): boolean;
   linkOpened(link: NodeLink, hello: NodeHello): void;
@@ -59,6 +65,10 @@ export class NodeLink {
    * When the current silence began: the start of connecting, the last response, or the last ping.
    */
   #quietSinceMs = 0;
+  #isRemote = false;
+  /** The silence after which the link sends a ping, and after which it gives up on that ping. */
+  #silenceMs = SILENCE_MS;
+  #receivedBytes = 0;
   #hasHeard = false;
   #pingId = 0;
 
@@ -99,8 +109,9 @@ export class NodeLink {
   /** Checks the timeouts. The owner calls this every few milliseconds while calls are pending. */
   tick(nowMs: number): void {
     if (this.#connection === undefined) return;
+    const timeoutMs = this.#isRemote ? REMOTE_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
     if (this.#isOpen) this.#tickOpen(nowMs);
-    else if (nowMs - this.#quietSinceMs >= CONNECT_TIMEOUT_MS) this.#giveUp('no handshake');
+    else if (nowMs - this.#quietSinceMs >= timeoutMs) this.#giveUp('no handshake');
     else if (nowMs - this.#quietSinceMs >= SLOW_CONNECT_MS && this.#unsent.length > 0) {
       this.#owner.linkSlow(this, this.takeUnsent());
     }
@@ -113,12 +124,16 @@ export class NodeLink {
   }
 
   #tickOpen(nowMs: number): void {
+    // On a slow network, a large response can take longer to arrive than the silence may last.
+    const receivedBytes = this.#connection?.receivedBytes?.() ?? 0;
+    this.#hasHeard ||= receivedBytes !== this.#receivedBytes;
+    this.#receivedBytes = receivedBytes;
     if (this.#sent.isEmpty || this.#hasHeard) {
       this.#hasHeard = false;
       this.#pingId = 0;
       this.#quietSinceMs = nowMs;
     }
-    if (nowMs - this.#quietSinceMs < SILENCE_MS) return;
+    if (nowMs - this.#quietSinceMs < this.#silenceMs) return;
     if (this.#pingId !== 0) {
       this.#giveUp('no sign of life');
       return;
@@ -131,6 +146,7 @@ export class NodeLink {
   #connect(): void {
     if (this.#connection !== undefined) return;
     this.#quietSinceMs = this.#owner.nowMs();
+    this.#isRemote = this.#owner.isRemote(this.pid);
     const connection: NodeConnection = this.#connector(
       this.pid,
       this.#handlers(() => connection),
@@ -144,6 +160,9 @@ export class NodeLink {
     return {
       opened: (hello) => {
         if (!isCurrent()) return;
+        // The duration of the handshake is an upper bound of the round trip.
+        const handshakeMs = this.#owner.nowMs() - this.#quietSinceMs;
+        this.#silenceMs = SILENCE_MS + (this.#isRemote ? handshakeMs : 0);
         this.#isOpen = true;
         this.#isClogged = false;
         this.#hasHeard = true;
@@ -206,7 +225,7 @@ export class NodeLink {
 
   #giveUp(reason: string): void {
     this.#connection?.close();
-    const cause = `node ${this.pid} does not answer: ${reason}`;
+    const cause = `${this.#owner.nameOf(this.pid)} does not answer: ${reason}`;
     this.#closed(new OmnikvError('OMNIKV_UNREACHABLE', cause), { isHung: true });
   }
 

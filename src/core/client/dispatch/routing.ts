@@ -13,7 +13,7 @@ const CONNECT_BACKOFF_MIN_MS = 20;
 /**
  * This is low so that a call to a dead cluster fails soon, after two failed connections per node.
  */
-const CONNECT_BACKOFF_MAX_MS = 250;
+export const CONNECT_BACKOFF_MAX_MS = 250;
 const RETRY_BACKOFF_MIN_MS = 5;
 const RETRY_BACKOFF_MAX_MS = 80;
 
@@ -27,7 +27,7 @@ interface NodeHealth {
   lastError: OmnikvError | undefined;
 }
 
-/** The result when no node is available. Node ids start at 1. */
+/** The result when no node is available. Node ids start at 1, and seeds have negative ids. */
 export const NO_NODE = 0;
 
 export class Routing {
@@ -69,8 +69,22 @@ export class Routing {
     return this.#leader;
   }
 
+  get nodeCount(): number {
+    return this.#counted.length;
+  }
+
   get reachableCount(): number {
-    return this.#pids.filter((pid) => this.#health.get(pid)?.isOpen).length;
+    return Math.min(this.#pids.filter((pid) => this.isOpen(pid)).length, this.nodeCount);
+  }
+
+  /** A seed leads to one of the members, so seeds are counted only while no member is known. */
+  get #counted(): readonly number[] {
+    const members = this.#pids.filter((pid) => pid > 0);
+    return members.length === 0 ? this.#pids : members;
+  }
+
+  isOpen(pid: number): boolean {
+    return this.#health.get(pid)?.isOpen === true;
   }
 
   /** Returns the node to try, or `NO_NODE`. The node `avoid` is chosen only as a last resort. */
@@ -131,9 +145,9 @@ export class Routing {
   /**
    * Avoids a node that hangs or is slow to connect, until a backoff passes or its connection opens.
    */
-  suspect(pid: number, nowMs: number): void {
+  suspect(pid: number, nowMs: number, forMs: number = CONNECT_BACKOFF_MAX_MS): void {
     this.askOthersFirst(pid);
-    this.#health.get(pid)!.retryAtMs = nowMs + CONNECT_BACKOFF_MAX_MS;
+    this.#health.get(pid)!.retryAtMs = nowMs + forMs;
   }
 
   /** Records a leader hint. Returns false if that node is backing off or is not in the cluster. */
@@ -165,8 +179,8 @@ export class Routing {
 
   /** Whether so many nodes refuse connections that the rest are not a majority. */
   isMajorityDown(): boolean {
-    const up = this.#pids.filter((pid) => (this.#health.get(pid)?.failureCount ?? 0) < 2);
-    return 2 * up.length <= this.#pids.length;
+    const up = this.#counted.filter((pid) => (this.#health.get(pid)?.failureCount ?? 0) < 2);
+    return 2 * up.length <= this.nodeCount;
   }
 
   lastErrorOf(pids: readonly number[]): OmnikvError | undefined {

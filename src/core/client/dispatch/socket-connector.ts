@@ -3,17 +3,21 @@
 import { bytesOfHex } from '../../bytes.js';
 import type { Endpoint, Endpoints } from '../../endpoint.js';
 import { OmnikvError } from '../../errors.js';
+import type { Credentials } from '../../identity.js';
 import type { Scheduler } from '../../platform/ports/index.js';
 import { ClientConnection } from '../../transport/client-connection.js';
 import { COORDINATION_VERSION, RELAY_VERSION } from '../../wire/handshake-codec.js';
 import { versionOfRequest } from '../../wire/requests.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
+import { REMOTE_CONNECT_TIMEOUT_MS } from './node-link.js';
 import type { Violation } from '../../kv/model/validate.js';
 import type { ClientRequestBody } from '../../wire/client-messages.js';
 
 export interface SocketConnectorOptions {
   readonly clusterId: string;
   readonly nodes: Endpoints;
+  /** Called for each TCP connection. */
+  readonly credentials?: (() => Credentials) | undefined;
   readonly scheduler: Scheduler;
 }
 
@@ -22,13 +26,24 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
   const { scheduler } = options;
   return (pid, handlers) => {
     let endpoint: Endpoint;
+    let credentials: Credentials | undefined;
     try {
       endpoint = options.nodes.get(pid)!();
+      if (endpoint.kind === 'tcp') credentials = options.credentials?.();
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       return neverOpened(error, handlers, scheduler);
     }
-    const connection = new ClientConnection({ endpoint, clusterId, pid, scheduler, handlers });
+    const connection = new ClientConnection({
+      endpoint,
+      clusterId,
+      credentials,
+      // A seed has a negative id, and any node may answer there.
+      pid: Math.max(pid, 0),
+      handshakeTimeoutMs: endpoint.kind === 'tcp' ? REMOTE_CONNECT_TIMEOUT_MS : undefined,
+      scheduler,
+      handlers,
+    });
     return {
       send: (request) => {
         const { version } = connection;
@@ -45,6 +60,7 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
         });
         return true;
       },
+      receivedBytes: () => connection.receivedBytes,
       close: () => connection.close(),
     };
   };

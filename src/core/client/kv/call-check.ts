@@ -48,6 +48,7 @@ const RULES = {
     allowed: 'a number of milliseconds from 0',
     isMet: (value) => typeof value === 'number' && value >= 0,
   },
+  url: { ...isString, allowed: 'an omnikv:// URL' },
   label: isString,
   key: isString,
   since: { allowed: 'the `next` of a change, or another log index', isMet: isIndex },
@@ -73,7 +74,7 @@ const READ: readonly OptionName[] = [...CALL, 'consistency'];
 const LOCK: readonly OptionName[] = ['ttlMs', 'waitMs', 'label', 'signal'];
 /** The options that each method accepts. Methods that are not listed accept `CALL`. */
 const OPTIONS: Readonly<Record<string, readonly OptionName[]>> = {
-  connect: ['dir', ...CALL],
+  connect: ['dir', 'url', ...CALL],
   get: READ,
   entry: READ,
   getMany: READ,

@@ -285,4 +285,9 @@ export interface DirectoryOptions extends CallOptions {
    * cluster, searching upwards from the working directory.
    */
   readonly dir?: string;
+  /**
+   * A cluster on other hosts, in place of `dir`:
+   * `omnikv://db1.example,db2.example?credentials=/path/client.pem`. Default: `OMNIKV_URL`.
+   */
+  readonly url?: string;
 }

@@ -16,6 +16,8 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
     'A value is a string, a bigint or a Uint8Array. A space with { json: true } takes JSON; kv.get() reads what is there as it is.',
   OMNIKV_NOT_A_CLUSTER:
     'connect({ dir }) or OMNIKV_DIR names the directory of a cluster; `omnikv init --nodes 3` makes one.',
+  OMNIKV_NO_CREDENTIALS:
+    'Name the tls/client.pem that `omnikv join` wrote in the URL: ?credentials=/path/client.pem.',
   OMNIKV_UNREACHABLE:
     'Start the cluster (`omnikv start`) and call again: the handle connects by itself.',
   OMNIKV_NO_QUORUM:

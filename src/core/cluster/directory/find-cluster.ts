@@ -1,15 +1,18 @@
 /**
- * Finds the cluster directory the way git finds a repository: at an explicit path, or by searching
- * upwards from the working directory.
+ * Finds a cluster by its URL, or finds its directory the way git finds a repository: at an explicit
+ * path, or by searching upwards from the working directory.
  *
  * Every put and get runs this code, so it must stay cheap. It never writes.
  */
 
 import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 
+import { readCredentials } from '../../certificates/credentials.js';
+import { parseClusterUrl } from '../../cluster-url.js';
 import { readClusterConfig } from '../../config/cluster-config.js';
 import { ClusterLayout } from '../../config/cluster-layout.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
 import { OmnikvError, type ErrorId } from '../../errors.js';
 import { nodeFileSystem } from '../../platform/node/node-file-system.js';
 import type { FileSystem } from '../../platform/ports/index.js';
@@ -34,12 +37,30 @@ export interface Cluster {
   /** 32 hex digits. */
   readonly clusterId: string;
   /**
-   * The current nodes, ascending: those with a configuration file, and those that have lost it but
-   * still have data and a log file.
+   * The nodes in this directory, ascending: those with a configuration file, and those that have
+   * lost it but still have data and a log file. Other members may be on other hosts.
    */
   readonly pids: readonly number[];
   readonly environment: ClusterEnvironment;
   readonly fileSystem: FileSystem;
+}
+
+/** A cluster without a node here, which a URL or a guest directory names. */
+export interface RemoteCluster {
+  readonly isRemote: true;
+  readonly clusterId: string;
+  readonly seeds: readonly TcpEndpoint[];
+  /** An absolute path. */
+  readonly credentialsPath: string;
+  /** The guest directory; undefined if a URL named the cluster. */
+  readonly layout: ClusterLayout | undefined;
+  readonly url?: string;
+}
+
+export type ClusterLocation = Cluster | RemoteCluster;
+
+export function isRemote(location: ClusterLocation): location is RemoteCluster {
+  return 'isRemote' in location;
 }
 
 export interface FindClusterOptions {
@@ -47,20 +68,61 @@ export interface FindClusterOptions {
   readonly workingDirectory?: string;
   /** The value of `--dir` or `OMNIKV_DIR`. If it is set, parent directories are not searched. */
   readonly directory?: string | undefined;
+  /** The value of `--url` or `OMNIKV_URL`. It takes precedence over `directory`. */
+  readonly url?: string | undefined;
   readonly environment?: ClusterEnvironment;
 }
 
-/** Throws `OMNIKV_NOT_A_CLUSTER`, `OMNIKV_INVALID_CONFIG`, `OMNIKV_UNSUPPORTED_PLATFORM`. */
+export type ClusterName = Pick<FindClusterOptions, 'directory' | 'url'>;
+
+/**
+ * Returns the directory or the URL that the user gave, or else the one in `OMNIKV_DIR` or
+ * `OMNIKV_URL`. An empty variable counts as unset. Throws `OMNIKV_USAGE` if that leaves both.
+ */
+export function chooseCluster(given: ClusterName): ClusterName {
+  const isGiven = given.directory !== undefined || given.url !== undefined;
+  const [directory, url] = isGiven
+    ? [given.directory, given.url]
+    : [process.env.OMNIKV_DIR, process.env.OMNIKV_URL].map((text) =>
+        text === '' ? undefined : text,
+      );
+  if (directory === undefined || url === undefined) return { directory, url };
+  const both = isGiven
+    ? 'a directory and a URL are both given'
+    : 'OMNIKV_DIR and OMNIKV_URL are both set';
+  throw new OmnikvError('OMNIKV_USAGE', `${both}, and they may name different clusters`, {
+    suggestions: ['Use only one of them.'],
+  });
+}
+
+/** Like `locateCluster`, but throws `OMNIKV_NOT_HERE` unless the cluster has a node here. */
 export function findCluster(options: FindClusterOptions): Cluster {
+  const location = locateCluster(options);
+  if (!isRemote(location)) return location;
+  const seeds = location.seeds.map(formatEndpoint).join(', ');
+  throw new OmnikvError('OMNIKV_NOT_HERE', `this cluster has no node here; its seeds are ${seeds}`);
+}
+
+/**
+ * Throws `OMNIKV_NOT_A_CLUSTER`, `OMNIKV_INVALID_CONFIG` or `OMNIKV_UNSUPPORTED_PLATFORM`, and for a
+ * URL `OMNIKV_USAGE` or `OMNIKV_NO_CREDENTIALS`.
+ */
+export function locateCluster(options: FindClusterOptions): ClusterLocation {
+  if (options.url !== undefined) return clusterAt(options.url, options.workingDirectory);
   const environment: ClusterEnvironment = options.environment ?? socketSurroundings();
   requireSystem(environment.platform);
   const fileSystem = nodeFileSystem;
   const directory = findDirectory(options, fileSystem);
   const layout = new ClusterLayout({ directory, fileSystem });
-  const { clusterId } = reading(layout.clusterFile, () =>
+  const { clusterId, seeds } = reading(layout.clusterFile, () =>
     readClusterConfig({ fileSystem, path: layout.clusterFile }),
   );
   const pids = reading(layout.configDirectory, () => layout.pids());
+  if (pids.length === 0 && seeds !== undefined) {
+    const endpoints = seeds.map((seed) => readSeed(seed, layout.clusterFile));
+    const credentialsPath = layout.clientCredentialsFile;
+    return { isRemote: true, clusterId, seeds: endpoints, credentialsPath, layout };
+  }
   if (pids.length === 0) {
     const message = `${layout.configDirectory} contains no node configuration (node1.toml …)`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
@@ -68,6 +130,22 @@ export function findCluster(options: FindClusterOptions): Cluster {
     });
   }
   return withCurrentPids({ layout, clusterId, pids, environment, fileSystem });
+}
+
+function clusterAt(url: string, from: string | undefined): RemoteCluster {
+  const { seeds, credentialsPath: path } = parseClusterUrl(url);
+  const credentialsPath = isAbsolute(path) ? path : resolve(from ?? workingDirectory(), path);
+  const { clusterId } = readCredentials(credentialsPath).identity;
+  return { isRemote: true, clusterId, seeds, credentialsPath, layout: undefined, url };
+}
+
+function readSeed(text: string, path: string): TcpEndpoint {
+  const seed = readTcpEndpoint(text);
+  if (typeof seed !== 'string') return seed;
+  const message = `${path}: the seed ${JSON.stringify(text)} is not a valid address: ${seed}`;
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+    suggestions: ['Write seeds = "db1:16664 db2:16664".'],
+  });
 }
 
 /** Makes `pids` read the directory on each access, because nodes can be added or removed. */

@@ -1,5 +1,6 @@
 /**
- * Implements `ManagedCluster` for a cluster directory whose nodes run on this machine.
+ * Implements `ManagedCluster` for a cluster directory with nodes on this machine. The cluster may
+ * have more nodes on other hosts.
  */
 
 import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
@@ -10,6 +11,7 @@ import { reading, writeFileAtomically } from '../directory/cluster-files.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
 import { nodeConfigOf } from '../directory/file-cache.js';
 import { findCluster, type Cluster, type FindClusterOptions } from '../directory/find-cluster.js';
+import { knownMembership, networkOf } from '../directory/cluster-network.js';
 import { membersByFiles } from '../directory/stored-membership.js';
 import { validateCluster } from '../directory/validate-cluster.js';
 import { inspectNode, type NodeProcess } from './node-process.js';
@@ -33,6 +35,7 @@ export function manage(cluster: Cluster): LocalCluster {
     get pids() {
       return cluster.pids;
     },
+    network: networkOf(cluster),
     connect: () => connectToCluster(cluster),
     async stateOf(pid) {
       const process = await inspectNode(cluster, pid);
@@ -41,7 +44,7 @@ export function manage(cluster: Cluster): LocalCluster {
     },
     isListening: (pid) => fileSystem.status(layout.socketPath(pid)) !== undefined,
     detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
-    storedMembership: () => membersByFiles(cluster),
+    storedMembership: async () => knownMembership(cluster) ?? (await membersByFiles(cluster)),
     readLinks,
     // The lock keeps one command from undoing what another has just written (S8).
     updateLinks: (change, onStep) =>

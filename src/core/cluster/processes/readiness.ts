@@ -1,5 +1,6 @@
 /**
  * Waits until the launched nodes are up, a leader serves and, for `recover`, they have caught up.
+ * A node that joined by invitation is ready only once it votes.
  *
  * If a node exits in the meantime, its error is thrown immediately. If too few nodes run for a
  * quorum, there is no leader to wait for, and the nodes only need to be up.
@@ -11,6 +12,7 @@ import type { Membership } from '../../membership.js';
 import type { NodeStatus } from '../../wire/node-status.js';
 import type { OnStep, NodeAnswer } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { learnedOf } from '../../admin/status/cluster-overview.js';
 import { failureOf, type LaunchedNode } from './launch-nodes.js';
 import { askUntil, servingLeader } from '../../admin/nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../../admin/nodes/current-members.js';
@@ -28,7 +30,7 @@ export interface ReadinessOptions {
 export interface Readiness {
   /** Undefined if too few nodes run to elect a leader, or if the wait was aborted. */
   readonly leader: number | undefined;
-  /** The number of members that are running. */
+  /** The number of members that are running, as far as this host can tell. */
   readonly runningCount: number;
   readonly memberCount: number;
   readonly quorumSize: number;
@@ -53,12 +55,16 @@ class ReadinessWaiter {
   readonly #cluster: LocalCluster;
   readonly #launched: readonly LaunchedNode[];
   readonly #awaited: readonly LiveNode[];
+  /** The awaited nodes that joined by invitation. The leader admits them by itself. */
+  readonly #invited: readonly number[];
   readonly #options: ReadinessOptions;
   readonly #timeoutMs: number;
   /** The current membership, as far as the nodes have reported it. */
   #membership: Membership | undefined;
   readonly #first = new Map<number, NodeStatus>();
   readonly #last = new Map<number, NodeStatus>();
+  /** The highest share of the log that each invited node has reported. */
+  readonly #copiedPercent = new Map<number, number>();
   #targetIdx: number | undefined;
   #leader: number | undefined;
   #isWaitShown = false;
@@ -69,20 +75,59 @@ class ReadinessWaiter {
     this.#awaited = launched.filter(
       (node): node is LiveNode => node.kind === 'spawned' || node.kind === 'alreadyRunning',
     );
+    this.#invited = this.#awaited
+      .map(({ pid }) => pid)
+      .filter((pid) => cluster.fileSystem.status(cluster.layout.invitationFile(pid)) !== undefined);
     this.#options = options;
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_START_TIMEOUT_MS;
   }
 
+  /** An invited node first copies all data, so the timeout restarts while it makes progress. */
   async run(): Promise<Readiness> {
+    for (;;) {
+      const result = await this.#wait();
+      if (result !== 'progressed') return result;
+    }
+  }
+
+  async #wait(): Promise<Readiness | 'progressed'> {
+    const before = this.#copyProgress;
     return await askUntil(this.#cluster, this.#timeoutMs, async (answers, isOver) => {
       await this.#throwIfEnded();
       this.#membership = await membersInForce(this.#cluster, answers);
       this.#note(answers);
+      this.#noteCopying(answers);
       const isEnough = this.#isReady(answers) || this.#options.signal?.aborted === true;
       if (isEnough) return this.#result(answers);
-      if (isOver) throw this.#timedOut(answers);
-      return undefined;
+      if (!isOver) return undefined;
+      if (this.#copyProgress !== before) return 'progressed';
+      throw this.#timedOut(answers);
     });
+  }
+
+  get #copyProgress(): number {
+    return [...this.#copiedPercent.values()].reduce((sum, percent) => sum + percent, 0);
+  }
+
+  /** Returns the invited nodes that are not members yet in the eyes of themselves and the leader. */
+  #unadmitted(answers: readonly NodeAnswer[]): readonly number[] {
+    const leader = servingLeader(answers)?.status;
+    return this.#invited.filter((pid) => {
+      const own = this.#last.get(pid);
+      const views = leader === undefined ? [own] : [own, leader];
+      return views.some((status) => status?.configuration?.members.includes(pid) !== true);
+    });
+  }
+
+  #noteCopying(answers: readonly NodeAnswer[]): void {
+    const highestIdx = servingLeader(answers)?.status?.decidedIdx;
+    if (highestIdx === undefined) return;
+    for (const pid of this.#unadmitted(answers)) {
+      const percent = Math.floor(100 * (learnedOf(this.#last.get(pid), highestIdx) ?? 0));
+      if (percent <= (this.#copiedPercent.get(pid) ?? 0)) continue;
+      this.#copiedPercent.set(pid, percent);
+      this.#options.onStep?.(`node ${pid} has learned ${percent}%`);
+    }
   }
 
   async #throwIfEnded(): Promise<void> {
@@ -120,7 +165,7 @@ class ReadinessWaiter {
     const isUp = this.#awaited.every(({ pid }) => {
       return answers.find((answer) => answer.pid === pid)?.status !== undefined;
     });
-    if (!isUp || this.#replaying().length > 0) return false;
+    if (!isUp || this.#replaying().length > 0 || this.#unadmitted(answers).length > 0) return false;
     if (this.#leader === undefined) {
       const hasQuorum = this.#liveCount(answers) >= this.#quorumSize;
       if (hasQuorum && !this.#isWaitShown) {
@@ -195,9 +240,16 @@ class ReadinessWaiter {
     else if (laggard !== undefined) {
       facts.push(`node ${laggard.pid} is at ${laggard.decidedIdx} of ${this.#targetIdx ?? 0}`);
     }
+    const unadmitted = this.#unadmitted(answers).filter((pid) => this.#first.has(pid));
+    for (const pid of unadmitted)
+      facts.push(`node ${pid} does not vote yet, and keeps trying to join`);
     const message = `after ${seconds} s ${facts.join('; ')}`;
     const slowest = silent[0] ?? this.#awaited[0];
     const suggestions = ['omnikv status', `omnikv logs ${slowest?.pid ?? ''}`.trim()];
+    for (const pid of unadmitted) {
+      const address = this.#cluster.network.addressOf(pid) ?? `node ${pid}`;
+      suggestions.push(`Check that the members can connect to ${address}, and this host to them.`);
+    }
     return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions });
   }
 }

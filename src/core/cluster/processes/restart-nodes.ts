@@ -8,7 +8,7 @@
 
 import { OmnikvError } from '../../errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { collectStatus } from '../../admin/status/cluster-status.js';
+import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.js';
 import {
   startNodes,
   type StartedNode,
@@ -30,6 +30,7 @@ export interface RestartOptions extends StartOptions {
 }
 
 const ASK_MS = 1_000;
+const REMOTE_ASK_MS = 3_000;
 
 export async function restartNodes(
   cluster: Cluster,
@@ -39,7 +40,9 @@ export async function restartNodes(
   // Validate first, so that a typo in a configuration file does not take a running node down.
   await requireValid(cluster, pids);
   await requireUnsupervised(cluster, pids);
-  if (options.mode === 'atOnce' || pids.length < 2) {
+  // Hosts are restarted one after another, so there a single node is a step of a rolling restart.
+  const isAlone = pids.length < 2 && manage(cluster).network.remotePids.length === 0;
+  if (options.mode === 'atOnce' || isAlone) {
     await stopNodes(cluster, { pids, onStep, onStopping, needsSpace: true });
     return await startNodes(cluster, options);
   }
@@ -65,8 +68,14 @@ async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): P
   });
 }
 
+async function statusOf(cluster: Cluster): Promise<ClusterStatus> {
+  const managed = manage(cluster);
+  const timeoutMs = managed.network.isEnabled ? REMOTE_ASK_MS : ASK_MS;
+  return await collectStatus(managed, { timeoutMs });
+}
+
 async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<readonly number[]> {
-  const { leader, nodes } = await collectStatus(manage(cluster), { timeoutMs: ASK_MS });
+  const { leader, nodes } = await statusOf(cluster);
   const isRunning = (pid: number) => nodes.find((node) => node.pid === pid)?.state === 'running';
   const rank = (pid: number) => (pid === leader ? 2 : isRunning(pid) ? 1 : 0);
   return [...pids].sort((a, b) => rank(a) - rank(b) || a - b);
@@ -77,7 +86,7 @@ async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<
  * not running.
  */
 async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
-  const { quorum, nodes } = await collectStatus(manage(cluster), { timeoutMs: ASK_MS });
+  const { quorum, nodes } = await statusOf(cluster);
   const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
   const members = nodes.filter(({ standing }) => standing === 'member');
   // A node that is not a running member contributes to no quorum, so stopping it is harmless.
@@ -85,7 +94,8 @@ async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
   const others = members.filter((node) => node.pid !== pid);
   const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);
   if (others.length < needed || others.length - missing.length >= needed) return;
-  const message = `without node ${pid} there would be no quorum: node ${missing.join(', ')} is not running`;
+  const state = others.some((node) => node.state === 'unreachable') ? 'unreachable' : 'not running';
+  const message = `without node ${pid} there would be no quorum: node ${missing.join(', ')} is ${state}`;
   throw new OmnikvError('OMNIKV_DEGRADED', message, {
     suggestions: [
       'omnikv restart --rolling starts with the nodes that are not running',

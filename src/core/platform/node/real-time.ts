@@ -63,7 +63,7 @@ function isGenuine(timer: object): boolean {
 
 function nodeTimer(delayMs: number, task: () => void): Timer {
   const timeout = setTimeout(task, delayMs);
-  return { cancel: () => void timeout.close() };
+  return { cancel: () => void timeout.close(), unref: () => void timeout.unref() };
 }
 
 /**
@@ -83,5 +83,5 @@ function socketTimer(delayMs: number, task: () => void): Timer {
     cancel();
     task();
   });
-  return { cancel };
+  return { cancel, unref: () => port1.unref() };
 }

@@ -160,6 +160,8 @@ export interface Clock {
 
 export interface Timer {
   cancel(): void;
+  /** Lets the process exit while the timer is pending. Virtual timers do not have this. */
+  unref?(): void;
 }
 
 export interface Scheduler {

@@ -1,0 +1,28 @@
+/**
+ * Where each command can run when a cluster spans several hosts. Every command is listed once,
+ * under the name that the user types.
+ */
+
+export type CommandPlace = 'noCluster' | 'anyHost' | 'nodeHost' | 'oneHost';
+
+// prettier-ignore
+export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> = {
+  /** These need no cluster, or create a cluster directory. */
+  noCluster: [
+    'check', 'clusters', 'completion', 'demo', 'explain', 'init', 'join', 'restore', 'simulate',
+  ],
+  /** These need only a connection, so they also work with a URL or in a guest directory. */
+  anyHost: [
+    'access list', 'access revoke', 'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
+    'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
+    'lock list', 'member list', 'member remove', 'member replace', 'mget', 'put', 'quota', 'scan',
+    'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
+  ],
+  /** These act on the processes and files of the nodes in the cluster directory. */
+  nodeHost: [
+    'config', 'crash', 'destroy', 'entries', 'heal', 'logs', 'member add', 'pause', 'recover',
+    'restart', 'resume', 'run', 'start', 'stop',
+  ],
+  /** These inject faults through a file that all nodes must share. */
+  oneHost: ['chaos', 'cut', 'link', 'scenario'],
+};

@@ -1,0 +1,85 @@
+/**
+ * Builds the address book of a cluster from what this host has stored: the seeds, the credentials,
+ * and the members that were last seen. All clients of one `ClusterLocation` share a book.
+ */
+
+import { readCredentials } from '../../certificates/credentials.js';
+import { AddressBook, type MemberList } from '../../client/dispatch/address-book.js';
+import type { ClusterLayout } from '../../config/cluster-layout.js';
+import { OmnikvError } from '../../errors.js';
+import type { Credentials } from '../../identity.js';
+import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
+import {
+  isRemote,
+  type Cluster,
+  type ClusterLocation,
+  type RemoteCluster,
+} from './find-cluster.js';
+import { readKnownMembers, readStoredMembers, writeKnownMembers } from './known-members.js';
+
+/** The keys are parts that the copies of a `ClusterLocation` share. */
+const books = new WeakMap<object, AddressBook>();
+
+export function addressBookOf(location: ClusterLocation): AddressBook {
+  const key = isRemote(location) ? location.seeds : location.layout;
+  const book = books.get(key) ?? (isRemote(location) ? guestBook(location) : hostBook(location));
+  books.set(key, book);
+  return book;
+}
+
+function guestBook({ clusterId, seeds, credentialsPath, layout }: RemoteCluster): AddressBook {
+  const read = credentialsReader();
+  return new AddressBook({
+    seeds,
+    known: layout && readKnownMembers(layout, clusterId),
+    isNetworked: () => true,
+    credentials: () => read(credentialsPath),
+    onChange: layout && ((list: MemberList) => writeKnownMembers(layout, clusterId, list)),
+  });
+}
+
+/** A command on a node's host presents that node's certificate, which has admin rights. */
+function hostBook(cluster: Cluster): AddressBook {
+  const { layout } = cluster;
+  const read = credentialsReader();
+  const holders = () => cluster.pids.filter((pid) => hasCredentials(layout, pid));
+  const book: AddressBook = new AddressBook({
+    local: layout.endpoints(),
+    seeds: [],
+    known: holders().length === 0 ? undefined : readStoredMembers(cluster),
+    isNetworked: () => holders().length > 0,
+    credentials: () => {
+      // The certificate of a removed node is rejected, so prefer one of a member.
+      const isListed = (pid: number) => book.members.some((member) => member.pid === pid);
+      const pid = holders().find(isListed) ?? holders().at(-1);
+      if (pid !== undefined) return read(layout.nodeCredentialsFile(pid), layout.authorityFile);
+      const message = `no node in ${layout.directory} has a certificate to reach other hosts with`;
+      throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message);
+    },
+  });
+  return book;
+}
+
+function hasCredentials(layout: ClusterLayout, pid: number): boolean {
+  return stampOf(layout.nodeCredentialsFile(pid)) !== undefined;
+}
+
+/** Returns a `readCredentials` that parses again only after the file was replaced or changed. */
+function credentialsReader(): typeof readCredentials {
+  let last: { readonly stamp: string; readonly credentials: Credentials } | undefined;
+  return (path, authorityPath) => {
+    const stamp = `${stampOf(path)} ${authorityPath && stampOf(authorityPath)}`;
+    if (last?.stamp !== stamp) last = { stamp, credentials: readCredentials(path, authorityPath) };
+    return last.credentials;
+  };
+}
+
+/** Undefined if the file is missing or inaccessible. */
+function stampOf(path: string): string | undefined {
+  try {
+    const status = fileSystem.status(path);
+    return status && `${status.identity} ${status.changedAt}`;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Serves a snapshot file to one client connection, for a backup or an export on another host.
+ *
+ * The file stays open between requests, so it remains readable after the node has replaced it, and
+ * a slow download never delays the next snapshot. The client verifies what it receives.
+ */
+
+import { open, type FileHandle } from 'node:fs/promises';
+
+import { reasonOf } from '../errors.js';
+import {
+  MAX_SNAPSHOT_PIECES_IN_FLIGHT,
+  SNAPSHOT_DOWNLOAD_IDLE_MS,
+  SNAPSHOT_PIECE_BYTES,
+} from '../limits.js';
+import type { Scheduler, Timer } from '../platform/ports/index.js';
+import { snapshotFile } from '../storage/index.js';
+import type { ServerReplyBody } from '../wire/client-messages.js';
+import type { RequestOf } from '../wire/requests.js';
+
+const GONE: ServerReplyBody = { kind: 'snapshotBytes', sizeBytes: 0, bytes: new Uint8Array() };
+
+const TOO_MANY: ServerReplyBody = {
+  kind: 'refused',
+  code: 'OMNIKV_OVERLOADED',
+  message: `at most ${MAX_SNAPSHOT_PIECES_IN_FLIGHT} pieces of a snapshot may be requested at once`,
+  leader: 0,
+};
+
+export class SnapshotDownload {
+  readonly #dataDirectory: string;
+  readonly #scheduler: Scheduler;
+  #open: { readonly snapshotIdx: number; readonly file: FileHandle } | undefined;
+  /** File operations run one at a time, because they share their threads with the log's syncs. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #waitingCount = 0;
+  #idleTimer: Timer | undefined;
+
+  constructor(dataDirectory: string, scheduler: Scheduler) {
+    this.#dataDirectory = dataDirectory;
+    this.#scheduler = scheduler;
+  }
+
+  /** Never rejects. */
+  async read(request: RequestOf<'snapshotBytes'>): Promise<ServerReplyBody> {
+    if (this.#waitingCount >= MAX_SNAPSHOT_PIECES_IN_FLIGHT) return TOO_MANY;
+    this.#waitingCount += 1;
+    this.#idleTimer?.cancel();
+    this.#idleTimer = this.#scheduler.after(SNAPSHOT_DOWNLOAD_IDLE_MS, () => void this.close());
+    const reply = this.#queue.then(() => this.#readPiece(request)).catch(replyToError);
+    this.#queue = reply;
+    return await reply.finally(() => (this.#waitingCount -= 1));
+  }
+
+  /** Closes the file after the pending reads. A later `read` opens it again, if it still exists. */
+  async close(): Promise<void> {
+    this.#idleTimer?.cancel();
+    this.#queue = this.#queue.then(() => this.#closeFile());
+    await this.#queue;
+  }
+
+  async #readPiece({
+    snapshotIdx,
+    position,
+  }: RequestOf<'snapshotBytes'>): Promise<ServerReplyBody> {
+    if (this.#open?.snapshotIdx !== snapshotIdx) {
+      await this.#closeFile();
+      this.#open = {
+        snapshotIdx,
+        file: await open(snapshotFile(this.#dataDirectory, snapshotIdx)),
+      };
+    }
+    const { file } = this.#open;
+    const { size: sizeBytes } = await file.stat();
+    const buffer = new Uint8Array(
+      Math.max(0, Math.min(SNAPSHOT_PIECE_BYTES, sizeBytes - position)),
+    );
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
+    return { kind: 'snapshotBytes', sizeBytes, bytes: buffer.subarray(0, bytesRead) };
+  }
+
+  async #closeFile(): Promise<void> {
+    const file = this.#open?.file;
+    this.#open = undefined;
+    // Nothing was written, so a failure to close loses nothing.
+    await file?.close().catch(() => undefined);
+  }
+}
+
+function replyToError(error: unknown): ServerReplyBody {
+  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return GONE;
+  const message = `the node cannot read its snapshot: ${reasonOf(error)}`;
+  return { kind: 'refused', code: 'OMNIKV_IO', message, leader: 0 };
+}
