@@ -1,0 +1,99 @@
+/** Real networks: a long silent partition, and a crowd at the port. These need an idle machine. */
+
+import { createInterface } from 'node:readline';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { bytesOfHex } from '../../src/core/bytes.js';
+import { readCredentials } from '../../src/core/certificates/index.js';
+import { tcpEndpoint } from '../../src/core/endpoint.js';
+import { packagePath } from '../../src/core/package-path.js';
+import { epochMs, sleep } from '../../src/core/platform/node/real-time.js';
+import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+import { TlsWorld } from '../transport/tls-fixtures.js';
+
+const CUT_MS = 30_000;
+const ELECTION_TIMEOUT_MS = 300;
+
+/** Writes one key after another, and prints the time of each success. */
+const WRITER = `
+const { connect } = require(${JSON.stringify(packagePath('dist/cjs/client.cjs'))});
+connect().then(async (kv) => {
+  for (;;) {
+    await kv.put('k', 'v').then(() => console.log(String(Date.now())), () => {});
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+});`;
+
+function startWriter(host: Host): number[] {
+  const successes: number[] = [];
+  const { child } = host.spawn([process.execPath, '-e', WRITER]);
+  createInterface(child.stdout!).on('line', (line) => successes.push(Number(line)));
+  return successes;
+}
+
+describe.skipIf(lacksHosts())('a silent partition of 30 s', () => {
+  it('delays the first write after its end by at most three election timeouts', { timeout: 300_000 }, async () => {
+    const hosts = await Hosts.create(['db1', 'db2', 'db3', 'app']);
+    onTestFinished(() => hosts.close());
+    const first = hosts.get('db1');
+    const invite = async (...words: string[]): Promise<string> => {
+      return String((await first.json('invite', ...words)).invitation);
+    };
+    await first.ok('init', '--nodes', '1', '--listen', 'db1');
+    await first.ok('start');
+    for (const name of ['db2', 'db3']) {
+      await hosts.get(name).ok('join', await invite('node'), '--listen', name);
+      await hosts.get(name).ok('start');
+    }
+    await hosts.get('app').ok('join', await invite('writer', 'app'));
+    const writers = { db3: startWriter(hosts.get('db3')), app: startWriter(hosts.get('app')) };
+    await until(() => writers.db3.length > 0 && writers.app.length > 0, 'both write');
+
+    for (const name of ['db1', 'db2']) hosts.cut('db3', name);
+    for (const name of ['db1', 'db2', 'db3']) hosts.cut('app', name);
+    await sleep(CUT_MS);
+    const healingAtMs = epochMs();
+    hosts.heal();
+    const healedAtMs = epochMs();
+
+    for (const [name, successes] of Object.entries(writers)) {
+      const firstAtMs = await until(() => successes.find((atMs) => atMs > healingAtMs), name);
+      const delayMs = Math.max(0, firstAtMs - healedAtMs);
+      console.log(`${name}: first write ${delayMs} ms after a heal that took ${healedAtMs - healingAtMs} ms`);
+      expect.soft(delayMs).toBeLessThanOrEqual(3 * ELECTION_TIMEOUT_MS);
+    }
+  });
+});
+
+describe('a crowd at the port', () => {
+  it('causes no election: 400 clients that reconnect at once, among garbage', async () => {
+    const cluster = new TempCluster();
+    onTestFinished(() => cluster.dispose());
+    const [port = 0] = await freePorts(1);
+    await cluster.ok('init', '--listen', `127.0.0.44:${port}`);
+    await cluster.ok('start');
+    const before = await cluster.json('leader');
+    const leader = Number(before.leader);
+    const endpoint = tcpEndpoint('127.0.0.44', port + leader - 1);
+    const credentials = readCredentials(cluster.path('data/node1/node.pem'), cluster.path('tls/ca.pem'));
+    const clusterId = bytesOfHex(credentials.identity.clusterId);
+
+    for (let round = 0; round < 3; round++) {
+      const world = new TlsWorld();
+      const startMs = epochMs();
+      for (let count = 0; count < 300; count++) {
+        world.plain(endpoint).write(new Uint8Array(count).fill(count % 2 === 0 ? 0x16 : count));
+      }
+      const connect = async (): Promise<boolean> => 'appliedIdx' in (await world.client(endpoint, credentials, { clusterId }));
+      await Promise.all(Array.from({ length: 400 }, () => until(connect, 'a client connects')));
+      console.log(`400 clients connected in ${epochMs() - startMs} ms`);
+      await world.close();
+    }
+
+    console.log('DBG', JSON.stringify(await cluster.json('status')).match(/"loopDelay[^}]*/g), (await import('node:fs')).readFileSync(cluster.path(`logs/node${leader}.log`),'utf8').slice(-1500));
+    expect(await cluster.json('leader')).toEqual(before);
+  });
+});
