@@ -87,7 +87,12 @@ describe('a crowd at the port', () => {
       for (let count = 0; count < 300; count++) {
         world.plain(endpoint).write(new Uint8Array(count).fill(count % 2 === 0 ? 0x16 : count));
       }
-      const connect = async (): Promise<boolean> => 'appliedIdx' in (await world.client(endpoint, credentials, { clusterId }));
+      const connect = async (): Promise<boolean> => {
+        const isOpen = 'appliedIdx' in (await world.client(endpoint, credentials, { clusterId }));
+        // A real client backs off in the same way.
+        if (!isOpen) await sleep(250);
+        return isOpen;
+      };
       await Promise.all(Array.from({ length: 400 }, () => until(connect, 'a client connects')));
       console.log(`400 clients connected in ${epochMs() - startMs} ms`);
       await world.close();

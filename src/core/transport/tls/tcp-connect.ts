@@ -83,7 +83,12 @@ export class TcpConnect {
       this.#done(socket);
     });
     this.#timer?.cancel();
-    this.#timer = scheduler.after(TCP_RETRY_MS, () => this.#attempt());
+    this.#timer = scheduler.after(TCP_RETRY_MS, () => {
+      // A busy process runs its timers before it sees that the socket has connected.
+      scheduler.defer(() => {
+        if (this.#attempts.at(-1) === socket) this.#attempt();
+      });
+    });
   }
 
   #failed(socket: Socket, host: string, error: Error): void {
