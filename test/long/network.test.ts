@@ -98,7 +98,6 @@ describe('a crowd at the port', () => {
       await world.close();
     }
 
-    console.log('DBG', JSON.stringify(await cluster.json('status')).match(/"loopDelay[^}]*/g), (await import('node:fs')).readFileSync(cluster.path(`logs/node${leader}.log`),'utf8').slice(-1500));
     expect(await cluster.json('leader')).toEqual(before);
   });
 });

@@ -83,6 +83,14 @@ describe('a caller with a certificate', () => {
     expect(node.clients).toEqual([]);
   });
 
+  it('fails with an error if its own key is missing or unusable', async () => {
+    const { endpoint } = await firstNode();
+    const broken = { identity: WRITER, pem: () => ({ ...keys.writer.pem(), key: 'damaged' }) };
+    for (const credentials of [undefined, broken]) {
+      expect(await world.client(endpoint, credentials)).toMatchObject(failing('OMNIKV_CERTIFICATE', 'cannot use its certificate'));
+    }
+  });
+
   it('is told that a server does not speak TLS', async () => {
     const endpoint = await world.server((socket) => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
     expect(await world.client(endpoint, keys.writer)).toMatchObject(failing('OMNIKV_CERTIFICATE', 'does not speak TLS'));
@@ -212,6 +220,15 @@ describe('a pre-shared key', () => {
     await expect(call(node, 'other')).rejects.toMatchObject(failing('OMNIKV_CERTIFICATE', 'invitation'));
     await logged(node, 'is not known');
     expect(handled).toEqual([]);
+  });
+
+  it('is rejected, and the node lives on, if looking it up throws', async () => {
+    const keyOf = (): never => {
+      throw new Error('a bug');
+    };
+    const node = await firstNode({ pskServices: [{ ...service, keyOf }] });
+    await expect(call(node, 'echo')).rejects.toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
+    await logged(node, 'psk-lookup-failed');
   });
 
   it('gives no access to the store', async () => {

@@ -11,8 +11,10 @@
  */
 
 import { createConnection, type Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
 
 import { hasEqualBytes, hexOf } from '../bytes.js';
+import { reasonOf } from '../errors.js';
 import { describeIdentity, type Credentials } from '../identity.js';
 import {
   HANDSHAKE_TIMEOUT_MS,
@@ -121,13 +123,19 @@ function connectToNode(
   fail: (failure: DialFailure) => void,
 ): () => void {
   const { credentials, hello, scheduler } = options;
-  if (credentials === undefined) {
-    scheduler.defer(() => fail({ kind: 'certificate', detail: 'this end has no certificate' }));
+  let secureContext: SecureContext;
+  try {
+    if (credentials === undefined) throw new Error('there is none');
+    secureContext = contextOf(credentials);
+  } catch (error) {
+    // OpenSSL rejects some keys that decode well, such as weak ones.
+    const detail = `this end cannot use its certificate: ${reasonOf(error)}`;
+    scheduler.defer(() => fail({ kind: 'certificate', detail }));
     return () => undefined;
   }
   return connectTls(
     options,
-    { secureContext: contextOf(credentials) },
+    { secureContext },
     {
       onSecure(socket) {
         const found = authenticate(socket, hexOf(hello.clusterId));

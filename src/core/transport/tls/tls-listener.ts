@@ -12,7 +12,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
 import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { OmnikvError } from '../../errors.js';
+import { errorIdOf, OmnikvError } from '../../errors.js';
 import type { Credentials, Identity } from '../../identity.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
@@ -120,13 +120,18 @@ export class TlsListener {
   }
 
   #keyOf(socket: TLSSocket, name: string): Uint8Array | null {
-    for (const service of this.#options.pskServices) {
-      const key = service.keyOf(name);
-      if (key === undefined) continue;
-      this.#offers.set(socket, { name, service });
-      return key;
-    }
     this.#offers.set(socket, { name, service: undefined });
+    try {
+      for (const service of this.#options.pskServices) {
+        const key = service.keyOf(name);
+        if (key === undefined) continue;
+        this.#offers.set(socket, { name, service });
+        return key;
+      }
+    } catch (error) {
+      // Any stranger can cause this call, and an exception from it would end the process.
+      this.#log.warn('keyOf', 'psk-lookup-failed', { code: errorIdOf(error) ?? 'OMNIKV_INTERNAL' });
+    }
     return null;
   }
 
