@@ -6,7 +6,7 @@ import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { DEFAULT_INIT_NODES, initCluster } from '../core/cluster/index.js';
+import { DEFAULT_INIT_NODES, initCluster, loopbackWarning } from '../core/cluster/index.js';
 import { parseNetwork, withPortOffset } from '../core/config/network-config.js';
 import { formatEndpoint } from '../core/endpoint.js';
 import { MAX_INIT_NODES } from '../core/limits.js';
@@ -60,6 +60,8 @@ export default class Init extends BaseCommand {
         this.output.note(`other hosts reach node ${pid} at ${formatEndpoint(advertise)}`);
       }
     }
+    const warning = network && (await loopbackWarning(network));
+    if (warning !== undefined) this.output.note(warning);
     if (report.movedTo !== undefined) this.output.note(`the old data is in ${report.movedTo}`);
     if (nodeCount < DEFAULT_INIT_NODES) {
       this.output.note(`${count} cannot survive any failure; 3 nodes survive one`);

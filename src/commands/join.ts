@@ -8,7 +8,7 @@ import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { renderJoin } from '../cli/views/render-access.js';
-import { joinCluster } from '../core/cluster/index.js';
+import { joinCluster, loopbackWarning } from '../core/cluster/index.js';
 import { parseNetwork } from '../core/config/network-config.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
@@ -61,6 +61,8 @@ export default class Join extends BaseCommand {
         timeoutMs: flags.timeout,
       });
     });
+    const warning = network && (await loopbackWarning(network));
+    if (warning !== undefined) this.output.note(warning);
     renderJoin(this.output, report);
   }
 }

@@ -35,37 +35,43 @@ function startWriter(host: Host): number[] {
 }
 
 describe.skipIf(lacksHosts())('a silent partition of 30 s', () => {
-  it('delays the first write after its end by at most three election timeouts', { timeout: 300_000 }, async () => {
-    const hosts = await Hosts.create(['db1', 'db2', 'db3', 'app']);
-    onTestFinished(() => hosts.close());
-    const first = hosts.get('db1');
-    const invite = async (...words: string[]): Promise<string> => {
-      return String((await first.json('invite', ...words)).invitation);
-    };
-    await first.ok('init', '--nodes', '1', '--listen', 'db1');
-    await first.ok('start');
-    for (const name of ['db2', 'db3']) {
-      await hosts.get(name).ok('join', await invite('node'), '--listen', name);
-      await hosts.get(name).ok('start');
-    }
-    await hosts.get('app').ok('join', await invite('writer', 'app'));
-    const writers = { db3: startWriter(hosts.get('db3')), app: startWriter(hosts.get('app')) };
-    await until(() => writers.db3.length > 0 && writers.app.length > 0, 'both write');
+  it(
+    'delays the first write after its end by at most three election timeouts',
+    { timeout: 300_000 },
+    async () => {
+      const hosts = await Hosts.create(['db1', 'db2', 'db3', 'app']);
+      onTestFinished(() => hosts.close());
+      const first = hosts.get('db1');
+      const invite = async (...words: string[]): Promise<string> => {
+        return String((await first.json('invite', ...words)).invitation);
+      };
+      await first.ok('init', '--nodes', '1', '--listen', 'db1');
+      await first.ok('start');
+      for (const name of ['db2', 'db3']) {
+        await hosts.get(name).ok('join', await invite('node'), '--listen', name);
+        await hosts.get(name).ok('start');
+      }
+      await hosts.get('app').ok('join', await invite('writer', 'app'));
+      const writers = { db3: startWriter(hosts.get('db3')), app: startWriter(hosts.get('app')) };
+      await until(() => writers.db3.length > 0 && writers.app.length > 0, 'both write');
 
-    for (const name of ['db1', 'db2']) hosts.cut('db3', name);
-    for (const name of ['db1', 'db2', 'db3']) hosts.cut('app', name);
-    await sleep(CUT_MS);
-    const healingAtMs = epochMs();
-    hosts.heal();
-    const healedAtMs = epochMs();
+      for (const name of ['db1', 'db2']) hosts.cut('db3', name);
+      for (const name of ['db1', 'db2', 'db3']) hosts.cut('app', name);
+      await sleep(CUT_MS);
+      const healingAtMs = epochMs();
+      hosts.heal();
+      const healedAtMs = epochMs();
 
-    for (const [name, successes] of Object.entries(writers)) {
-      const firstAtMs = await until(() => successes.find((atMs) => atMs > healingAtMs), name);
-      const delayMs = Math.max(0, firstAtMs - healedAtMs);
-      console.log(`${name}: first write ${delayMs} ms after a heal that took ${healedAtMs - healingAtMs} ms`);
-      expect.soft(delayMs).toBeLessThanOrEqual(3 * ELECTION_TIMEOUT_MS);
-    }
-  });
+      for (const [name, successes] of Object.entries(writers)) {
+        const firstAtMs = await until(() => successes.find((atMs) => atMs > healingAtMs), name);
+        const delayMs = Math.max(0, firstAtMs - healedAtMs);
+        console.log(
+          `${name}: first write ${delayMs} ms after a heal that took ${healedAtMs - healingAtMs} ms`,
+        );
+        expect.soft(delayMs).toBeLessThanOrEqual(3 * ELECTION_TIMEOUT_MS);
+      }
+    },
+  );
 });
 
 describe('a crowd at the port', () => {
@@ -78,7 +84,10 @@ describe('a crowd at the port', () => {
     const before = await cluster.json('leader');
     const leader = Number(before.leader);
     const endpoint = tcpEndpoint('127.0.0.44', port + leader - 1);
-    const credentials = readCredentials(cluster.path('data/node1/node.pem'), cluster.path('tls/ca.pem'));
+    const credentials = readCredentials(
+      cluster.path('data/node1/node.pem'),
+      cluster.path('tls/ca.pem'),
+    );
     const clusterId = bytesOfHex(credentials.identity.clusterId);
 
     for (let round = 0; round < 3; round++) {

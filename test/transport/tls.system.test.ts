@@ -10,16 +10,30 @@ import type { GateDecision } from '../../src/core/transport/access-gate.js';
 import { callWithPsk } from '../../src/core/transport/tls/psk-call.js';
 import type { PskService } from '../../src/core/transport/tls/psk-service.js';
 import { TlsListener } from '../../src/core/transport/tls/tls-listener.js';
-import { decodeHelloReply, encodeClientRequest, encodeHello, FrameReader } from '../../src/core/wire/index.js';
+import {
+  decodeHelloReply,
+  encodeClientRequest,
+  encodeHello,
+  FrameReader,
+} from '../../src/core/wire/index.js';
 import { encodePskRequest } from '../../src/core/wire/psk-codec.js';
 import { until } from '../support/until.js';
 import { hello, largePeerFrame, memoryLogger, OTHER_CLUSTER, peerFrame } from './fixtures.js';
-import { talk, testKeys, TlsWorld, trusting, WRITER, type Keys, type TlsNode } from './tls-fixtures.js';
+import {
+  talk,
+  testKeys,
+  TlsWorld,
+  trusting,
+  WRITER,
+  type Keys,
+  type TlsNode,
+} from './tls-fixtures.js';
 
 /** Runs short timers, but never a timeout, so that a busy machine cannot fail a handshake. */
 const scheduler: Scheduler = {
   defer: (task) => nodeScheduler.defer(task),
-  after: (delayMs, task) => (delayMs > 1_000 ? { cancel: () => undefined } : nodeScheduler.after(delayMs, task)),
+  after: (delayMs, task) =>
+    delayMs > 1_000 ? { cancel: () => undefined } : nodeScheduler.after(delayMs, task),
 };
 
 let keys: Keys;
@@ -47,11 +61,17 @@ function helloReplyIn(bytes: Uint8Array): unknown {
 
 function logged(node: TlsNode, text: string): Promise<true> {
   const log = (): string => JSON.stringify(node.log);
-  return until(() => log().includes(text), () => `${text} in ${log()}`);
+  return until(
+    () => log().includes(text),
+    () => `${text} in ${log()}`,
+  );
 }
 
 const tlsOptions = (name: keyof Keys) => ({ ...keys[name].pem(), ca: [] });
-const failing = (code: string, text: string) => ({ code, message: expect.stringContaining(text) as string });
+const failing = (code: string, text: string) => ({
+  code,
+  message: expect.stringContaining(text) as string,
+});
 
 describe('a caller with a certificate', () => {
   it('reaches any node through a seed, and has the identity of its certificate', async () => {
@@ -62,7 +82,9 @@ describe('a caller with a certificate', () => {
 
   it('reaches a node by its host name', async () => {
     const { endpoint } = await firstNode();
-    expect(await world.client(tcpEndpoint('localhost', endpoint.port), keys.node2)).toMatchObject({ pid: 1 });
+    expect(await world.client(tcpEndpoint('localhost', endpoint.port), keys.node2)).toMatchObject({
+      pid: 1,
+    });
   });
 
   it('sends nothing to another node than the one that it dialled', async () => {
@@ -79,7 +101,9 @@ describe('a caller with a certificate', () => {
     ['writer', 'INVALID_PURPOSE'],
   ] as const)('does not trust a server with the certificate "%s"', async (name, text) => {
     const node = await world.node(1, trusting(keys[name], keys.node1), { scheduler });
-    expect(await world.client(node.endpoint, keys.writer)).toMatchObject(failing('OMNIKV_CERTIFICATE', text));
+    expect(await world.client(node.endpoint, keys.writer)).toMatchObject(
+      failing('OMNIKV_CERTIFICATE', text),
+    );
     expect(node.clients).toEqual([]);
   });
 
@@ -87,41 +111,63 @@ describe('a caller with a certificate', () => {
     const { endpoint } = await firstNode();
     const broken = { identity: WRITER, pem: () => ({ ...keys.writer.pem(), key: 'damaged' }) };
     for (const credentials of [undefined, broken]) {
-      expect(await world.client(endpoint, credentials)).toMatchObject(failing('OMNIKV_CERTIFICATE', 'cannot use its certificate'));
+      expect(await world.client(endpoint, credentials)).toMatchObject(
+        failing('OMNIKV_CERTIFICATE', 'cannot use its certificate'),
+      );
     }
   });
 
   it('is told that a server does not speak TLS', async () => {
-    const endpoint = await world.server((socket) => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
-    expect(await world.client(endpoint, keys.writer)).toMatchObject(failing('OMNIKV_CERTIFICATE', 'does not speak TLS'));
+    const endpoint = await world.server((socket) =>
+      socket.write('HTTP/1.1 400 Bad Request\r\n\r\n'),
+    );
+    expect(await world.client(endpoint, keys.writer)).toMatchObject(
+      failing('OMNIKV_CERTIFICATE', 'does not speak TLS'),
+    );
   });
 
-  it.each(['writer', 'node2'] as const)('cannot pose as node 3 with the certificate "%s"', async (name) => {
-    const node = await firstNode();
-    const reply = await talk(world.tls(node.endpoint, tlsOptions(name)), encodeHello(hello(3, 1)));
-    expect(helloReplyIn(reply)).toMatchObject({ reason: 'certificate' });
-    await logged(node, 'which claims to be node 3');
-  });
+  it.each(['writer', 'node2'] as const)(
+    'cannot pose as node 3 with the certificate "%s"',
+    async (name) => {
+      const node = await firstNode();
+      const reply = await talk(
+        world.tls(node.endpoint, tlsOptions(name)),
+        encodeHello(hello(3, 1)),
+      );
+      expect(helloReplyIn(reply)).toMatchObject({ reason: 'certificate' });
+      await logged(node, 'which claims to be node 3');
+    },
+  );
 
   it.each([
     ['revoked', 'OMNIKV_CERTIFICATE', 'its access was revoked'],
     ['removed', 'OMNIKV_CERTIFICATE', 'it was removed from the cluster'],
     ['tryAgain', 'OMNIKV_UNREACHABLE', 'it does not know this certificate yet'],
-  ] as const)('loses its connection once the gate says %s, and learns why', async (later, code, text) => {
-    let decision: GateDecision = 'accept';
-    const node = await firstNode({ gate: ({ role }) => (role === 'writer' ? decision : 'accept') });
-    await world.client(node.endpoint, keys.writer);
-    await world.client(node.endpoint, keys.node2);
-    decision = later;
-    node.server.recheck();
-    expect(node.clients.map(({ isClosed }) => isClosed)).toEqual([true, false]);
-    expect(await world.client(node.endpoint, keys.writer)).toMatchObject(failing(code, `node 1 rejects writer shop: ${text}`));
-    await logged(node, text);
-  });
+  ] as const)(
+    'loses its connection once the gate says %s, and learns why',
+    async (later, code, text) => {
+      let decision: GateDecision = 'accept';
+      const node = await firstNode({
+        gate: ({ role }) => (role === 'writer' ? decision : 'accept'),
+      });
+      await world.client(node.endpoint, keys.writer);
+      await world.client(node.endpoint, keys.node2);
+      decision = later;
+      node.server.recheck();
+      expect(node.clients.map(({ isClosed }) => isClosed)).toEqual([true, false]);
+      expect(await world.client(node.endpoint, keys.writer)).toMatchObject(
+        failing(code, `node 1 rejects writer shop: ${text}`),
+      );
+      await logged(node, text);
+    },
+  );
 
   it('cannot resume a session in place of presenting the certificate', async () => {
     const node = await firstNode();
-    const [session] = (await once(world.tls(node.endpoint, tlsOptions('writer')).resume(), 'session')) as [Buffer];
+    const [session] = (await once(
+      world.tls(node.endpoint, tlsOptions('writer')).resume(),
+      'session',
+    )) as [Buffer];
     const reply = await talk(world.tls(node.endpoint, { session }), encodeHello(hello(0, 1)));
     expect(helloReplyIn(reply)).toMatchObject({ reason: 'certificate' });
   });
@@ -131,23 +177,29 @@ describe('a caller without a valid certificate', () => {
   it('gets nothing but a rejection if it has none', async () => {
     const node = await firstNode();
     const reply = await talk(world.tls(node.endpoint), encodeHello(hello(0, 1)));
-    expect(helloReplyIn(reply)).toEqual({ kind: 'rejected', reason: 'certificate', message: 'the node rejects this caller: it has no certificate' });
+    expect(helloReplyIn(reply)).toEqual({
+      kind: 'rejected',
+      reason: 'certificate',
+      message: 'the node rejects this caller: it has no certificate',
+    });
     await logged(node, 'it has no certificate');
     expect(node.server.counters().accepted).toBe(0);
   });
 
   it('is rejected on both ends if it belongs to another cluster', async () => {
     const node = await firstNode();
-    expect(await world.client(node.endpoint, keys.stranger, { clusterId: OTHER_CLUSTER })).toMatchObject(
-      failing('OMNIKV_CERTIFICATE', 'another cluster, 07070707 instead of 08080808'),
-    );
+    expect(
+      await world.client(node.endpoint, keys.stranger, { clusterId: OTHER_CLUSTER }),
+    ).toMatchObject(failing('OMNIKV_CERTIFICATE', 'another cluster, 07070707 instead of 08080808'));
     await logged(node, 'another cluster, 08080808 instead of 07070707');
   });
 
   it('is rejected on both ends if another authority signed its certificate', async () => {
     const node = await firstNode();
     const text = "its certificate (node 1) was not issued by this cluster's authority";
-    expect(await world.client(node.endpoint, trusting(keys.forged, keys.node1))).toMatchObject(failing('OMNIKV_CERTIFICATE', text));
+    expect(await world.client(node.endpoint, trusting(keys.forged, keys.node1))).toMatchObject(
+      failing('OMNIKV_CERTIFICATE', text),
+    );
     await logged(node, text);
   });
 
@@ -194,7 +246,9 @@ describe('a pre-shared key', () => {
       handled.push(name);
       if (name === 'echo') return Promise.resolve(body.toReversed());
       if (name === 'bug') return Promise.reject(new TypeError('a secret'));
-      return Promise.reject(new OmnikvError('OMNIKV_CERTIFICATE', 'it was used', { suggestions: ['ask again'] }));
+      return Promise.reject(
+        new OmnikvError('OMNIKV_CERTIFICATE', 'it was used', { suggestions: ['ask again'] }),
+      );
     },
   };
   const pskServices = [{ ...service, keyOf: () => undefined }, service];
@@ -208,16 +262,26 @@ describe('a pre-shared key', () => {
   it("carries one request and its response, or the service's error", async () => {
     const node = await firstNode({ pskServices });
     expect(await call(node, 'echo')).toEqual(Uint8Array.of(3, 2, 1));
-    await expect(call(node, 'used')).rejects.toMatchObject({ code: 'OMNIKV_CERTIFICATE', message: 'it was used', suggestions: ['ask again'] });
-    await expect(call(node, 'bug')).rejects.toMatchObject({ message: 'the node could not answer (TypeError)' });
+    await expect(call(node, 'used')).rejects.toMatchObject({
+      code: 'OMNIKV_CERTIFICATE',
+      message: 'it was used',
+      suggestions: ['ask again'],
+    });
+    await expect(call(node, 'bug')).rejects.toMatchObject({
+      message: 'the node could not answer (TypeError)',
+    });
     expect(JSON.stringify(node.log)).not.toContain('secret');
   });
 
   it('is rejected on both ends if it is wrong or unknown', async () => {
     const node = await firstNode({ pskServices });
-    await expect(call(node, 'echo', new Uint8Array(32))).rejects.toMatchObject(failing('OMNIKV_CERTIFICATE', 'invitation'));
+    await expect(call(node, 'echo', new Uint8Array(32))).rejects.toMatchObject(
+      failing('OMNIKV_CERTIFICATE', 'invitation'),
+    );
     await logged(node, 'has the wrong key');
-    await expect(call(node, 'other')).rejects.toMatchObject(failing('OMNIKV_CERTIFICATE', 'invitation'));
+    await expect(call(node, 'other')).rejects.toMatchObject(
+      failing('OMNIKV_CERTIFICATE', 'invitation'),
+    );
     await logged(node, 'is not known');
     expect(handled).toEqual([]);
   });
@@ -233,9 +297,16 @@ describe('a pre-shared key', () => {
 
   it('gives no access to the store', async () => {
     const node = await firstNode({ pskServices });
-    const frames = [encodeHello(hello(0, 1)), encodeClientRequest({ id: 1, deadlineMs: 1, body: { kind: 'ping' } }), peerFrame(2, 1)];
+    const frames = [
+      encodeHello(hello(0, 1)),
+      encodeClientRequest({ id: 1, deadlineMs: 1, body: { kind: 'ping' } }),
+      peerFrame(2, 1),
+    ];
     for (const frame of frames) {
-      const socket = world.tls(node.endpoint, { ciphers: 'TLS_AES_128_GCM_SHA256', pskCallback: () => ({ identity: 'echo', psk: key }) });
+      const socket = world.tls(node.endpoint, {
+        ciphers: 'TLS_AES_128_GCM_SHA256',
+        pskCallback: () => ({ identity: 'echo', psk: key }),
+      });
       await once(socket, 'secureConnect');
       expect(socket.isSessionReused()).toBe(true);
       expect(await talk(socket, frame)).toHaveLength(0);
@@ -249,18 +320,29 @@ describe('a pre-shared key', () => {
       ciphers: 'TLS_AES_256_GCM_SHA384',
       pskCallback: () => ({ identity: 'echo', psk: new Uint8Array(32) }),
     });
-    expect(helloReplyIn(await talk(socket, encodePskRequest(request)))).toMatchObject({ reason: 'certificate' });
+    expect(helloReplyIn(await talk(socket, encodePskRequest(request)))).toMatchObject({
+      reason: 'certificate',
+    });
     expect(handled).toEqual([]);
   });
 
   it('is served by a process that has no certificate', async () => {
     const ports = { clock: nodeClock, scheduler, logger: memoryLogger([]) };
-    const listener = new TlsListener({ ...ports, endpoint: tcpEndpoint('127.0.0.1', 0), pskServices, handshakeLimit: 8 });
+    const listener = new TlsListener({
+      ...ports,
+      endpoint: tcpEndpoint('127.0.0.1', 0),
+      pskServices,
+      handshakeLimit: 8,
+    });
     try {
       const endpoint = await listener.listen();
       expect(await call({ endpoint }, 'echo')).toEqual(Uint8Array.of(3, 2, 1));
-      await expect(call({ endpoint }, 'other')).rejects.toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
-      expect(await world.client(endpoint, keys.writer)).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+      await expect(call({ endpoint }, 'other')).rejects.toMatchObject({
+        code: 'OMNIKV_CERTIFICATE',
+      });
+      expect(await world.client(endpoint, keys.writer)).toMatchObject({
+        code: 'OMNIKV_UNREACHABLE',
+      });
     } finally {
       listener.close();
     }
@@ -272,7 +354,10 @@ describe('peers over TLS', () => {
   async function linkedPair(probeIntervalMs: number) {
     const proxies = new Map<number, TlsNode['endpoint']>();
     const options = { scheduler, probeIntervalMs, endpointOf: (pid: number) => proxies.get(pid) };
-    const nodes = [await world.node(1, keys.node1, { ...options, peers: [2] }), await world.node(2, keys.node2, { ...options, peers: [1] })] as const;
+    const nodes = [
+      await world.node(1, keys.node1, { ...options, peers: [2] }),
+      await world.node(2, keys.node2, { ...options, peers: [1] }),
+    ] as const;
     const cuts: (() => void)[] = [];
     for (const { pid, endpoint } of nodes) {
       const proxy = await world.server((near) => {
@@ -288,17 +373,24 @@ describe('peers over TLS', () => {
 
   it('exchange large frames in order, and measure their round trip', async () => {
     const [first, second] = (await linkedPair(60_000)).nodes;
-    for (const sizeBytes of [3_000_000, 10, 70_000]) first.links.send(2, largePeerFrame(1, 2, sizeBytes));
+    for (const sizeBytes of [3_000_000, 10, 70_000])
+      first.links.send(2, largePeerFrame(1, 2, sizeBytes));
     await until(() => second.frames.length === 3, 'all arrive');
     expect(second.frames.map(({ body }) => Math.round(body.length / 10_000))).toEqual([300, 0, 7]);
     expect(await until(() => first.links.rttMs(2), 'a probe is answered')).toBeGreaterThan(0);
   });
 
   it('replace a connection that has died silently, and report the loss', async () => {
-    const { nodes: [first, second], silence } = await linkedPair(20);
+    const {
+      nodes: [first, second],
+      silence,
+    } = await linkedPair(20);
     first.events.length = 0;
     silence();
-    await until(() => first.links.send(2, peerFrame(1, 2)) && second.frames.length > 0, 'a frame arrives');
+    await until(
+      () => first.links.send(2, peerFrame(1, 2)) && second.frames.length > 0,
+      'a frame arrives',
+    );
     expect(first.events.slice(0, 2)).toEqual(['down 2', 'up 2']);
   });
 });

@@ -19,6 +19,7 @@ export {
 } from './directory/find-cluster.js';
 export { requireNoClusterIn, writeGuestDirectory } from './directory/guest-directory.js';
 export { removeGroupAccess } from './directory/group-access.js';
+export { loopbackWarning } from './loopback-name.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
 export { DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';

@@ -20,7 +20,8 @@ export async function loopbackWarning(
   own: OwnName = { name: hostname(), addressOf: async (host) => (await lookup(host)).address },
 ): Promise<string | undefined> {
   const firstLabel = (name: string): string => name.toLowerCase().split('.')[0]!;
-  if (firstLabel(listen.host) !== firstLabel(own.name) || listen.host === 'localhost') return undefined;
+  if (firstLabel(listen.host) !== firstLabel(own.name) || listen.host === 'localhost')
+    return undefined;
   // The node reports a name that cannot be resolved when it starts.
   const address = await own.addressOf(listen.host).catch(() => '');
   if (!address.startsWith('127.') && address !== '::1') return undefined;
