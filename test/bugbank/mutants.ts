@@ -5,6 +5,7 @@
  */
 
 import type { Mutant, NotApplicable } from './mutant.js';
+import { ACCESS_MUTANTS } from './mutants/access.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
@@ -16,7 +17,7 @@ import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 
-export const INCIDENT_COUNT = 88;
+export const INCIDENT_COUNT = 90;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...MACHINE_MUTANTS,
   ...COORDINATION_MUTANTS,
+  ...ACCESS_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

@@ -60,4 +60,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [84, 2n],
   [87, 6n],
   [88, 17n],
+  [89, 20n],
+  [90, 23n],
 ]);

@@ -144,7 +144,10 @@ it('R4: gets a hundred large values at once', async () => {
         setImmediate(() => gateway.flush());
       },
       handOver: () => undefined,
+      checkRights: () => undefined,
     },
+    members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
+    invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,
     describeStatus: () => JSON.stringify(STATUS),
     reloadFaults: () => undefined,

@@ -27,6 +27,8 @@ import {
   encodeServerReply,
   FRAME_KIND,
 } from '../../src/core/wire/index.js';
+import { decodeAnnouncement, encodeAnnouncement } from '../../src/core/wire/announcement-codec.js';
+import { announcement } from '../wire/access-arbitraries.js';
 import * as arbitrary from '../wire/arbitraries.js';
 import { bodyOf } from '../wire/frames.js';
 import { fieldsOf, type Field } from './field-spans.js';
@@ -148,6 +150,17 @@ export function createCorpus(seed: number): readonly Sample[] {
         decode: (body) => decodeRelay(FRAME_KIND.chunk, body),
         values: arbitrary.chunk,
         encode: inFrame(encodeRelay),
+      },
+      seed,
+    ),
+    ...samplesOf(
+      {
+        name: 'announcement',
+        frameKind: FRAME_KIND.announcement,
+        maxBodyBytes: MAX_PEER_FRAME_BYTES,
+        decode: decodeAnnouncement,
+        values: announcement,
+        encode: inFrame(encodeAnnouncement),
       },
       seed,
     ),

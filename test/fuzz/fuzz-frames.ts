@@ -8,7 +8,7 @@
 
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import type { Decoded, FrameResult } from '../../src/core/wire/index.js';
-import { FrameReader, peekPeerSender } from '../../src/core/wire/index.js';
+import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/wire/index.js';
 import { ByteEditor } from './byte-editor.js';
 import { createCorpus, type Codec, type Sample } from './corpus.js';
 import { damageFrame, seal } from './frame-damage.js';
@@ -24,6 +24,12 @@ const MAX_KEPT_MESSAGE = 600;
 /** The shares of what is made; the rest are bodies mutated in a right frame. */
 const NOISE_SHARE = 0.03;
 const FRAME_DAMAGE_SHARE = 0.12;
+/** Valid kinds that the corpus lacks. A damaged header can turn another frame into one of them. */
+const WITHOUT_CODEC: readonly number[] = [
+  FRAME_KIND.alive,
+  FRAME_KIND.pskRequest,
+  FRAME_KIND.pskReply,
+];
 
 export interface FuzzOptions {
   readonly frames: number;
@@ -121,8 +127,9 @@ class FuzzRun {
       return;
     }
     const codec = this.#codecs.get(result.frameKind);
-    if (codec === undefined) throw this.#wrong(`a frame of kind ${result.frameKind}`);
-    this.#decode(codec, result.body);
+    if (codec !== undefined) this.#decode(codec, result.body);
+    else if (WITHOUT_CODEC.includes(result.frameKind)) this.#counts.accepted += 1;
+    else throw this.#wrong(`a frame of kind ${result.frameKind}`);
   }
 
   #decode(codec: Codec, body: Uint8Array): void {

@@ -18,6 +18,7 @@ class FakeConnection {
   readonly sent: ServerReply[] = [];
   /** Of those sent, what waits for no `flush` of the gateway. */
   readonly leavesAlone: ServerReply[] = [];
+  readonly caller = { isLocal: true };
   flushCount = 0;
   isClosed = false;
   isClogged = false;
@@ -56,7 +57,10 @@ function setUp() {
     replica: {
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),
+      checkRights: () => undefined,
     },
+    members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
+    invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,
     describeStatus: () => '{"pid":1}',
     reloadFaults: () => reloads.push('reload'),

@@ -59,6 +59,7 @@ function makeLink(fraction: number): PeerLink {
     isBlocked: () => false,
     onFrame: () => undefined,
     onRelay: () => undefined,
+    onAnnouncement: () => undefined,
     onUp: () => events.push('up'),
     onDown: () => events.push('down'),
   });

@@ -27,6 +27,7 @@ import type {
   ServerReply,
   ServerReplyBody,
 } from '../../src/core/wire/index.js';
+import { accessReply, accessRequest, accessResponse } from './access-arbitraries.js';
 
 export const bytes = (constraints?: fc.IntArrayConstraints): fc.Arbitrary<Uint8Array> =>
   fc.uint8Array(constraints).map((array) => new Uint8Array(array));
@@ -114,6 +115,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
 const versioned: fc.Arbitrary<VersionedValue> = fc.record({ value, version: uint });
 const optionalVersioned = fc.option(versioned, { nil: undefined });
 const operationReply: fc.Arbitrary<OperationReply> = fc.oneof(
+  accessReply,
   fc.record({ kind: fc.constantFrom('stored' as const, 'swapped' as const), version: uint }),
   fc.record({ kind: fc.constant('deleted' as const), count: uint }),
   fc.record({ kind: fc.constant('number' as const), value: u64, version: uint }),
@@ -145,6 +147,7 @@ const range: fc.Arbitrary<ScanRange> = fc.record({
   isKeysOnly: fc.boolean(),
 });
 const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
+  accessRequest,
   fc.record({ kind: fc.constant('execute' as const), command: clientCommand }),
   fc.record({ kind: fc.constant('get' as const), key, consistency }),
   fc.record({ kind: fc.constant('scan' as const), range, consistency }),
@@ -183,6 +186,7 @@ export const clientRequest: fc.Arbitrary<ClientRequest> = fc.record({
 });
 
 const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
+  accessResponse,
   fc.record({ kind: fc.constant('executed' as const), reply: commandReply }),
   fc.record({ kind: fc.constant('value' as const), found: optionalVersioned, appliedIdx: uint }),
   fc.record({

@@ -51,7 +51,7 @@ describe('FrameReader', () => {
   const bad: readonly [string, ForgedHeader, RegExp][] = [
     ['a wrong magic number', { magic: 0x4b4e }, /magic/],
     ['an unknown version', { version: 2 }, /version 2/],
-    ['an unknown kind', { kind: 10 }, /kind 10/],
+    ['an unknown kind', { kind: 200 }, /kind 200/],
     ['kind 0', { kind: 0 }, /kind 0/],
     ['a wrong header checksum', { isHeaderCrcWrong: true }, /header/],
     ['a wrong body checksum', { isBodyCrcWrong: true }, /body/],

@@ -46,11 +46,12 @@ function filesWithErrors(...edits: readonly Edit[]): string[] {
 const KIND: Edit = [MESSAGES, 'export type ClientRequestBody =', ` | { readonly kind: 'probe' }`];
 
 function row(columns: string): Edit {
+  const rights = `role: 'admin', reachOf: () => NO_DATA`;
   const codec = `write: noFields, read: () => ({ kind: 'probe' })`;
   return [
     TABLE,
     'export const REQUESTS = {',
-    `probe: { code: 99, sinceVersion: 9, reply: 'pong', ${codec}, ${columns} },`,
+    `probe: { code: 99, sinceVersion: 9, reply: 'pong', ${rights}, ${codec}, ${columns} },`,
   ];
 }
 

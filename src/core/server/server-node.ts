@@ -128,7 +128,8 @@ export class ServerNode {
     const dataPath = options.layout.nodeDataDirectory(config.omniPaxos.pid);
     this.#hasJoined = readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true;
     this.#replica = this.#buildReplica();
-    if (!this.#replica.isMember) this.#lowPriorityStart.begin();
+    // A node that is alone in its directory has no serving node to yield to.
+    if (!this.#replica.isMember && options.layout.pids().length > 1) this.#lowPriorityStart.begin();
     this.#links = this.#buildLinks();
     this.access = this.#buildAccess();
     this.#pskServices.push(this.access.invitations);

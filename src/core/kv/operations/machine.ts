@@ -3,7 +3,7 @@
  * results are text that only the machine interprets.
  */
 
-import { pid, record, type Field } from '../../codec/fields.js';
+import { pid, record, text } from '../../codec/fields.js';
 import { MAX_VALUE_BYTES } from '../../limits.js';
 import { utf8ByteLength } from '../../text.js';
 import { NETWORK_LEVEL } from '../model/format-constants.js';
@@ -28,13 +28,6 @@ export interface Enroll {
 export const MAX_MACHINE_MESSAGE_LENGTH = 1_024;
 const MAX_NAME_BYTES = 128;
 const MAX_ENROLL_TEXT_BYTES = 512;
-
-function text(maxBytes: number, what: string): Field<string> {
-  return {
-    write: (writer, value) => writer.text(value),
-    read: (reader) => reader.text(maxBytes, what),
-  };
-}
 
 export const machineNameField = text(MAX_NAME_BYTES, 'machine name');
 export const machineDataField = text(MAX_VALUE_BYTES, 'machine data');

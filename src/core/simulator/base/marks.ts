@@ -83,6 +83,7 @@ export const MARKS = [
   'ticket expired',
   'watch synced with the state',
   'watch history gone',
+  'invitation redeemed',
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

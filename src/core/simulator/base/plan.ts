@@ -104,6 +104,8 @@ export function drawCoordination(prng: Prng) {
     maxTtlMs: prng.pick([30, 200, 1_000]),
     bankShare: prng.pick([0, 0.3, 0.8]),
     quotaShare: prng.pick([0, 0, 0.05]),
+    /** The share of access changes, which need feature level 3. */
+    accessShare: prng.split('access').pick([0, 0, 0, 0.6]),
     lockTtlMs: prng.pick([200, 500, 1_000]),
     /** `lockUserCount` and `watcherCount` are per client. */
     lockUserCount: prng.pick([0, 1, 2]),

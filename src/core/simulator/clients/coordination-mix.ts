@@ -1,7 +1,7 @@
 /**
  * Chooses a simulated client's operations from feature level 2, the set beyond basic reads and
  * writes: conditions, TTLs, transactions and the quota on a few keys, and transfers between
- * accounts, whose sum must never change.
+ * accounts, whose sum must never change. Some runs add changes of the access state.
  */
 
 import type { Value, VersionedValue } from '../../kv/model/value.js';
@@ -9,6 +9,7 @@ import type { Condition, KeyOperation, Operation, Statement } from '../../kv/ope
 import type { CoordinationPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
+import { nextAccessChange } from './access-mix.js';
 import { read, type ClientOperation, type ClientResponse, type Mix } from './operation-mix.js';
 
 export const COORDINATION_KEYS = ['c/0', 'c/1', 'c/2'];
@@ -19,6 +20,7 @@ export class CoordinationMix implements Mix {
   readonly #callerId: number;
   readonly #plan: CoordinationPlan;
   readonly #prng: Prng;
+  readonly #accessPrng: Prng;
   readonly #lastSeen = new Map<string, VersionedValue | undefined>();
   #hasAccounts = false;
   #valueCount = 0;
@@ -27,11 +29,15 @@ export class CoordinationMix implements Mix {
     this.#callerId = callerId;
     this.#plan = plan;
     this.#prng = prng;
+    this.#accessPrng = prng.split('access');
   }
 
   next(): ClientOperation {
     const prng = this.#prng;
     const { quotaShare, bankShare } = this.#plan;
+    if (this.#accessPrng.chance(this.#plan.accessShare)) {
+      return { kind: 'access', change: nextAccessChange(this.#accessPrng) };
+    }
     if (prng.chance(quotaShare)) {
       return { kind: 'setQuota', quotaBytes: prng.chance(0.4) ? undefined : prng.int(500, 2_500) };
     }

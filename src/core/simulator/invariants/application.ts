@@ -13,6 +13,7 @@ import { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { nonceKey } from '../../kv/model/nonce.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import { decodeCommand, encodeCommand } from '../../kv/operations/command-codec.js';
+import { AccessCheck } from './access.js';
 import { CoordinationCheck, type CoordinationOptions, type Execution } from './coordination.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
@@ -49,11 +50,13 @@ export class Application {
   readonly #arrivalsUs = new Map<string, number>();
   readonly #nowUs: () => number;
   readonly coordination: CoordinationCheck;
+  readonly #access: AccessCheck;
 
   constructor(decided: readonly Uint8Array[], options: CoordinationOptions) {
     this.#decided = decided;
     this.#nowUs = options.nowUs;
     this.coordination = new CoordinationCheck(this.#machine, options);
+    this.#access = new AccessCheck(this.#machine, options.mark);
   }
 
   onRequested(command: Command): void {
@@ -202,7 +205,9 @@ export class Application {
       const reply = machine.apply(idx, command);
       this.#commands.push(command);
       this.#replies.push(reply);
-      this.coordination.onFolded(idx, command, this.#rememberOutcome(command, { idx, reply }));
+      const execution = this.#rememberOutcome(command, { idx, reply });
+      this.coordination.onFolded(idx, command, execution);
+      this.#access.onFolded(idx, command, execution?.reply);
       if (machine.appliedIdx % DIGEST_INTERVAL === 0) {
         this.#digests.set(machine.appliedIdx, machine.digest());
       }

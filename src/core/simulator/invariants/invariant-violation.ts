@@ -34,6 +34,8 @@ export const INVARIANTS = {
   25: 'the usage is counted exactly, and never grows beyond the quota',
   26: 'no entry is in the log before the feature level that it needs',
   27: 'transfers between accounts keep their sum',
+  28: 'no node id is given out twice',
+  29: 'an invitation is redeemed once, and exactly the redeemed and unrevoked names have credentials',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

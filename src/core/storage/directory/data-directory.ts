@@ -41,9 +41,10 @@ export const LOCK_FILE = 'LOCK';
 const LOG_DIRECTORY = 'log';
 const SNAPSHOT_DIRECTORY = 'snap';
 export const MEMBERSHIP_FILE = 'members.json';
-const CREDENTIALS_FILE = 'node.pem';
+/** The files that a node of a cluster on several hosts keeps beside its log. */
+const NETWORK_FILES = ['node.pem', 'addresses.json', 'invitation'];
 const KNOWN_NAMES: ReadonlySet<string> = new Set([
-  CREDENTIALS_FILE,
+  ...NETWORK_FILES,
   IDENTITY_FILE,
   LOCK_FILE,
   MEMBERSHIP_FILE,

@@ -1,0 +1,103 @@
+/** Random requests, responses and announcements that concern access. */
+
+import fc from 'fast-check';
+
+import type { Offer } from '../../src/core/kv/model/access.js';
+import type { AccessChange } from '../../src/core/kv/operations/access.js';
+import type { OperationReply } from '../../src/core/kv/operations/replies.js';
+import type { Announcement } from '../../src/core/wire/announcement-codec.js';
+import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
+
+const uint = fc.maxSafeNat();
+const pid = fc.integer({ min: 1, max: 2 ** 32 - 1 });
+const id = fc.stringMatching(/^[0-9a-f]{16}$/);
+const keyHash = id.map((digits) => digits.repeat(4));
+const name = fc.constantFrom('a', 'shop.eu-1', 'n'.repeat(63));
+const address = fc.constantFrom('db1:16664', '[::1]:1');
+const maybe = <T>(values: fc.Arbitrary<T>) => fc.option(values, { nil: undefined });
+const few = <T>(values: fc.Arbitrary<T>) => fc.array(values, { maxLength: 3 });
+const kind = <const Kind extends string>(value: Kind) => fc.constant(value);
+
+const client = {
+  role: fc.constantFrom('reader' as const, 'writer' as const),
+  name,
+  prefix: fc.constantFrom('', 'shop/', 'ä😀'),
+};
+const offer: fc.Arbitrary<Offer> = fc.oneof(
+  fc.record(client),
+  fc.record({ role: kind('admin'), name, prefix: kind('') }),
+  fc.record({ role: kind('node'), replaces: maybe(pid) }),
+);
+
+const change: fc.Arbitrary<AccessChange> = fc.oneof(
+  fc.record({ kind: kind('invite'), id, offer, nowMs: uint, expiresAtMs: uint }),
+  fc.record({
+    kind: kind('redeem'),
+    id,
+    keyHash,
+    nowMs: uint,
+    address: maybe(address),
+    abovePid: pid,
+  }),
+  fc.record({ kind: kind('revoke'), name }),
+  fc.record({ kind: kind('withdraw'), id }),
+  fc.record({ kind: kind('address'), pid, address }),
+  fc.record({ kind: kind('roster'), members: few(pid) }),
+  fc.record({ kind: kind('reserve'), abovePid: pid }),
+  fc.record({ kind: kind('remove'), pid }),
+);
+
+export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
+  fc.record({ kind: fc.constantFrom('members' as const, 'accessState' as const) }),
+  fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),
+  fc.record({
+    kind: kind('execute'),
+    command: fc.record({
+      kind: kind('request'),
+      sessionId: uint,
+      sequence: uint,
+      operation: fc.record({ kind: kind('access'), change }),
+    }),
+  }),
+);
+
+export const accessReply: fc.Arbitrary<OperationReply> = fc.oneof(
+  fc.record({ kind: kind('accessChanged') }),
+  fc.record({
+    kind: kind('accessDenied'),
+    reason: fc.constantFrom('used' as const, 'noRoster' as const),
+  }),
+  fc.record({ kind: kind('reserved'), pid }),
+  fc.record({ kind: kind('redeemed'), offer, serial: uint, pid }),
+);
+
+export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
+  fc.record({
+    kind: kind('members'),
+    idx: uint,
+    leader: pid,
+    members: few(fc.record({ pid, address: maybe(address), isJoining: fc.boolean() })),
+  }),
+  fc.record({ kind: kind('invited'), invitation: address, expiresAtMs: uint }),
+  fc.record({
+    kind: kind('accessState'),
+    state: fc.record({
+      lastPid: pid,
+      nodes: few(fc.record({ pid, address: maybe(address), standing: kind('member') })),
+      grants: few(fc.record({ ...client, serial: uint, sinceMs: uint })),
+      invitations: few(
+        fc.record({
+          id,
+          offer,
+          expiresAtMs: uint,
+          redemption: maybe(fc.record({ keyHash, serial: uint, pid })),
+        }),
+      ),
+    }),
+  }),
+);
+
+export const announcement: fc.Arbitrary<Announcement> = fc.record({
+  address,
+  hasCaughtUp: fc.boolean(),
+});
