@@ -26,9 +26,10 @@ const MODULES = {
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
   certificates: { imports: ['kv/model', 'platform/node/node-file-system'], types: ['config'], node: ['child_process', 'crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'] },
-  transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'net', 'tls'] },
+  founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
+  transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
   replica:   { imports: ['kv', 'omnipaxos', 'storage', 'wire', PORTS] },
-  server:    { imports: ['certificates', 'config', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY },
+  server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
   client:    { imports: ['kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
@@ -36,7 +37,7 @@ const MODULES = {
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'kv', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/node-random', BALLOT, LINK_FAULT, REAL_TIME], types: ['kv', 'wire'] },
-  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'platform', 'storage', 'transport/tls/psk-call', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
+  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'platform', 'storage', 'transport/health-server', 'transport/tls', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
   formats:   { imports: ['files', 'kv/model'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse'] },
@@ -46,7 +47,7 @@ const MODULES = {
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'simulator/base/seed', REAL_TIME], node: ANY },
 
   cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|load|redis|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|founding|load|redis|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 

@@ -1,16 +1,33 @@
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+
 import { integer } from '@oclif/core/args';
 import { string } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { removeGroupAccess, runHere } from '../core/cluster/index.js';
+import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { readInput } from '../cli/operations/read-input.js';
+import { findCluster, foundOrJoin, removeGroupAccess, runHere } from '../core/cluster/index.js';
 import { requireHttpAddress } from '../core/config/http-address.js';
+import { parseNetwork } from '../core/config/network-config.js';
+import { formatEndpoint } from '../core/endpoint.js';
 import { EXIT } from '../core/errors.js';
+import {
+  defaultListen,
+  findOwnEntry,
+  keyOfToken,
+  parseMemberList,
+} from '../core/founding/index.js';
 import { MAX_PID } from '../core/limits.js';
+import { streamLogger } from '../core/platform/node/file-logger.js';
+import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Run extends ClusterCommand {
   static override summary = 'Run one node in the foreground, under systemd or in a container.';
   static override description =
     'This process is the node. It logs to standard error as well as to its log file, and tells systemd when it ' +
-    'is ready. SIGTERM and Ctrl-C hand over the leadership and exit with 0.';
+    'is ready. SIGTERM and Ctrl-C hand over the leadership and exit with 0. With --members db1,db2,db3, nodes that have ' +
+    'no data form one cluster, and a node that has lost its data replaces the member with its address. They ' +
+    'share a token, from OMNIKV_TOKEN or --token-file.';
   static override examples = [
     '<%= config.bin %> run 1',
     '<%= config.bin %> run 2 --http 127.0.0.1:16680',
@@ -26,7 +43,26 @@ export default class Run extends ClusterCommand {
   static override flags = {
     http: string({
       description: 'serve /metrics, /livez and /readyz here, instead of at listen under [http]',
+      helpValue: 'IP:PORT',
+    }),
+    members: string({
+      description: 'the addresses of all nodes, in the same order on each',
+      helpValue: 'LIST',
+    }),
+    'token-file': string({
+      description: 'read the token from this file instead of OMNIKV_TOKEN',
+      helpValue: 'FILE',
+      dependsOn: ['members'],
+    }),
+    advertise: string({
+      description: "this node's entry in --members (the one that starts with the host name)",
       helpValue: 'HOST:PORT',
+      dependsOn: ['members'],
+    }),
+    listen: string({
+      description: 'where a new node listens (its entry if that is an IP address, else 0.0.0.0)',
+      helpValue: 'HOST:PORT',
+      dependsOn: ['members'],
     }),
   };
 
@@ -35,15 +71,42 @@ export default class Run extends ClusterCommand {
     process.on('SIGTERM', () => this.interrupt());
     process.on('SIGHUP', () => undefined);
     const { args, flags } = await this.parse(Run);
-    if (flags.http !== undefined) requireHttpAddress(flags.http);
-    const cluster = this.findCluster(flags);
-    const count = removeGroupAccess(cluster.layout.directory);
-    if (count > 0) this.output.note(`removed the group's access to ${count} files and directories`);
-    const words = flags.http === undefined ? [] : [`--http=${flags.http}`];
-    await runHere(cluster, { pid: args.node, words });
+    checkDirectoryFlag(flags);
+    const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
+    const logger = streamLogger(process.stderr);
+    const makePrivate = (directory: string): void => {
+      const count = removeGroupAccess(directory);
+      if (count > 0) logger.info('group-access-removed', { count });
+    };
+    if (flags.members === undefined) {
+      const cluster = this.findCluster(flags);
+      makePrivate(cluster.layout.directory);
+      return await runHere(cluster, { pid: args.node, http: flags.http });
+    }
+    if (args.node !== undefined) throw usageError('run', 'NODE and --members exclude each other');
+    const members = parseMemberList(flags.members);
+    const own = findOwnEntry(members, { advertise: flags.advertise, hostName: hostname() });
+    const address = formatEndpoint(own);
+    const network = parseNetwork(flags.listen ?? formatEndpoint(defaultListen(own)), address);
+    const token = await readToken(flags['token-file']);
+    // The parents are not searched, because an empty directory is to become a node.
+    const directory = resolve(workingDirectory(), flags.dir ?? '');
+    makePrivate(directory);
+    await foundOrJoin({ directory, members, network, key: keyOfToken(token), http, logger });
+    const founding = { members: members.map(formatEndpoint), address, token };
+    await runHere(findCluster({ directory }), { pid: undefined, http: flags.http, founding });
   }
 
   protected override interrupt(): void {
     process.exit(EXIT.done);
   }
+}
+
+async function readToken(file: string | undefined): Promise<string> {
+  const inherited = process.env.OMNIKV_TOKEN;
+  // No child process needs the token.
+  delete process.env.OMNIKV_TOKEN;
+  if (file !== undefined) return new TextDecoder().decode(await readInput(file));
+  if (inherited !== undefined) return inherited;
+  throw usageError('run', '--members needs a token, in OMNIKV_TOKEN or --token-file');
 }

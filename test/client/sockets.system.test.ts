@@ -138,6 +138,7 @@ it('takes cluster ids as 32 hex digits and nothing else', () => {
 it('R4: gets a hundred large values at once', async () => {
   const gateway = new ClientGateway({
     meter: new RequestMeter({ nowMs: () => 0 }),
+    metrics: () => '',
     replica: {
       submit: (sink, { id, body }) => {
         sink.reply(id, serve(body));

@@ -54,6 +54,7 @@ function setUp() {
   const reloads: string[] = [];
   const gateway = new ClientGateway({
     meter: new RequestMeter({ nowMs: () => 0 }),
+    metrics: () => '',
     replica: {
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),

@@ -97,6 +97,7 @@ function gatewayOf({ replica }: ReplicaNode): ClientGateway {
   return new ClientGateway({
     replica,
     meter: new RequestMeter({ nowMs: () => 0 }),
+    metrics: () => '',
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,

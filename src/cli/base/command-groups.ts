@@ -55,7 +55,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Deploy',
     about: 'Run a node under systemd or in a container, and monitor it.',
-    commands: ['run'],
+    commands: ['run', 'token', 'metrics'],
   },
   {
     title: 'Members',

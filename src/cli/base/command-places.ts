@@ -10,13 +10,14 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
   /** These need no cluster, or create a cluster directory. */
   noCluster: [
     'check', 'clusters', 'completion', 'demo', 'explain', 'init', 'join', 'restore', 'simulate',
+    'token',
   ],
   /** These need only a connection, so they also work with a URL or in a guest directory. */
   anyHost: [
     'access list', 'access revoke', 'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
-    'lock list', 'member list', 'member remove', 'member replace', 'mget', 'put', 'quota', 'scan',
-    'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
+    'lock list', 'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
+    'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
   ],
   /** These act on the processes and files of the nodes in the cluster directory. */
   nodeHost: [

@@ -17,6 +17,7 @@ export {
   parseInvitation,
   pskNameOf,
 } from './invitation.js';
+export { messageCodec } from './message-codec.js';
 export type { RedeemRequest, Welcome } from './redemption.js';
 export { redeemRequestCodec, welcomeCodec } from './redemption.js';
 export type { Authority, CertificateRequest, KeyPair } from './issue.js';

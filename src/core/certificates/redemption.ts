@@ -1,15 +1,10 @@
 /**
- * The request and the response that redeem an invitation, inside its TLS connection. Each begins
- * with the number of its format. The invited host sends a public key, and never a private one.
+ * The request and the response that redeem an invitation, inside its TLS connection. The invited
+ * host sends a public key, and never a private one.
  */
 
-import type { ByteReader } from '../codec/byte-reader.js';
-import { ByteWriter } from '../codec/byte-writer.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll } from '../codec/decoded.js';
-import { optional, pid, record, text, uint, type Field } from '../codec/fields.js';
+import { optional, pid, record, text, uint } from '../codec/fields.js';
 import type { Timing } from '../config/templates.js';
-import { OmnikvError } from '../errors.js';
 import {
   addressField,
   offerField,
@@ -17,6 +12,7 @@ import {
   type Offer,
   type Roster,
 } from '../kv/model/access.js';
+import { messageCodec } from './message-codec.js';
 
 export interface RedeemRequest {
   readonly publicKey: string;
@@ -43,14 +39,15 @@ export interface Welcome {
   readonly node: NodeWelcome | undefined;
 }
 
-const FORMAT = 1;
+const FAILURE = 'the invitation cannot be redeemed';
 const pem = text(16 * 1024, 'PEM block');
 
-export const redeemRequestCodec = codecOf(
+export const redeemRequestCodec = messageCodec(
   record<RedeemRequest>({ publicKey: pem, address: optional(addressField) }),
+  FAILURE,
 );
 
-export const welcomeCodec = codecOf(
+export const welcomeCodec = messageCodec(
   record<Welcome>({
     clusterId: text(32, 'cluster id'),
     offer: offerField,
@@ -70,29 +67,5 @@ export const welcomeCodec = codecOf(
       }),
     ),
   }),
+  FAILURE,
 );
-
-function codecOf<T>(field: Field<T>) {
-  const read = (reader: ByteReader): T => {
-    const format = reader.uint();
-    if (format !== FORMAT) throw new DecodeFailure(`format ${format} is not known`);
-    return field.read(reader);
-  };
-  return {
-    encode(value: T): Uint8Array {
-      const writer = new ByteWriter(new Uint8Array(1024));
-      writer.uint(FORMAT);
-      field.write(writer, value);
-      return writer.finish();
-    },
-    /** Throws `OMNIKV_PROTOCOL`. */
-    decode(bytes: Uint8Array): T {
-      const decoded = decodeAll(bytes, read);
-      if (decoded.ok) return decoded.value;
-      const message = `the invitation cannot be redeemed: ${decoded.error.reason}`;
-      throw new OmnikvError('OMNIKV_PROTOCOL', message, {
-        suggestions: ['Install the same version of omnikv on both hosts.'],
-      });
-    },
-  };
-}

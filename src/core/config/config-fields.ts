@@ -9,6 +9,7 @@
  */
 
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
+import { ALLOWED_HTTP_ADDRESS } from './http-address.js';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;
 
@@ -58,6 +59,7 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('allow_network_disk', 'storage', 'true or false'),
   serverField('listen', 'network', ALLOWED_ADDRESS),
   serverField('advertise', 'network', ALLOWED_ADDRESS),
+  { ...serverField('listen', 'http', ALLOWED_HTTP_ADDRESS), option: 'httpListen' },
 ];
 
 export const CONFIG_FIELDS: readonly ConfigField[] = [

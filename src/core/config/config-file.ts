@@ -204,7 +204,7 @@ class ConfigFileReader {
     const raw = this.#document.rawOf(path);
     const value = raw === undefined || raw === '' ? 'is invalid' : `is ${shown(raw)}`;
     const isItem = path.at(-1) !== key && /^[0-9]+$/.test(path.at(-1) ?? '');
-    return `${key} ${isItem ? value.replace('is ', 'holds ') : value}; allowed: ${allowedOf(key)}`;
+    return `${key} ${isItem ? value.replace('is ', 'holds ') : value}; allowed: ${allowedOf(key, path[0])}`;
   }
 
   #reject(path: readonly string[], message: string): void {
@@ -218,8 +218,10 @@ class ConfigFileReader {
   }
 }
 
-function allowedOf(key: string): string {
-  return CONFIG_FIELDS.find((field) => field.key === key)?.allowed ?? '';
+/** `table` matters only for a key that several tables have. */
+function allowedOf(key: string, table = ''): string {
+  const fields = CONFIG_FIELDS.filter((field) => field.key === key);
+  return (fields.find((field) => field.flat.includes(table)) ?? fields[0])?.allowed ?? '';
 }
 
 function where(table: string): string {

@@ -8,6 +8,7 @@
 import * as z from 'zod/mini';
 
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
+import { parseHttpAddress } from './http-address.js';
 import { readNetwork } from './network-config.js';
 
 export interface OptionProblem {
@@ -45,6 +46,7 @@ const serverFields = z.strictObject({
   ),
   sync: z.optional(z.enum(['always', 'never'])),
   allowNetworkDisk: z.optional(z.boolean()),
+  httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
   listen: z.optional(z.string()),
   advertise: z.optional(z.string()),
 });
@@ -56,6 +58,7 @@ export interface ServerOptions {
   readonly segmentBytes?: number | undefined;
   readonly sync?: 'always' | 'never' | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
+  readonly httpListen?: string | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
 }
@@ -91,6 +94,10 @@ function checkTogether(
     // Such quorums need not overlap, so a new leader could miss decided entries.
     reject(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
   }
+}
+
+function isHttpAddress(text: string): boolean {
+  return parseHttpAddress(text) !== undefined;
 }
 
 function checkNetwork({ listen, advertise }: ServerOptions, context: z.core.$RefinementCtx): void {

@@ -13,6 +13,7 @@ import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { readConfigFile } from './config-file.js';
 import { configError } from './config-problem.js';
+import { parseHttpAddress, type HttpAddress } from './http-address.js';
 import { parseNetwork, type NetworkConfig } from './network-config.js';
 import { OmniPaxosConfig } from './omnipaxos-config.js';
 import type { TomlDocument } from './toml-document.js';
@@ -30,6 +31,8 @@ export interface NodeConfig {
   readonly isNetworkDiskAllowed: boolean;
   /** Undefined if the node opens no port. */
   readonly network: NetworkConfig | undefined;
+  /** Where the node serves metrics and health checks, if anywhere. */
+  readonly http: HttpAddress | undefined;
   /** The absolute path of the node's log file (Z8). */
   readonly loggerFile: string;
   /** A checksum of the effective settings, in hex. Comments in the file do not affect it. */
@@ -51,12 +54,13 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const file = readConfigFile({ fileSystem, path, name, ifMissing });
   const omniPaxos = new OmniPaxosConfig(file.options);
   if (omniPaxos.pid !== pid) throwPidMismatch(file.document, pid, omniPaxos.pid);
-  const { listen, advertise } = file.server;
+  const { listen, advertise, httpListen } = file.server;
   const settings = {
     tickMs: file.server.tickMs ?? TICK_MS,
     segmentBytes: file.server.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
     sync: file.server.sync ?? 'always',
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
+    http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
   } as const;
   const loggerFilePath = omniPaxos.loggerFilePath ?? `logs/node${pid}.log`;
   return {

@@ -1,6 +1,6 @@
 /**
  * The command line of the node process: `--dir CLUSTER --node PID [--recover] [--ipc]`.
- * `omnikv run` adds `--supervised` and passes on its `--http`.
+ * `omnikv run` adds `--supervised` and passes on its `--http` and `--members`.
  *
  * Other commands build this command line, not people, so it has no defaults. The node ignores
  * `--place DEV:INODE`, which only helps commands to find the process later.
@@ -24,6 +24,8 @@ export interface ServerArguments {
   readonly isSupervised: boolean;
   /** Replaces `listen` under `[http]` in the configuration. */
   readonly http: HttpAddress | undefined;
+  /** The addresses of all nodes, if this node shares a token with them in OMNIKV_TOKEN (M14). */
+  readonly members: readonly string[] | undefined;
 }
 
 export function parseServerArguments(args: readonly string[]): ServerArguments {
@@ -40,6 +42,7 @@ export function parseServerArguments(args: readonly string[]): ServerArguments {
     hasParentChannel: values.ipc === true,
     isSupervised: values.supervised === true,
     http: values.http === undefined ? undefined : requireHttpAddress(values.http),
+    members: values.members?.split(','),
   };
 }
 
@@ -53,6 +56,7 @@ function readValues(args: readonly string[]) {
         recover: { type: 'boolean' },
         ipc: { type: 'boolean' },
         supervised: { type: 'boolean' },
+        members: { type: 'string' },
         http: { type: 'string' },
         place: { type: 'string' },
       },

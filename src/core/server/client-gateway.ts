@@ -19,6 +19,7 @@ import type { Operation } from '../kv/operations/index.js';
 import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
+import type { FoundingService } from './access/founding-service.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
@@ -30,6 +31,10 @@ export interface ClientGatewayOptions {
   /** Rejects with an `OmnikvError` if no invitation was created. */
   readonly invite: (invitation: NewInvitation) => Promise<Invited>;
   readonly meter: RequestMeter;
+  /** Returns the metrics in the Prometheus text format. */
+  readonly metrics: () => string;
+  /** A node that is founding a cluster rejects writes (M14). */
+  readonly founding?: Pick<FoundingService, 'whyWaiting'> | undefined;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
   /** Returns the `NodeStatus` as JSON. */
@@ -104,7 +109,11 @@ export class ClientGateway {
     request: ReceivedRequest,
   ): void {
     const { body } = request;
-    if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
+    const message = body.kind === 'execute' ? this.#options.founding?.whyWaiting : undefined;
+    if (message !== undefined) {
+      const refusal = { kind: 'refused', code: 'OMNIKV_NO_QUORUM', message, leader: 0 } as const;
+      connection.reply({ id: request.id, body: refusal });
+    } else if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
       connection.reply({ id: request.id, body: OVER_QUOTA });
     } else if (isReplicaRequest(request))
       this.#options.replica.submit(this.#metered(sink, request), request);
@@ -159,6 +168,9 @@ export class ClientGateway {
         return;
       case 'snapshotBytes':
         void this.#downloadOf(connection).read(body).then(reply);
+        return;
+      case 'metrics':
+        reply({ kind: 'metrics', text: options.metrics() });
         return;
       case 'reloadFaults':
         options.reloadFaults();

@@ -11,6 +11,7 @@ import { readClusterConfig } from '../config/cluster-config.js';
 import { ClusterLayout } from '../config/cluster-layout.js';
 import { loadNodeConfig } from '../config/node-config.js';
 import { EXIT, OmnikvError } from '../errors.js';
+import { keyOfToken } from '../founding/index.js';
 import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../limits.js';
 import { FileLogger } from '../platform/node/file-logger.js';
 import { machine } from '../platform/machine.js';
@@ -19,7 +20,8 @@ import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
-import { serveHealth } from './monitor/health-server.js';
+import { serveHealth } from '../transport/health-server.js';
+import type { FoundingSettings } from './access/founding-service.js';
 import { notifyWhenReady } from './monitor/systemd.js';
 import { RecentEvents } from './recent-events.js';
 import { RunDirectory } from './run-directory.js';
@@ -46,6 +48,7 @@ const fatal = new FatalHandler({
 async function run(): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid } = args;
+  const founding = args.members && takeFounding(args.members);
   isSupervised = args.isSupervised;
   // `omnikv run` has already started the threads that write the log, and its supervisor decides
   // what it inherits.
@@ -81,18 +84,23 @@ async function run(): Promise<void> {
     version,
     logger: events,
     onFatal: fatal.end,
+    founding,
   });
-  const http = args.http;
-  if (http !== undefined) {
-    const { port } = await serveHealth(http, node.monitor);
-    logger.info('http-listening', { host: http.host, port });
-  }
+  const http = args.http ?? config.http;
+  if (http !== undefined) await serveHealth(http, node.monitor, logger);
   stopInGoodOrder(node, logger);
   process.on('SIGHUP', () => node.reloadCertificates());
   process.on('SIGCONT', () => node.continued());
   await node.start();
   events.info('started', { socket: layout.socketPath(pid) });
   if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
+}
+
+/** Removes the token from the environment, so that no child process inherits it. */
+function takeFounding(members: readonly string[]): FoundingSettings {
+  const key = keyOfToken(process.env.OMNIKV_TOKEN ?? '');
+  delete process.env.OMNIKV_TOKEN;
+  return { members, key };
 }
 
 function isolateSpawnedProcess(): void {

@@ -47,6 +47,24 @@ export function memoryBudget(limits: MemoryLimits, nodeCount: number): MemoryBud
   };
 }
 
+/**
+ * Returns the budget of a node for its current members, of which only those that `isHere` accepts
+ * share its machine. That is checked again only when the members change.
+ */
+export function trackMemoryBudget(
+  isHere: (pid: number) => boolean,
+): (members: readonly number[] | undefined) => MemoryBudget {
+  const limits = readMemoryLimits();
+  let known: readonly number[] | undefined;
+  let budget = memoryBudget(limits, 1);
+  return (members) => {
+    if (members === known) return budget;
+    known = members;
+    budget = memoryBudget(limits, Math.max(1, members?.filter(isHere).length ?? 1));
+    return budget;
+  };
+}
+
 function budgetWithin(limitBytes: number, baseBytes: number): number {
   const usableBytes = limitBytes - baseBytes;
   const largeBytes = LARGE_SHARE * usableBytes - LARGE_HEADROOM_BYTES;

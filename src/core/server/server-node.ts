@@ -32,12 +32,13 @@ import type { Reconfiguration } from '../wire/client-messages.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../wire/node-status.js';
 import { NodeAccess } from './access/node-access.js';
-import type { AdmissionPolicy } from './access/roster-plan.js';
+import { admitByAddress } from './access/founding-admission.js';
+import { FoundingService, type FoundingSettings } from './access/founding-service.js';
 import { ClientGateway } from './client-gateway.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
 import { LowPriorityStart } from './low-priority-start.js';
-import { memoryBudget, readMemoryLimits } from './memory-budget.js';
+import { trackMemoryBudget } from './memory-budget.js';
 import { Histogram } from './monitor/exposition.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
 import { RequestMeter } from './monitor/request-meter.js';
@@ -67,8 +68,8 @@ export interface ServerNodeOptions {
   readonly version: string;
   readonly logger: RecentEvents;
   readonly onFatal: (error: unknown) => never;
-  /** Decides when invited nodes enter, and which members they replace. */
-  readonly admission?: AdmissionPolicy | undefined;
+  /** Set if the node was started with `omnikv run --members`. */
+  readonly founding: FoundingSettings | undefined;
 }
 
 export class ServerNode {
@@ -87,6 +88,7 @@ export class ServerNode {
   readonly #network: NodeNetwork | undefined;
   /** The services that the port offers to callers without a certificate. */
   readonly #pskServices: PskService[] = [];
+  readonly #founding: FoundingService | undefined;
   readonly #watchdog: RunFileWatchdog;
   readonly #ticks: TickDriver;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
@@ -133,6 +135,7 @@ export class ServerNode {
     this.#links = this.#buildLinks();
     this.access = this.#buildAccess();
     this.#pskServices.push(this.access.invitations);
+    this.#founding = options.founding && this.#buildFounding(options.founding);
     this.#faults = new FaultLoader({
       pid: config.omniPaxos.pid,
       path: options.layout.linksFile,
@@ -144,6 +147,8 @@ export class ServerNode {
     this.#gateway = new ClientGateway({
       replica: this.#replica,
       meter: this.#requests,
+      metrics: () => this.monitor.metrics(),
+      founding: this.#founding,
       members: () => this.access.members(),
       invite: (invitation) => this.access.invitations.create(invitation),
       exceedsQuota: (operation) =>
@@ -258,7 +263,9 @@ export class ServerNode {
       stopSigns: commandStopSigns,
     });
     consensus.failRecovery();
-    const memoryLimits = readMemoryLimits();
+    const memoryBudget = trackMemoryBudget((member) => {
+      return nodeFileSystem.status(this.#options.layout.nodeDataDirectory(member)) !== undefined;
+    });
     return new Replica({
       pid,
       consensus,
@@ -266,8 +273,7 @@ export class ServerNode {
       stateMachine: this.#stateMachine,
       ports: { clock: nodeClock, scheduler: nodeScheduler, logger },
       diskRoom: () => this.#storage.diskRoom(),
-      memoryBudget: () =>
-        memoryBudget(memoryLimits, this.#replica.configuration?.members.length ?? 1),
+      memoryBudget: () => memoryBudget(this.#replica.configuration?.members),
       snapshots: { store: this.#storage.snapshots, clusterId: this.#options.clusterId },
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),
       versionOf: (peer) => this.#links.versionOf(peer),
@@ -303,7 +309,7 @@ export class ServerNode {
   }
 
   #buildAccess(): NodeAccess {
-    const { layout, clusterId, config, admission, logger } = this.#options;
+    const { layout, clusterId, config, founding, logger } = this.#options;
     return new NodeAccess({
       layout,
       clusterId,
@@ -311,10 +317,25 @@ export class ServerNode {
       replica: this.#replica,
       stateMachine: this.#stateMachine,
       links: this.#links,
-      admission,
+      admission: founding && admitByAddress(founding.members),
       onChange: () => this.#socketServer.recheck(),
       logger,
     });
+  }
+
+  #buildFounding(settings: FoundingSettings): FoundingService {
+    const service = new FoundingService({
+      ...settings,
+      pid: this.#options.config.omniPaxos.pid,
+      replica: this.#replica,
+      stateMachine: this.#stateMachine,
+      access: this.access,
+      isConnected: (peer) => this.#links.isUp(peer),
+      wallMs: () => Date.now(),
+      logger: this.#options.logger,
+    });
+    this.#pskServices.push(service);
+    return service;
   }
 
   #buildMonitor(syncDurations: Histogram): NodeMonitor {
@@ -329,6 +350,8 @@ export class ServerNode {
       storage: this.#storage,
       links: this.#links,
       socketServer: this.#socketServer,
+      network: this.#network,
+      founding: this.#founding,
       requests: this.#requests,
       syncDurations,
     });

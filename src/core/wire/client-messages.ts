@@ -63,6 +63,7 @@ export type ClientRequestBody =
    */
   | { readonly kind: 'handOver'; readonly to: number }
   | { readonly kind: 'status' }
+  | { readonly kind: 'metrics' }
   | { readonly kind: 'ping' }
   /** Makes the node reload its injected faults from `run/links.json`. */
   | { readonly kind: 'reloadFaults' }
@@ -176,6 +177,8 @@ export type ServerReplyBody =
   | { readonly kind: 'ticket'; readonly state: TicketState }
   /** `json` is a serialised `NodeStatus`. JSON is acceptable because this is not a hot path. */
   | { readonly kind: 'status'; readonly json: string }
+  /** `text` is in the Prometheus text format. */
+  | { readonly kind: 'metrics'; readonly text: string }
   | { readonly kind: 'pong' }
   /** `leader` has taken over, and this node is synchronised with it. */
   | { readonly kind: 'handedOver'; readonly leader: number }

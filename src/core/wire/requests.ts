@@ -218,6 +218,18 @@ export const REQUESTS = {
     write: noFields,
     read: () => ({ kind: 'status' }),
   },
+  metrics: {
+    code: 20,
+    sinceVersion: NETWORK_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'metrics',
+    role: 'reader',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'metrics' }),
+  },
   ping: {
     code: 5,
     sinceVersion: PROTOCOL_VERSIONS.lowest,

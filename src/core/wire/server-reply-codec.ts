@@ -116,6 +116,11 @@ export const REPLIES: ReplyTable = {
     write: (writer, body) => writer.text(body.json),
     read: (reader) => ({ kind: 'status', json: reader.text(MAX_CLIENT_FRAME_BYTES, 'status') }),
   },
+  metrics: {
+    code: 24,
+    write: (writer, body) => writer.text(body.text),
+    read: (reader) => ({ kind: 'metrics', text: reader.text(MAX_CLIENT_FRAME_BYTES, 'metrics') }),
+  },
   pong: { code: 5, write: noFields, read: () => ({ kind: 'pong' }) },
   refused: {
     code: 6,

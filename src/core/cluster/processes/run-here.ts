@@ -8,6 +8,7 @@
 
 import { createRequire } from 'node:module';
 
+import { formatEndpoint } from '../../endpoint.js';
 import { OmnikvError } from '../../errors.js';
 import { requireOwner } from '../../platform/node/ownership.js';
 import { ensureDirectory } from '../directory/cluster-files.js';
@@ -22,8 +23,17 @@ import { serverEntryOf } from './spawn-node.js';
 export interface RunHereOptions {
   /** May be omitted if the directory holds only one node. */
   readonly pid: number | undefined;
-  /** Further arguments of the node's program. */
-  readonly words: readonly string[];
+  /** The value of `--http`. */
+  readonly http: string | undefined;
+  readonly founding?: Founding | undefined;
+}
+
+/** What `--members` tells the node. */
+interface Founding {
+  readonly members: readonly string[];
+  /** This node's entry in `members`. */
+  readonly address: string;
+  readonly token: string;
 }
 
 /** The node handles these itself. */
@@ -31,13 +41,19 @@ const NODE_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 
 /** Rejects if the node cannot be started. Otherwise the node ends the process. */
 export async function runHere(cluster: Cluster, options: RunHereOptions): Promise<never> {
+  const { http, founding } = options;
   const pid = chooseNode(cluster, options.pid);
   await prepare(cluster, pid);
+  if (founding !== undefined) await requireAddress(cluster, pid, founding.address);
   const { directory } = cluster.layout;
   const entry = serverEntryOf(cluster);
   process.chdir(directory);
   process.argv = [process.execPath, entry, '--dir', directory, '--node', String(pid)];
-  process.argv.push('--supervised', ...options.words);
+  process.argv.push('--supervised', ...(http === undefined ? [] : [`--http=${http}`]));
+  if (founding !== undefined) {
+    process.argv.push(`--members=${founding.members.join()}`);
+    process.env.OMNIKV_TOKEN = founding.token;
+  }
   // Remove the command's listeners only once the node has added its own, because a signal without
   // any listener has its default effect.
   const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
@@ -54,6 +70,22 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
   const problem = pid === undefined ? 'name the node to run' : `node ${pid} is not one of them`;
   const message = `${layout.directory} holds the nodes ${pids.join(', ')}: ${problem}`;
   throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: [`omnikv run ${pids[0]}`] });
+}
+
+/** The file decides where a node listens, so a volume of another node must not go unnoticed. */
+async function requireAddress(cluster: Cluster, pid: number, address: string): Promise<void> {
+  const { loadNodeConfig } = await import('../../config/node-config.js');
+  const { network } = loadNodeConfig({
+    fileSystem: cluster.fileSystem,
+    layout: cluster.layout,
+    pid,
+  });
+  const configured = network && formatEndpoint(network.advertise);
+  if (configured === address) return;
+  const message = `config/node${pid}.toml gives the node ${configured ?? 'no address'}, but its entry in --members is ${address}`;
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+    suggestions: ['If the node has moved, set listen and advertise under [network] in that file.'],
+  });
 }
 
 async function prepare(cluster: Cluster, pid: number): Promise<void> {

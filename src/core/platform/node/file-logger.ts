@@ -171,6 +171,14 @@ function plain(value: unknown): unknown {
   return value;
 }
 
+/** A logger that writes the same lines to a stream, for a process that has no log file yet. */
+export function streamLogger(stream: Pick<NodeJS.WriteStream, 'write'>): Logger {
+  const logAt = (level: Level) => (event: string, fields?: Fields) => {
+    stream.write(`${formatLine(level, event, {}, fields)}\n`);
+  };
+  return { info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
+}
+
 /** A logger that discards everything. */
 export const silentLogger: Logger = {
   info: () => undefined,

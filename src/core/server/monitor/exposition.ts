@@ -1,7 +1,5 @@
 /** Writes metrics in the Prometheus text format, version 0.0.4. */
 
-export const EXPOSITION_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-
 export type Labels = Readonly<Record<string, string | number>>;
 
 /** One unlabelled value or a list of labelled ones. Undefined values are left out. */

@@ -9,10 +9,12 @@ import type { KvStateMachine } from '../../kv/index.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
 import type { PersistentStorage } from '../../storage/index.js';
+import type { HealthSource } from '../../transport/health-server.js';
 import type { PeerLinks } from '../../transport/peer-links.js';
 import type { SocketServer } from '../../transport/socket-server.js';
+import type { FoundingService } from '../access/founding-service.js';
+import type { NodeNetwork } from '../node-network.js';
 import { Exposition, Histogram } from './exposition.js';
-import type { HealthSource } from './health-server.js';
 import { whyNotReady } from './readiness.js';
 import type { RequestMeter } from './request-meter.js';
 
@@ -26,6 +28,8 @@ export interface MonitoredNode {
   readonly storage: PersistentStorage<Uint8Array>;
   readonly links: PeerLinks;
   readonly socketServer: SocketServer;
+  readonly network: NodeNetwork | undefined;
+  readonly founding: FoundingService | undefined;
   readonly requests: RequestMeter;
   readonly syncDurations: Histogram;
 }
@@ -49,7 +53,7 @@ export class NodeMonitor implements HealthSource {
   }
 
   whyNotReady(): string | undefined {
-    return whyNotReady(this.#node.replica);
+    return this.#node.founding?.whyWaiting ?? whyNotReady(this.#node.replica);
   }
 
   metrics(): string {
@@ -115,11 +119,11 @@ export class NodeMonitor implements HealthSource {
     );
     out.gauge(
       'omnikv_link_rtt_seconds',
-      'How long the peer took to answer the last heartbeat, rounded down to whole ticks.',
-      peers.map(({ pid, roundTripTicks }) => [
-        { peer: pid },
-        roundTripTicks === undefined ? undefined : (roundTripTicks * tickMs) / 1_000,
-      ]),
+      'The round trip to the peer. Over a Unix socket it is rounded down to whole ticks.',
+      peers.map(({ pid, roundTripTicks }) => {
+        const rttMs = links.rttMs(pid) ?? (roundTripTicks && roundTripTicks * tickMs);
+        return [{ peer: pid }, rttMs && rttMs / 1_000];
+      }),
     );
     out.gauge(
       'omnikv_link_lag_entries',
@@ -132,7 +136,7 @@ export class NodeMonitor implements HealthSource {
   }
 
   #writeRequests(out: Exposition): void {
-    const { requests, socketServer } = this.#node;
+    const { requests, socketServer, network } = this.#node;
     const { reads, writes, rejections, unknownCount } = requests;
     out.counter('omnikv_requests_total', 'Reads and writes that clients sent to this node.', [
       [{ kind: 'read' }, reads.count],
@@ -161,6 +165,11 @@ export class NodeMonitor implements HealthSource {
       [{ reason: 'malformed' }, counters.protocolErrors],
       [{ reason: 'slow' }, counters.slowClients],
     ]);
+    out.counter(
+      'omnikv_tls_handshakes_failed_total',
+      'Connections to the TCP port that ended without a valid certificate or key.',
+      Object.entries(network?.counters() ?? {}).map(([reason, count]) => [{ reason }, count]),
+    );
   }
 
   #writeStore(out: Exposition): void {

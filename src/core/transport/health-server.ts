@@ -8,9 +8,8 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { OmnikvError, reasonOf } from '../../errors.js';
-import type { HttpAddress } from '../../config/http-address.js';
-import { EXPOSITION_CONTENT_TYPE } from './exposition.js';
+import { OmnikvError, reasonOf } from '../errors.js';
+import type { Logger } from '../platform/ports/index.js';
 
 export interface HealthSource {
   /** Returns the metrics in the Prometheus text format. */
@@ -20,10 +19,10 @@ export interface HealthSource {
 }
 
 export interface HealthServer {
-  readonly port: number;
   close(): Promise<void>;
 }
 
+const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 /** Few enough to leave the node the file descriptors that it has reserved for its log (R9). */
 const MAX_CONNECTIONS = 16;
 /** A connection is closed if it sends no complete request in this time. */
@@ -31,8 +30,9 @@ const REQUEST_TIMEOUT_MS = 2_000;
 
 /** Rejects with `OMNIKV_PORT_IN_USE`. */
 export async function serveHealth(
-  address: HttpAddress,
+  address: { readonly host: string; readonly port: number },
   source: HealthSource,
+  logger: Logger,
 ): Promise<HealthServer> {
   // The module takes 2.6 MiB, which a node without this server does not spend.
   const { createServer } = process.getBuiltinModule('node:http');
@@ -56,8 +56,9 @@ export async function serveHealth(
   }
   // A failed accept, such as for lack of file descriptors, must not stop the node.
   server.on('error', () => undefined);
+  const { port } = server.address() as { readonly port: number };
+  logger.info('http-listening', { host: address.host, port });
   return {
-    port: (server.address() as { port: number }).port,
     async close() {
       const closed = once(server.close(), 'close');
       server.closeAllConnections();
@@ -81,7 +82,7 @@ function respond(source: HealthSource, request: IncomingMessage, response: Serve
     return;
   }
   const [path] = (request.url ?? '').split('?');
-  if (path === '/metrics') send(200, source.metrics(), EXPOSITION_CONTENT_TYPE);
+  if (path === '/metrics') send(200, source.metrics(), METRICS_TYPE);
   else if (path === '/livez') send(200, 'ok\n');
   else if (path === '/readyz') {
     const reason = source.whyNotReady();

@@ -1,0 +1,42 @@
+import { string } from '@oclif/core/args';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { timeoutFlag } from '../cli/base/flags.js';
+import { resolveSelectors } from '../core/admin/index.js';
+import { OmnikvError } from '../core/errors.js';
+
+export default class Metrics extends ClusterCommand {
+  static override readonly effect = 'reads';
+  static override summary = 'Print the metrics of one node in the Prometheus text format.';
+  static override description =
+    'The command uses the ordinary connection, so the node needs no HTTP port.';
+  static override examples = ['<%= config.bin %> metrics', '<%= config.bin %> metrics 2'];
+  static override args = {
+    node: string({
+      description: 'which node: 2 or leader (the only node on this host, or else the leader)',
+      ignoreStdin: true,
+    }),
+  };
+  static override flags = { timeout: timeoutFlag() };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Metrics);
+    const cluster = this.reachCluster(flags);
+    const selectors = [args.node ?? 'leader'];
+    const [node, ...others] =
+      args.node === undefined && cluster.pids.length === 1
+        ? cluster.pids
+        : await resolveSelectors(cluster, { selectors, fallback: 'all', scope: 'cluster' });
+    if (node === undefined || others.length > 0) {
+      const message = `metrics shows one node, and ${JSON.stringify(args.node)} does not name exactly one`;
+      throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv metrics 2'] });
+    }
+    const client = await cluster.connect();
+    try {
+      const { text } = await client.send({ kind: 'metrics' }, { node, deadlineMs: flags.timeout });
+      for (const line of text.trimEnd().split('\n')) this.output.line(line);
+      this.output.success({ node, text });
+    } finally {
+      client.close();
+    }
+  }
+}

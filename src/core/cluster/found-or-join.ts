@@ -1,0 +1,199 @@
+/**
+ * Gives a directory its node for `omnikv run --members`, by founding a cluster or by joining one
+ * (M14). `founding/decisions.ts` decides which.
+ *
+ * The process may be killed at any point. It creates `config/founding` before it writes anything
+ * else, and only that file allows a later call to move unfinished files aside. Any other files of a
+ * node are somebody's data, and are reported.
+ */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { ClusterLayout } from '../config/cluster-layout.js';
+import type { HttpAddress } from '../config/http-address.js';
+import type { NetworkConfig } from '../config/network-config.js';
+import { formatEndpoint, type TcpEndpoint } from '../endpoint.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
+import {
+  answerCodec,
+  answerWithoutData,
+  FOUNDING_PSK_NAME,
+  nextStep,
+  questionCodec,
+  wait,
+  type Answer,
+  type Question,
+  type Step,
+} from '../founding/index.js';
+import { MAX_PENDING_HANDSHAKES } from '../limits.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
+import { realScheduler, sleep } from '../platform/node/real-time.js';
+import type { Logger } from '../platform/ports/index.js';
+import { serveHealth } from '../transport/health-server.js';
+import { callWithPsk } from '../transport/tls/psk-call.js';
+import type { PskService } from '../transport/tls/psk-service.js';
+import { TlsListener } from '../transport/tls/tls-listener.js';
+import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
+import { findCluster } from './directory/find-cluster.js';
+import { findRemains, initCluster } from './init-cluster.js';
+import { joinCluster, rejoinIfPassedOver } from './join-cluster.js';
+
+export interface FoundOrJoinOptions {
+  readonly directory: string;
+  readonly members: readonly TcpEndpoint[];
+  /** `advertise` is one of `members`. */
+  readonly network: NetworkConfig;
+  readonly key: Uint8Array;
+  /** Where to answer health checks while the directory has no node. */
+  readonly http: HttpAddress | undefined;
+  readonly logger: Logger;
+}
+
+const POLL_MS = 250;
+/** The limit for connecting to a node, for its answer, and for redeeming an invitation. */
+const ASK_MS = 5_000;
+/** After these errors of a join, the node asks for a new invitation. */
+const TRANSIENT: ReadonlySet<ErrorId | undefined> = new Set([
+  'OMNIKV_UNREACHABLE',
+  'OMNIKV_INVITATION_REJECTED',
+]);
+
+/** Resolves when the directory holds a node. Waits for as long as the other nodes require. */
+export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
+  const { directory } = options;
+  const layout = new ClusterLayout({ directory, fileSystem });
+  const intentFile = join(layout.configDirectory, 'founding');
+  if (existsSync(layout.clusterFile)) {
+    await rejoinIfPassedOver(findCluster({ directory }));
+  } else {
+    if (!existsSync(intentFile)) requireEmpty(layout);
+    ensureDirectory(fileSystem, layout.configDirectory);
+    writeFileAtomically(fileSystem, intentFile, new Uint8Array());
+    await new EmptyNode(options).run();
+  }
+  removeIfThere(fileSystem, intentFile);
+}
+
+function requireEmpty(layout: ClusterLayout): void {
+  const remains = findRemains(layout, fileSystem);
+  if (remains.length === 0) return;
+  const message = `${layout.directory} holds ${remains.join(', ')}, but no config/cluster.toml`;
+  throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
+    suggestions: ['Put that file back, or empty the directory so that it joins as a new node.'],
+  });
+}
+
+class EmptyNode implements PskService {
+  readonly #options: FoundOrJoinOptions;
+  readonly #own: Question;
+  #isInstalling = false;
+  #reason = 'the other nodes have not been asked yet';
+
+  constructor(options: FoundOrJoinOptions) {
+    this.#options = options;
+    const address = formatEndpoint(options.network.advertise);
+    this.#own = { address, members: options.members.map(formatEndpoint) };
+  }
+
+  keyOf(name: string): Uint8Array | undefined {
+    return name === FOUNDING_PSK_NAME ? this.#options.key : undefined;
+  }
+
+  handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
+    const own = { ...this.#own, isInstalling: this.#isInstalling };
+    return Promise.resolve(
+      answerCodec.encode(answerWithoutData(own, questionCodec.decode(request))),
+    );
+  }
+
+  async run(): Promise<void> {
+    const { network, http, logger } = this.#options;
+    const source = {
+      metrics: () => '',
+      whyNotReady: () => `the node has no data: ${this.#reason}`,
+    };
+    const health = http && (await serveHealth(http, source, logger));
+    const listener = new TlsListener({
+      endpoint: network.listen,
+      pskServices: [this],
+      handshakeLimit: MAX_PENDING_HANDSHAKES,
+      clock: nodeClock,
+      scheduler: realScheduler,
+      logger,
+    });
+    try {
+      await listener.listen();
+      while (!(await this.#perform(nextStep(this.#own, await this.#askAll()))))
+        await sleep(POLL_MS);
+    } finally {
+      listener.close();
+      await health?.close();
+    }
+  }
+
+  async #askAll(): Promise<ReadonlyMap<string, Answer>> {
+    const others = this.#options.members.filter(
+      (each) => formatEndpoint(each) !== this.#own.address,
+    );
+    const asked = others.map(
+      async (each) => [formatEndpoint(each), await this.#ask(each)] as const,
+    );
+    return new Map(await Promise.all(asked));
+  }
+
+  async #ask(endpoint: TcpEndpoint): Promise<Answer> {
+    try {
+      const response = await callWithPsk({
+        endpoint,
+        name: FOUNDING_PSK_NAME,
+        key: this.#options.key,
+        request: questionCodec.encode(this.#own),
+        scheduler: realScheduler,
+        timeoutMs: ASK_MS,
+      });
+      return answerCodec.decode(response);
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      const isRejected = error.code === 'OMNIKV_CERTIFICATE';
+      return wait(isRejected ? 'it has another token, or runs without --members' : error.message);
+    }
+  }
+
+  /** Returns true once the directory holds a node. */
+  async #perform(step: Step): Promise<boolean> {
+    if (step.kind === 'wait') return this.#wait(step.reason);
+    const { directory, network, logger } = this.#options;
+    this.#isInstalling = true;
+    if (step.kind === 'found') {
+      logger.info('founding');
+      const { clusterId } = await initCluster({
+        directory,
+        nodeCount: 1,
+        mode: 'replace',
+        network,
+      });
+      logger.info('founded', { clusterId });
+      return true;
+    }
+    try {
+      logger.info('joining');
+      const { invitation } = step;
+      const join = { directory, invitation, network, replacesExisting: true, timeoutMs: ASK_MS };
+      const { clusterId, pid } = await joinCluster(join);
+      logger.info('joined', { clusterId, node: pid });
+      return true;
+    } catch (error) {
+      if (!TRANSIENT.has(errorIdOf(error))) throw error;
+      this.#isInstalling = false;
+      return this.#wait(reasonOf(error));
+    }
+  }
+
+  #wait(reason: string): false {
+    if (reason !== this.#reason) this.#options.logger.info('waiting', { reason });
+    this.#reason = reason;
+    return false;
+  }
+}

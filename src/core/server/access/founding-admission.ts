@@ -1,0 +1,35 @@
+/** How the leader admits nodes if it was started with `omnikv run --members` (M14). Pure. */
+
+import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
+
+/** The id that the founder has, and no later node. */
+const FOUNDER = 1;
+
+/** Whether the founder is still the only member, although the list names other nodes. */
+export function isFounding(listed: readonly string[], members: readonly number[]): boolean {
+  return listed.length > 1 && members.length === 1 && members[0] === FOUNDER;
+}
+
+/**
+ * An address identifies a place in the cluster, so a new node replaces the member that has its
+ * address. The founder admits all other nodes of the list together.
+ */
+export function admitByAddress(listed: readonly string[]): AdmissionPolicy {
+  return ({ members, nodes, candidates: all }) => {
+    const memberAt = (address: string): number | undefined => {
+      return nodes.find((node) => node.address === address && members.includes(node.pid))?.pid;
+    };
+    // Of two candidates with one address, the earlier one has lost its data since it was heard.
+    const candidates = all
+      .filter(
+        ({ pid, address }) => !all.some((other) => other.address === address && other.pid > pid),
+      )
+      .map((each) => ({ ...each, replaces: memberAt(each.address) ?? each.replaces }));
+    const isCovered = (address: string): boolean => {
+      return memberAt(address) !== undefined || candidates.some((each) => each.address === address);
+    };
+    const areAllReady = listed.every(isCovered) && candidates.every((each) => each.hasCaughtUp);
+    if (isFounding(listed, members) && !areAllReady) return undefined;
+    return admitInOrder({ members, nodes, candidates });
+  };
+}

@@ -1,0 +1,97 @@
+/** Answers the nodes without data that hold the token of `omnikv run --members` (M14). */
+
+import { createHash } from 'node:crypto';
+
+import { OmnikvError } from '../../errors.js';
+import {
+  answerCodec,
+  answerWithData,
+  FOUNDING_PSK_NAME,
+  questionCodec,
+  wait,
+  type Answer,
+} from '../../founding/index.js';
+import { INVITATION_ID_BYTES } from '../../kv/model/access.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { StateMachine } from '../../replica/ports/state-machine.js';
+import type { Replica } from '../../replica/replica.js';
+import type { PskService } from '../../transport/tls/psk-service.js';
+import { isFounding } from './founding-admission.js';
+import type { NodeAccess } from './node-access.js';
+
+export interface FoundingSettings {
+  /** The addresses of `--members`. */
+  readonly members: readonly string[];
+  readonly key: Uint8Array;
+}
+
+export interface FoundingServiceOptions extends FoundingSettings {
+  readonly pid: number;
+  readonly replica: Pick<Replica, 'isMember' | 'configuration'>;
+  readonly stateMachine: Pick<StateMachine, 'access'>;
+  readonly access: Pick<NodeAccess, 'members' | 'invitations'>;
+  readonly isConnected: (pid: number) => boolean;
+  readonly wallMs: () => number;
+  readonly logger: Logger;
+}
+
+/** A joining node keeps its invitation, and needs it again if a later node enters first (M5). */
+const VALID_FOR_MS = 24 * 60 * 60 * 1_000;
+
+export class FoundingService implements PskService {
+  readonly #options: FoundingServiceOptions;
+
+  constructor(options: FoundingServiceOptions) {
+    this.#options = options;
+  }
+
+  /** Why the node takes no writes yet, or undefined if it is not founding the cluster. */
+  get whyWaiting(): string | undefined {
+    const { members, replica } = this.#options;
+    if (!isFounding(members, replica.configuration?.members ?? [])) return undefined;
+    return `the cluster is being founded, and waits until all of ${members.join(', ')} have joined`;
+  }
+
+  keyOf(name: string): Uint8Array | undefined {
+    return name === FOUNDING_PSK_NAME ? this.#options.key : undefined;
+  }
+
+  async handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
+    return answerCodec.encode(await this.#answer(questionCodec.decode(request).address));
+  }
+
+  /** The address need not be in this node's list, so that a longer list can be rolled out. */
+  async #answer(address: string): Promise<Answer> {
+    const { pid, replica, access, isConnected, logger } = this.#options;
+    const same = access
+      .members()
+      .members.find((each) => !each.isJoining && each.address === address);
+    const namesake = same && {
+      pid: same.pid,
+      isReachable: same.pid === pid || isConnected(same.pid),
+    };
+    const answer = answerWithData({ isMember: replica.isMember, namesake });
+    if (answer.kind !== 'invite') return answer;
+    try {
+      const offer = { role: 'node', replaces: answer.replaces } as const;
+      const id = this.#invitationId(address);
+      const invited = await access.invitations.create({ id, offer, validForMs: VALID_FOR_MS });
+      logger.info('empty-node-invited', { address, replaces: answer.replaces });
+      return { kind: 'invited', text: invited.invitation };
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      return wait(`it is a member of a cluster, but cannot invite: ${error.message}`);
+    }
+  }
+
+  /**
+   * A node asks several members, and asks again after a restart. All of those requests get the same
+   * invitation, until a node redeems one or half of its time has passed.
+   */
+  #invitationId(address: string): string {
+    const { stateMachine, wallMs } = this.#options;
+    const period = Math.floor(wallMs() / (VALID_FOR_MS / 2));
+    const hash = createHash('sha256').update(`${address} ${stateMachine.access.lastPid} ${period}`);
+    return hash.digest('hex').slice(0, 2 * INVITATION_ID_BYTES);
+  }
+}
