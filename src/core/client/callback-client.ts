@@ -167,13 +167,21 @@ export class CallbackClient implements Sender {
     return new OmnikvError('OMNIKV_UNKNOWN_NODE', `there is no node ${node}`);
   }
 
-  #limitsOf({ deadlineMs, signal, attemptMs, isPersistent }: SendOptions): CallLimits {
-    if ((deadlineMs ?? signal ?? attemptMs ?? isPersistent) === undefined) return this.#defaults;
+  #limitsOf({
+    deadlineMs,
+    signal,
+    attemptMs,
+    isPersistent,
+    awaitsOutcome,
+  }: SendOptions): CallLimits {
+    if ((deadlineMs ?? signal ?? attemptMs ?? isPersistent ?? awaitsOutcome) === undefined)
+      return this.#defaults;
     return {
       deadlineMs: deadlineMs ?? this.#defaults.deadlineMs,
       signal: signal ?? this.#defaults.signal,
       attemptMs,
       isPersistent,
+      awaitsOutcome,
     };
   }
 

@@ -104,6 +104,11 @@ export interface SendOptions extends CallOptions {
   /** Keeps retrying while the cluster is down, instead of failing before the deadline. */
   readonly isPersistent?: boolean;
   /**
+   * A write that may have taken effect is retried beyond its deadline, until its outcome is known
+   * or can never be known.
+   */
+  readonly awaitsOutcome?: boolean;
+  /**
    * Delays a write under a session: this function is called with `open`, and the write is not sent
    * until it calls `open`. Its deadline runs meanwhile.
    */

@@ -28,6 +28,7 @@ export interface CallLimits {
   /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number | undefined;
   readonly isPersistent?: boolean | undefined;
+  readonly awaitsOutcome?: boolean | undefined;
 }
 
 /** The part of `NodeLink` that a call refers to. */
@@ -40,7 +41,9 @@ export class Call {
   readonly exchange: Exchange;
   readonly route: CallRoute;
   readonly startedAtMs: number;
-  readonly deadlineAtMs: number;
+  deadlineAtMs: number;
+  /** If the call is in doubt at its deadline, the deadline moves by this much; 0 ends the call. */
+  readonly extensionMs: number;
   readonly signal: AbortSignal | undefined;
   readonly attemptMs: number;
   readonly isPersistent: boolean;
@@ -72,6 +75,7 @@ export class Call {
     this.route = route;
     this.startedAtMs = startedAtMs;
     this.deadlineAtMs = startedAtMs + limits.deadlineMs;
+    this.extensionMs = limits.awaitsOutcome === true ? limits.deadlineMs : 0;
     this.signal = limits.signal;
     this.attemptMs = limits.attemptMs ?? Infinity;
     this.isPersistent = limits.isPersistent === true;

@@ -427,6 +427,10 @@ export class Dispatcher implements LinkOwner {
   }
 
   #expire(call: Call): void {
+    if (call.extensionMs > 0 && call.exchange.isInDoubt) {
+      call.deadlineAtMs = this.nowMs() + call.extensionMs;
+      return;
+    }
     if (call.link !== undefined && call.exchange.isForLeader) {
       this.#routing.askOthersFirst(call.link.pid);
     }
