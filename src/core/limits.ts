@@ -184,6 +184,8 @@ export const MAX_KEYS_PER_DELETE = 1_024;
 export const MAX_SCAN_LIMIT = 10_000;
 /** The size limit of one scan response. The client continues from the last key that it received. */
 export const MAX_SCAN_BYTES = 1 * MiB;
+/** One page of a listing by rows passes at most this many rows, used or free. */
+export const MAX_ROWS_PER_PAGE = 65_536;
 
 /** The most keys in one multi-key read. Their values may total at most `MAX_READ_BYTES`. */
 export const MAX_KEYS_PER_READ = 1_024;
@@ -419,6 +421,16 @@ export const REDIS_UNANSWERED_BUDGET_BYTES = 64 * MiB;
 export const REDIS_UNREAD_BUDGET_BYTES = 128 * MiB;
 export const MAX_REDIS_INCOMPLETE_BYTES = 256 * MiB;
 export const MAX_REDIS_TOTAL_UNREAD_BYTES = 512 * MiB;
+/** A Redis connection with this many bytes of commands that have not started is not read from. */
+export const MAX_REDIS_WAITING_BYTES = 4 * MiB;
+/** The commands that one MULTI may queue. */
+export const MAX_REDIS_MULTI_BYTES = 2 * MiB;
+/** The values or keys in the reply to one MGET or KEYS. */
+export const MAX_REDIS_REPLY_BYTES = 64 * MiB;
+/** Commands share a request to the cluster up to about this size. */
+export const REDIS_BATCH_BYTES = 256 * KiB;
+/** The gateway remembers the SHA-1 of this many scripts. */
+export const MAX_REDIS_SCRIPTS = 1_024;
 
 /** A client on another host downloads a snapshot in pieces of this size. */
 export const SNAPSHOT_PIECE_BYTES = 256 * 1024;

@@ -1,10 +1,15 @@
-/** Random operations of feature level 2, over so few keys and locks that they collide often. */
+/** Random operations of feature levels 2 and 3, over so few keys and locks that they collide often. */
 
 import fc from 'fast-check';
 
 import type { Condition } from '../../src/core/kv/model/condition.js';
 import type { Value } from '../../src/core/kv/model/value.js';
-import type { Check, KeyOperation, Operation } from '../../src/core/kv/operations/index.js';
+import type {
+  Check,
+  KeyOperation,
+  Operation,
+  Statement,
+} from '../../src/core/kv/operations/index.js';
 
 const aKey = fc.constantFrom('a', 'b', 'é', 'a key that does not fit its record', '鍵');
 const aTtl = fc.integer({ min: 1, max: 60 });
@@ -45,6 +50,24 @@ const aKeyOperation: fc.Arbitrary<KeyOperation> = fc.oneof(
   of('touch', { key: aKey, ttlMs: maybe(aTtl), condition: maybe(aCondition) }),
 );
 
+const skips = fc.nat(3);
+const aRedisStatement: fc.Arbitrary<Statement> = fc.oneof(
+  of('guard', {
+    key: aKey,
+    test: fc.oneof(
+      of('present', {}),
+      of('sameBytes', { value: aValue }),
+      of('expiresWithin', { ms: fc.nat(60) }),
+    ),
+    isNegated: fc.boolean(),
+    skips,
+  }),
+  of('add', { key: aKey, by: fc.constantFrom(-(2n ** 63n), -2n, 0n, 1n, 2n ** 63n - 1n), skips }),
+  of('copy', { from: aKey, key: aKey }),
+  of('prolong', { key: aKey, byMs: fc.nat(60) }),
+  of('read', { key: aKey, isRequired: fc.constant(true as const) }),
+);
+
 const aCheck: fc.Arbitrary<Check> = fc.oneof(
   of('key', { key: aKey, condition: aCondition }),
   of('held', { ticket: anIndex }),
@@ -57,7 +80,9 @@ export const aCoordinationOperation: fc.Arbitrary<Operation> = fc.oneof(
     weight: 3,
     arbitrary: of('transaction', {
       checks: fc.array(aCheck, { maxLength: 1 }),
-      statements: fc.array(fc.oneof(aKeyOperation, of('read', { key: aKey })), { maxLength: 5 }),
+      statements: fc.array(fc.oneof(aKeyOperation, of('read', { key: aKey }), aRedisStatement), {
+        maxLength: 5,
+      }),
       onError: fc.constantFrom('abort' as const, 'continue' as const),
     }),
   },

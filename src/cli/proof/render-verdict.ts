@@ -142,6 +142,8 @@ function outcomeText(result: HistoryResult): string {
     case 'underflow':
     case 'skipped':
       return result.kind;
+    case 'guarded':
+      return `${result.isMet ? 'met' : 'not met'}${result.wasPresent ? '' : ', was not there'}`;
     case 'touched':
       return result.wasPresent ? 'ok' : 'was not there';
     case 'results':

@@ -12,7 +12,7 @@ import {
   checkOperation,
   type Check,
   type KeyOperation,
-  type Statement,
+  type BasicStatement,
   type Transaction,
 } from '../../core/kv/operations/index.js';
 import type { Read } from '../../core/kv/operations/statements.js';
@@ -28,7 +28,8 @@ import { conditionOf, KIND_FLAGS, type Write } from './write-verb.js';
 import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
 
 type KeyCheck = Extract<Check, { kind: 'key' }>;
-type Part = KeyCheck | Statement;
+export type BasicTransaction = Transaction<BasicStatement>;
+type Part = KeyCheck | BasicStatement;
 
 export const WRITE_OF: Readonly<Record<KeyOperation['kind'], Write>> = {
   put: PUT.statement,
@@ -91,14 +92,14 @@ const SYNTAX_NAMED = new Map(SYNTAXES.map((syntax) => [syntax.name, syntax]));
 const EXAMPLE = "omnikv transaction 'check a 5; incr a; put b 6'";
 
 export interface ParsedScript {
-  readonly operation: Transaction;
+  readonly operation: BasicTransaction;
   readonly warning: string | undefined;
 }
 
 /** Throws an OmnikvError that names the statement by its number, counted from 1. */
 export function parseScript(script: string): ParsedScript {
   const checks: Check[] = [];
-  const statements: Statement[] = [];
+  const statements: BasicStatement[] = [];
   let warning: string | undefined;
   const place = () => `statement ${checks.length + statements.length + 1}`;
   const add = (part: Part): void => {
@@ -132,7 +133,7 @@ export function parseScript(script: string): ParsedScript {
       suggestions: [EXAMPLE],
     });
   }
-  const operation: Transaction = { kind: 'transaction', checks, statements, onError: 'abort' };
+  const operation: BasicTransaction = { kind: 'transaction', checks, statements, onError: 'abort' };
   const violation = checkOperation(operation);
   if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
   return { operation, warning };
@@ -160,19 +161,19 @@ function readPart(words: readonly Word[]): Part {
  * Makes `expire` fail for a missing key, as the command does. The state machine does not count a
  * missing key as a failure, so this adds the condition that the key exists.
  */
-function failingIfMissing(statement: Statement): Statement {
+function failingIfMissing(statement: BasicStatement): BasicStatement {
   if (statement.kind !== 'touch' || statement.condition !== undefined) return statement;
   return { ...statement, condition: { kind: 'present' } };
 }
 
 /** The inverse of `parseScript`. It also prints what only the client library can send. */
-export function formatScript({ checks, statements, onError }: Transaction): string {
+export function formatScript({ checks, statements, onError }: BasicTransaction): string {
   const parts = [...checks, ...statements].map(formatPart);
   if (onError === 'continue') parts.push('# failed statements are skipped');
   return parts.join(parts.some(isObjectLine) ? '\n' : '; ');
 }
 
-export function formatPart(part: Check | Statement): string {
+export function formatPart(part: Check | BasicStatement): string {
   if (part.kind === 'held') return `check --ticket ${part.ticket}`;
   if (part.kind === 'key') return formatRequest(CHECK, part);
   return part.kind === 'read'

@@ -7,13 +7,19 @@ import {
   keysOf,
   type Check,
   type ReplyTo,
-  type Statement,
+  type BasicStatement,
   type Transaction,
 } from '../../core/kv/operations/index.js';
 import { formatBytes } from '../../core/text.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
-import { formatPart, formatScript, parseScript, WRITE_OF } from './transaction-script.js';
+import {
+  formatPart,
+  formatScript,
+  parseScript,
+  WRITE_OF,
+  type BasicTransaction,
+} from './transaction-script.js';
 import { defineVerb, valueAnswer, type Answer, type WriteRequest } from '../syntax/verb.js';
 import {
   conditionError,
@@ -44,7 +50,11 @@ export const TRANSACTION = defineVerb({
     },
   },
   flags: REQUEST_FLAGS,
-  build: ({ statements, requestId, node }): WriteRequest & { readonly operation: Transaction } => {
+  build: ({
+    statements,
+    requestId,
+    node,
+  }): WriteRequest & { readonly operation: BasicTransaction } => {
     const { operation, warning } = parseScript(statements);
     return { kind: 'change', operation, requestId, node, warning };
   },
@@ -77,7 +87,7 @@ export const TRANSACTION = defineVerb({
 });
 
 function committedAnswer(
-  { statements }: Transaction,
+  { statements }: BasicTransaction,
   { version, replies }: Reply<'committed'>,
 ): Answer {
   if (replies.length !== statements.length) throw foreignReplyError();
@@ -94,7 +104,7 @@ function committedAnswer(
   };
 }
 
-function answerOfStatement(statement: Statement, reply: OperationReply): Answer {
+function answerOfStatement(statement: BasicStatement, reply: OperationReply): Answer {
   if (statement.kind !== 'read') return answerOfWrite(WRITE_OF[statement.kind], statement, reply);
   if (reply.kind !== 'found') throw foreignReplyError();
   const { actual } = reply;
@@ -113,7 +123,7 @@ function answerOfStatement(statement: Statement, reply: OperationReply): Answer 
   return { ...valueAnswer(actual), print: (output) => output.line(valueToLine(actual.value)) };
 }
 
-function checkError({ checks }: Transaction, { at, actual }: Reply<'checkFailed'>): Error {
+function checkError({ checks }: BasicTransaction, { at, actual }: Reply<'checkFailed'>): Error {
   const check = checks[at];
   if (check?.kind !== 'key') return foreignReplyError();
   return failure(at, check, conditionError(check.key, check.condition, actual));
@@ -121,7 +131,7 @@ function checkError({ checks }: Transaction, { at, actual }: Reply<'checkFailed'
 
 async function abortError(
   client: Client,
-  { checks, statements }: Transaction,
+  { checks, statements }: BasicTransaction,
   { at, reply }: Reply<'aborted'>,
   deadlineMs: number,
 ): Promise<Error> {
@@ -155,7 +165,7 @@ async function abortError(
 /** `at` counts checks and statements together, from 0. */
 function failure(
   at: number,
-  part: Check | Statement,
+  part: Check | BasicStatement,
   cause: OmnikvError | AnsweredError,
   ending = '',
 ): Error {

@@ -6,6 +6,7 @@
  */
 
 import { hexOf } from '../bytes.js';
+import { parseI64 } from '../kv/model/signed.js';
 import type { Value } from '../kv/model/value.js';
 import type {
   BasicOperation,
@@ -69,6 +70,21 @@ const FORMATS: Readonly<Record<HistoryOperation['kind'], Format>> = {
   touch: {
     fields: { key: textOf, ...CONDITIONS, ttlMs: optional(wholeNumberOf) },
     results: ['touched', 'conditionFailed'],
+  },
+  add: {
+    fields: { key: textOf, by: signedOf, skips: wholeNumberOf },
+    results: ['number', 'notANumber', 'overflow', 'underflow'],
+  },
+  copy: { fields: { key: textOf }, results: ['stored'] },
+  guard: {
+    fields: {
+      key: textOf,
+      ifBytes: optional(valueOf),
+      testsTtl: optional(booleanOf),
+      isNegated: booleanOf,
+      skips: wholeNumberOf,
+    },
+    results: ['guarded'],
   },
   check: { fields: { key: textOf, ...CONDITIONS }, results: ['conditionFailed'] },
   getMany: { fields: { keys: listOf(textOf) }, results: ['results'] },
@@ -156,7 +172,7 @@ export function resultFromJson(
   version: number,
 ): HistoryResult {
   const names = ['kind', 'value', 'wasPresent', 'actual'];
-  if (version > 1) names.push('version', 'results', 'statement', 'result');
+  if (version > 1) names.push('version', 'results', 'statement', 'result', 'isMet');
   const fields = fieldsOf(json, 'result', names);
   const kind = textOf(fields.kind, 'result.kind') as HistoryResult['kind'];
   const allowed: readonly string[] =
@@ -175,7 +191,16 @@ export function resultFromJson(
     case 'value':
       return { kind, ...held('value') };
     case 'number':
-      return { kind, value: bigintOf(fields.value, 'result.value') };
+      return {
+        kind,
+        value: (operation.kind === 'add' ? signedOf : bigintOf)(fields.value, 'result.value'),
+      };
+    case 'guarded':
+      return {
+        kind,
+        wasPresent: booleanOf(fields.wasPresent, 'result.wasPresent'),
+        isMet: booleanOf(fields.isMet, 'result.isMet'),
+      };
     case 'deleted':
     case 'touched':
       return { kind, wasPresent: booleanOf(fields.wasPresent, 'result.wasPresent') };
@@ -206,6 +231,10 @@ export function resultFromJson(
 function statementResult(json: unknown, statement: HistoryStatement): StatementResult {
   // The cast is safe because `FORMATS` allows no nested result for a statement.
   return resultFromJson(json, statement, 2) as StatementResult;
+}
+
+function signedOf(json: unknown, what: string): bigint {
+  return parseI64(textOf(json, what)) ?? refuse(`${what} is not a signed 64-bit integer`);
 }
 
 function optional(read: Reader): Reader {

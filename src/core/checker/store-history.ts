@@ -78,7 +78,7 @@ function operationsOf(request: Request): readonly HistoryOperation[] {
       return checkOperation(request) === undefined ? statementsFor(request) : [];
     case 'transaction': {
       if (checkOperation(request) !== undefined) return [];
-      const statements = [...checksOf(request), ...request.statements.flatMap(statementsFor)];
+      const statements = [...checksOf(request), ...withSkips(request.statements)];
       return [{ kind: 'transaction', statements, onError: request.onError }];
     }
     default:
@@ -92,6 +92,18 @@ function checksOf({ checks }: Pick<Transaction, 'checks'>): HistoryStatement[] {
     check.kind === 'key'
       ? [{ kind: 'check', key: check.key, ...conditionsOf(check.condition) }]
       : [],
+  );
+}
+
+/** A statement may become several, so the skips are counted again. */
+function withSkips(statements: readonly Statement[]): HistoryStatement[] {
+  const parts = statements.map(statementsFor);
+  return parts.flatMap((own, at) =>
+    own.map((each) =>
+      'skips' in each
+        ? { ...each, skips: parts.slice(at + 1, at + 1 + each.skips).flat().length }
+        : each,
+    ),
   );
 }
 
@@ -114,6 +126,19 @@ function statementsFor(statement: Statement): readonly HistoryStatement[] {
     }
     case 'read':
       return [{ kind: 'get', key: statement.key }];
+    case 'guard': {
+      const { kind, key, test, isNegated, skips } = statement;
+      if (test.kind === 'sameBytes') return [{ kind, key, ifBytes: test.value, isNegated, skips }];
+      return [
+        { kind, key, ...(test.kind === 'expiresWithin' && { testsTtl: true }), isNegated, skips },
+      ];
+    }
+    case 'copy':
+      return [{ kind: 'copy', key: statement.key }];
+    case 'prolong':
+      // The key lives at least this long from now on, if it expires at all.
+      return [{ kind: 'touch', key: statement.key, ttlMs: statement.byMs }];
+    case 'add':
     case 'increment':
     case 'decrement':
     case 'compareAndSet':
@@ -197,12 +222,18 @@ function resultOf(statement: Statement, reply: StatementReply): StatementResult 
       return { kind: 'deleted', wasPresent: reply.count > 0 };
     case 'touched':
       return { kind: 'touched', wasPresent: reply.exists };
+    case 'guarded':
+      return { kind: 'guarded', wasPresent: reply.exists, isMet: reply.isMet };
     case 'number':
+    case 'integer':
       return { kind: 'number', value: reply.value };
     case 'found':
       return { kind: 'value', ...heldOf(reply.actual) };
     case 'conditionFailed':
+      // A copy fails because of its source, which says nothing about the key that it would write.
+      if (statement.kind === 'copy') return { kind: 'skipped' };
       return { kind: 'conditionFailed', actual: heldOf(reply.actual) };
+    case 'skipped':
     case 'replyTooLarge':
     case 'quotaExceeded':
       return { kind: 'skipped' };

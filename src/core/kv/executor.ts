@@ -25,6 +25,8 @@ export class Executor {
   readonly #store: Store;
   readonly #locks: Locks;
   #quotaBytes: number | undefined;
+  /** The replicated time, which the owner keeps current. */
+  nowMs = 0;
   readonly #isHeld = (ticket: number): boolean => this.#locks.stateOf(ticket).kind === 'held';
 
   constructor(store: Store, locks: Locks, quotaBytes: number | undefined) {
@@ -93,11 +95,11 @@ export class Executor {
     const overlay = new Overlay(this.#store);
     const reply =
       operation.kind === 'transaction'
-        ? executeTransaction(overlay, operation, index, this.#isHeld)
+        ? executeTransaction(overlay, operation, { index, nowMs: this.nowMs, isHeld: this.#isHeld })
         : executeStatement(overlay, operation, index);
     if (reply.kind === 'aborted') return reply;
     if (!this.#fits(overlay)) return QUOTA_EXCEEDED;
-    overlay.commit(index);
+    overlay.commit(this.#store, index);
     return reply;
   }
 }

@@ -18,7 +18,7 @@ import { estimateMemory, type MemoryUse } from './memory-use.js';
 import type { Expiry } from './model/expiry.js';
 import { BASE_LEVEL } from './model/format-constants.js';
 import { RECORD_BYTES } from './model/record.js';
-import type { ScanBounds, ScanResult } from './model/scan.js';
+import type { RowPage, RowRange, ScanBounds, ScanResult } from './model/scan.js';
 import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
 import type { Ticket, TicketState } from './model/ticket.js';
 import type { VersionedValue } from './model/value.js';
@@ -99,6 +99,7 @@ export class KvApplication implements Application {
   }
 
   advance({ nowMs }: LogTime, index: number): void {
+    this.#executor.nowMs = nowMs;
     this.#store.advance(nowMs, index);
     this.#locks.advance(nowMs, index);
   }
@@ -153,6 +154,11 @@ export class KvApplication implements Application {
     return this.#store.scan(bounds);
   }
 
+  /** Returns keys in the order of their rows, which needs no sorting. */
+  listRows(range: RowRange): RowPage {
+    return this.#store.listRows(range);
+  }
+
   /**
    * Sorts at most this many keys into the order that scans need. Returns false if all are sorted.
    */
@@ -180,6 +186,7 @@ export class KvApplication implements Application {
   beginLoading(head: StateHead): void {
     this.#isLoading = true;
     this.#reset(head.coordination?.quotaBytes);
+    this.#executor.nowMs = head.coordination?.nowMs ?? 0;
     this.#store.expect(head);
   }
 

@@ -6,7 +6,7 @@
  * that it is given, and never changes a value that it has returned.
  */
 
-import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
+import { MAX_ROWS_PER_PAGE, MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
 import { valueSizeBytes, type Value, type VersionedValue } from './model/value.js';
 import type { RowsPart } from './table/frozen-rows.js';
 import type { StateHead } from './frozen-state.js';
@@ -14,7 +14,7 @@ import { KeyTable, NO_ROW } from './table/key-table.js';
 import { OrderedKeys } from './table/ordered-keys.js';
 import { Rows } from './table/rows.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
-import type { ScanBounds, ScanResult, StoredItem } from './model/scan.js';
+import type { RowPage, RowRange, ScanBounds, ScanResult, StoredItem } from './model/scan.js';
 import type { KeySpace } from './execute/key-space.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry, type TtlChange } from './model/expiry.js';
 import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
@@ -129,6 +129,26 @@ export class Store implements KeySpace {
       items.push({ key, value, version: this.#rows.versionOf(row) });
     }
     return { items, hasMore: false };
+  }
+
+  /** A page may be empty although more follow, because rows are never given back. */
+  listRows({ fromRow, limit, prefix }: RowRange): RowPage {
+    const { rowCount } = this.#rows;
+    const endRow = Math.min(rowCount, fromRow + MAX_ROWS_PER_PAGE);
+    const keys: string[] = [];
+    let sizeBytes = 0;
+    let row = fromRow;
+    for (let count = 0; row < endRow && count < limit && sizeBytes < MAX_SCAN_BYTES; row++) {
+      const key = this.#rows.keyOf(row);
+      if (key === undefined) continue;
+      count += 1;
+      if (!key.startsWith(prefix)) continue;
+      keys.push(key);
+      sizeBytes += utf8SizeBytes(key)!;
+    }
+    const nextRow = row < rowCount ? row : 0;
+    if (prefix !== '') return { keys, nextRow, rowCount: 0, keyCount: 0 };
+    return { keys, nextRow, rowCount, keyCount: this.size };
   }
 
   /** How many keys were ever added to this store. */

@@ -554,7 +554,7 @@ export class Replica {
     const consensus = this.#consensus;
     this.#arrivedAtMs = undefined;
     this.#handleEvents();
-    this.#logClock.beforeWrites(this.#proposer.waitingCount > 0);
+    this.#logClock.beforeWrites(this.#proposer.waitingCount > 0, this.#proposer.readsClock);
     this.#admit();
     this.#logClock.afterWrites(this.#proposer.takeTtlCount());
     const nowMs = this.#options.ports.clock.nowMs();

@@ -12,6 +12,7 @@ import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../membership.js';
 import type { AccessState, Offer } from '../kv/model/access.js';
 import type { KeySelector } from '../kv/model/change.js';
+import type { RowPage, RowRange } from '../kv/model/scan.js';
 import type { Ticket, TicketState } from '../kv/model/ticket.js';
 
 export type Consistency = 'linearizable' | 'local';
@@ -45,6 +46,8 @@ export type ClientRequestBody =
       /** Replaces every value by empty bytes. */
       readonly omitsValues: boolean;
     }
+  /** Lists keys without sorting them. The read is linearizable. */
+  | ({ readonly kind: 'rows' } & RowRange)
   /** Lists the holders and waiters of the locks whose names start with `prefix`. */
   | { readonly kind: 'locks'; readonly prefix: string; readonly consistency: Consistency }
   /** Waits up to `waitMs` for changes of the selected keys in the entries from index `since` on. */
@@ -158,6 +161,7 @@ export type ServerReplyBody =
       /** True if a limit truncated the result. The client continues from the last key. */
       readonly hasMore: boolean;
     }
+  | ({ readonly kind: 'rows' } & RowPage)
   /** `found` has one element for each key of the request. */
   | {
       readonly kind: 'values';

@@ -51,6 +51,7 @@ import type { KeySelector } from '../kv/model/change.js';
 import { isClientCommand } from '../kv/operations/command.js';
 import { invitationIdField, offerField } from '../kv/model/access.js';
 import { ALL_DATA, NO_DATA, type Reach, type Role } from '../kv/model/rights.js';
+import type { RowRange } from '../kv/model/scan.js';
 import { levelOf, reachOf, roleOf } from '../kv/operations/index.js';
 
 export type RequestKind = ClientRequestBody['kind'];
@@ -153,6 +154,7 @@ const invitation = record<NewInvitation>({
 });
 const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
 const prefix = bound('prefix');
+const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
 const keys = list(keyField, MAX_KEYS_PER_READ);
 
 export const REQUESTS = {
@@ -412,6 +414,18 @@ export const REQUESTS = {
     reachOf: () => NO_DATA,
     write: noFields,
     read: () => ({ kind: 'events' }),
+  },
+  rows: {
+    code: 12,
+    sinceVersion: NETWORK_VERSION,
+    route: 'leader',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'rows',
+    role: 'reader',
+    reachOf: (body) => ({ names: [body.prefix] }),
+    write: (writer, body) => rowRange.write(writer, body),
+    read: (reader) => ({ kind: 'rows', ...rowRange.read(reader) }),
   },
   members: {
     code: 16,

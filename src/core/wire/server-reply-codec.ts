@@ -37,6 +37,7 @@ import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
 import { readCommandReply, ticketState, writeCommandReply } from '../kv/operations/reply-codec.js';
 import {
+  keyField,
   readOptionalVersioned,
   readVersioned,
   writeOptionalVersioned,
@@ -47,6 +48,7 @@ import {
   writeKey,
 } from '../kv/model/value-codec.js';
 import { accessStateField, addressField, MAX_LISTED_NODES } from '../kv/model/access.js';
+import type { RowPage } from '../kv/model/scan.js';
 import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
 const MAX_ERROR_ID_BYTES = 64;
@@ -69,6 +71,12 @@ const valueWithTtl = record<ValueWithTtl>({
   ttlMs: optional(uint),
 });
 const values = list(optional(valueWithTtl), MAX_KEYS_PER_READ);
+const rowPage = record<RowPage>({
+  keys: list(keyField, MAX_SCAN_LIMIT),
+  nextRow: uint,
+  rowCount: uint,
+  keyCount: uint,
+});
 const tickets = list(
   record<ListedTicket>({ ...TICKET_FIELDS, timeLeftMs: uint }),
   MAX_LISTED_TICKETS,
@@ -194,6 +202,11 @@ export const REPLIES: ReplyTable = {
     code: 13,
     write: (writer, body) => ticketState.write(writer, body.state),
     read: (reader) => ({ kind: 'ticket', state: ticketState.read(reader) }),
+  },
+  rows: {
+    code: 14,
+    write: (writer, body) => rowPage.write(writer, body),
+    read: (reader) => ({ kind: 'rows', ...rowPage.read(reader) }),
   },
   values: {
     code: 15,

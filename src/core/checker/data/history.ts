@@ -71,12 +71,28 @@ export type HistoryStatement = { readonly key: string } & (
   | { readonly kind: 'increment'; readonly by: bigint }
   | { readonly kind: 'decrement'; readonly by: bigint }
   | { readonly kind: 'compareAndSet'; readonly expected: Value; readonly replacement: Value }
+  /** A signed addition. If it fails, the next `skips` statements do not run. */
+  | { readonly kind: 'add'; readonly by: bigint; readonly skips: number }
+  /** Writes a value and a TTL that come from another key, and that the checker does not follow. */
+  | { readonly kind: 'copy' }
+  /**
+   * Tests that the key exists, and that it has these bytes or a TTL. If the guard is not met, the
+   * next `skips` statements do not run.
+   */
+  | {
+      readonly kind: 'guard';
+      readonly ifBytes?: Value | undefined;
+      readonly testsTtl?: boolean | undefined;
+      readonly isNegated: boolean;
+      readonly skips: number;
+    }
 );
 
 export type StatementResult =
   | BasicResult
   | { readonly kind: 'underflow' }
   | { readonly kind: 'touched'; readonly wasPresent: boolean }
+  | { readonly kind: 'guarded'; readonly wasPresent: boolean; readonly isMet: boolean }
   /** The statement had no effect, for a reason that does not depend on its key. */
   | { readonly kind: 'skipped' };
 

@@ -9,6 +9,7 @@ import type { Conditions, HeldValue, HistoryStatement, StatementResult } from '.
 import { nameOf } from '../data/value-table.js';
 
 const MAX_NUMBER = 2n ** 64n - 1n;
+const MAX_SIGNED = 2n ** 63n - 1n;
 /**
  * A key lives for at least 95 % of its TTL by any clock. The factor also converts milliseconds to
  * microseconds.
@@ -53,6 +54,8 @@ export function applyStep(state: KeyState, step: Step, context: StepContext): Ke
   const { statement, result } = step;
   if (result?.kind === 'skipped') return state;
   if (result?.kind === 'value') return seenAs(state, result, context);
+  if (statement.kind === 'guard')
+    return isGuardPossible(state, statement, result) ? state : undefined;
   const conditions = conditionsOf(statement);
   if (result?.kind === 'conditionFailed') {
     const seen = result.actual === undefined ? state : seenAs(state, result.actual, context);
@@ -86,15 +89,18 @@ export function applyStep(state: KeyState, step: Step, context: StepContext): Ke
       return 'absent';
     case 'touch':
       return state === 'absent' ? state : { ...state, expiresFrom: expiryAfter(statement.ttlMs) };
+    case 'copy':
+      return write(undefined, 0);
+    case 'add':
     case 'increment':
     case 'decrement': {
-      const expected = count(state, statement.kind === 'increment' ? statement.by : -statement.by);
+      const expected = count(state, statement);
       if (result !== undefined && result.kind !== 'number') {
         return expected === undefined || expected === result.kind ? state : undefined;
       }
       const sum = result?.value ?? expected;
       if (typeof sum === 'string' || (expected !== undefined && expected !== sum)) return undefined;
-      return write(sum === undefined ? undefined : { kind: 'u64', value: sum }, 'keep');
+      return write(sum === undefined ? undefined : valueOfSum(sum), 'keep');
     }
   }
 }
@@ -105,14 +111,16 @@ export function earliestExpiry(call: number, ttlMs: number | undefined): number 
 
 /** Whether the step can change the state in which its result is possible. */
 export function mayChange({ statement, result }: Step): boolean {
-  if (statement.kind === 'get' || statement.kind === 'check') return false;
+  if (statement.kind === 'get' || statement.kind === 'check' || statement.kind === 'guard')
+    return false;
   if (result === undefined) return true;
   if ('wasPresent' in result) return result.wasPresent;
   return result.kind === 'stored' || result.kind === 'number' || result.kind === 'swapped';
 }
 
-/** What a successful statement writes: a value, any number, or nothing. */
-export function writtenBy(statement: HistoryStatement): Value | 'number' | undefined {
+/** What a successful statement writes: a value, any number, anything, or nothing. */
+export function writtenBy(statement: HistoryStatement): Value | 'number' | 'anything' | undefined {
+  if (statement.kind === 'copy') return 'anything';
   if (statement.kind === 'put') return statement.value;
   if (statement.kind === 'compareAndSet') return statement.replacement;
   return 'by' in statement ? 'number' : undefined;
@@ -124,7 +132,10 @@ export function isSameValue(a: Value, b: Value): boolean {
 
 function conditionsOf(statement: HistoryStatement): Conditions {
   if (statement.kind === 'compareAndSet') return { ifEqual: statement.expected };
-  return statement.kind === 'get' || 'by' in statement ? {} : statement;
+  const { kind } = statement;
+  return kind === 'put' || kind === 'delete' || kind === 'touch' || kind === 'check'
+    ? statement
+    : {};
 }
 
 /** Undefined if too little is known about the key. */
@@ -153,11 +164,50 @@ function seenAs(state: KeyState, seen: HeldValue, { isTaken }: StepContext): Key
 }
 
 /** The sum or the failure; undefined if the value is not known. A missing key counts from 0. */
-function count(state: KeyState, by: bigint): bigint | StatementResult['kind'] | undefined {
+function count(
+  state: KeyState,
+  { kind, by }: Extract<HistoryStatement, { by: bigint }>,
+): bigint | StatementResult['kind'] | undefined {
   const value = state === 'absent' ? ({ kind: 'u64', value: 0n } as const) : state.value;
   if (value === undefined) return undefined;
-  if (value.kind !== 'u64') return 'notANumber';
-  const sum = value.value + by;
-  if (sum < 0n) return 'underflow';
-  return sum > MAX_NUMBER ? 'overflow' : sum;
+  const [min, max] = kind === 'add' ? [-MAX_SIGNED - 1n, MAX_SIGNED] : [0n, MAX_NUMBER];
+  const old =
+    kind === 'add' ? spelledNumber(value) : value.kind === 'u64' ? value.value : undefined;
+  if (old === undefined || old < min || old > max) return 'notANumber';
+  const sum = kind === 'decrement' ? old - by : old + by;
+  if (sum < min) return 'underflow';
+  return sum > max ? 'overflow' : sum;
+}
+
+/** The integer that a value of any kind spells in canonical decimal digits. */
+export function spelledNumber(value: Value): bigint | undefined {
+  if (value.kind === 'u64') return value.value;
+  if (value.value.length > 20) return undefined;
+  const text = value.kind === 'text' ? value.value : String.fromCharCode(...value.value);
+  return /^(?:0|-?[1-9]\d*)$/.test(text) ? BigInt(text) : undefined;
+}
+
+function valueOfSum(sum: bigint): Value {
+  return sum < 0n ? { kind: 'text', value: String(sum) } : { kind: 'u64', value: sum };
+}
+
+/** A history does not show how much of a TTL is left, so a test of it may go either way. */
+function isGuardPossible(
+  state: KeyState,
+  { ifBytes, testsTtl, isNegated }: Extract<HistoryStatement, { kind: 'guard' }>,
+  result: StatementResult | undefined,
+): boolean {
+  if (result?.kind !== 'guarded') return result === undefined;
+  const passes = result.isMet !== isNegated;
+  if (state === 'absent') return !result.wasPresent && !passes;
+  if (!result.wasPresent) return false;
+  if (ifBytes === undefined) return passes || testsTtl === true;
+  return (
+    state.value === undefined || passes === isSameValue(asBytes(state.value), asBytes(ifBytes))
+  );
+}
+
+function asBytes(value: Value): Value {
+  if (value.kind === 'bytes') return value;
+  return { kind: 'bytes', value: new TextEncoder().encode(String(value.value)) };
 }

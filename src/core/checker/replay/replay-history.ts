@@ -12,7 +12,7 @@ import type { HeldValue, HistoryEntry, Verdict } from '../data/history.js';
 import { addTo, statementsOf } from '../data/statements.js';
 import { nameOf } from '../data/value-table.js';
 import type { StepBudget } from '../data/step-budget.js';
-import { mayChange, writtenBy, type Step } from './key-model.js';
+import { mayChange, spelledNumber, writtenBy, type Step } from './key-model.js';
 import { replayKey, type Access } from './replay-key.js';
 
 /** A response showed that a key had this value with some version. */
@@ -33,6 +33,9 @@ export function replayHistory(
 ): Verdict {
   const writes = new Map<number, HistoryEntry>();
   for (const entry of entries) {
+    const unskipped = findUnskipped(entry);
+    if (unskipped !== undefined)
+      return { kind: 'invalid', key: unskipped.statement.key, window: [entry] };
     if (entry.at === undefined || isRead(entry)) continue;
     const other = writes.get(entry.at);
     if (other !== undefined) return conflict(entry, other);
@@ -119,9 +122,11 @@ function inferIndices(
     let candidates: ReadonlySet<HistoryEntry> | undefined;
     for (const { entry, key, value } of all) {
       const exact = writers.get(writeName(key, value)) ?? [];
-      const counting = value.kind === 'u64' ? (writers.get(writeName(key, 'number')) ?? []) : [];
+      const counting =
+        spelledNumber(value) === undefined ? [] : (writers.get(writeName(key, 'number')) ?? []);
+      const copying = writers.get(writeName(key, 'anything')) ?? [];
       candidates = new Set(
-        [...exact, ...counting].filter(
+        [...exact, ...counting, ...copying].filter(
           (each) =>
             each.call <= entry.return! && !inferred.has(each) && candidates?.has(each) !== false,
         ),
@@ -130,18 +135,38 @@ function inferIndices(
         return { kind: 'invalid', key, window: [...new Set([all[0]!.entry, entry])] };
     }
     const [writer, another] = candidates!;
-    // If a transaction continues after errors, one write says nothing about its other statements.
-    const { operation } = writer!;
-    if (another !== undefined || ('onError' in operation && operation.onError === 'continue'))
-      continue;
+    if (another !== undefined || mayRunInPart(writer!)) continue;
     inferred.set(writer!, version);
     writes.set(version, writer!);
   }
   return undefined;
 }
 
+/** Whether one write of the operation says nothing about its other statements. */
+function mayRunInPart({ operation }: HistoryEntry): boolean {
+  if (operation.kind !== 'transaction') return false;
+  return operation.onError === 'continue' || operation.statements.some((each) => 'skips' in each);
+}
+
+/** Finds a statement that ran although an unmet guard or a failed addition had to skip it. */
+function findUnskipped(entry: HistoryEntry): Step | undefined {
+  if (entry.operation.kind !== 'transaction' || entry.result?.kind !== 'results') return undefined;
+  let skipsLeft = 0;
+  for (const step of stepsOf(entry)) {
+    const { statement, result } = step;
+    if (skipsLeft > 0) {
+      if (result?.kind !== 'skipped') return step;
+      skipsLeft -= 1;
+    } else if ('skips' in statement && result !== undefined) {
+      const isMet = result.kind === 'guarded' ? result.isMet : result.kind === 'number';
+      if (!isMet) skipsLeft = statement.skips;
+    }
+  }
+  return undefined;
+}
+
 function writeName(key: string, written: NonNullable<ReturnType<typeof writtenBy>>): string {
-  return JSON.stringify([key, written === 'number' ? written : nameOf(written)]);
+  return JSON.stringify([key, typeof written === 'string' ? written : nameOf(written)]);
 }
 
 function addAccesses(accesses: Map<string, Access[]>, common: Omit<Access, 'steps'>): void {

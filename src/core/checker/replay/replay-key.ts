@@ -131,7 +131,8 @@ class KeyReplay {
         unknown.mayWrite ||= writtenBy(statement) !== undefined;
         const ttlMs =
           'ttlMs' in statement && statement.ttlMs !== 'keep' ? statement.ttlMs : undefined;
-        const from = statement.kind === 'delete' ? access.from : earliestExpiry(access.from, ttlMs);
+        const mayRemove = statement.kind === 'delete' || statement.kind === 'copy';
+        const from = mayRemove ? access.from : earliestExpiry(access.from, ttlMs);
         unknown.removesFrom = Math.min(unknown.removesFrom, from);
       }
     }
@@ -221,7 +222,9 @@ class KeyReplay {
 }
 
 function effectOf({ entry, steps }: Access): string {
-  const startsTtl = steps.some(({ statement }) => 'ttlMs' in statement);
+  const startsTtl = steps.some(
+    ({ statement }) => 'ttlMs' in statement || statement.kind === 'copy',
+  );
   return JSON.stringify([startsTtl && entry.call, steps], (_name, part: unknown) =>
     typeof part === 'bigint' ? String(part) : part,
   );

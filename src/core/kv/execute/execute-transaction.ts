@@ -1,9 +1,23 @@
 import { isMet } from '../model/condition.js';
-import { MAX_TRANSACTION_REPLY_BYTES } from '../model/format-constants.js';
-import type { ReplyTo, Transaction } from '../operations/index.js';
+import { MAX_TRANSACTION_BYTES, MAX_TRANSACTION_REPLY_BYTES } from '../model/format-constants.js';
+import { valueSizeBytes } from '../model/value.js';
+import type { ReplyTo, Statement, Transaction } from '../operations/index.js';
 import { isFailure, operationReplyBytes, type StatementReply } from '../operations/replies.js';
+import { transactionSizeBytes } from '../operations/transaction.js';
 import { executeStatement } from './execute-statement.js';
 import type { Overlay } from './overlay.js';
+
+/** What a transaction depends on, besides the keys. */
+export interface EntryContext {
+  /** The index of the log entry. */
+  readonly index: number;
+  /** The replicated time, as of the last clock entry. */
+  readonly nowMs: number;
+  readonly isHeld: (ticket: number) => boolean;
+}
+
+const SKIPPED: StatementReply = { kind: 'skipped' };
+const TOO_LARGE = { kind: 'replyTooLarge' } as const;
 
 /**
  * Runs a transaction on an overlay, which buffers its changes on top of the store. The caller
@@ -11,10 +25,10 @@ import type { Overlay } from './overlay.js';
  */
 export function executeTransaction(
   overlay: Overlay,
-  { checks, statements, onError }: Transaction,
-  index: number,
-  isHeld: (ticket: number) => boolean,
+  transaction: Transaction,
+  { index, nowMs, isHeld }: EntryContext,
 ): ReplyTo<Transaction> {
+  const { checks, statements, onError } = transaction;
   for (let at = 0; at < checks.length; at++) {
     const check = checks[at]!;
     const actual = check.kind === 'key' ? overlay.get(check.key) : undefined;
@@ -23,16 +37,35 @@ export function executeTransaction(
   }
   const replies: StatementReply[] = [];
   let replyBytes = 0;
-  for (const statement of statements) {
-    let reply = executeStatement(overlay, statement, index);
+  let writtenBytes: number | undefined;
+  while (replies.length < statements.length) {
+    const at = replies.length;
+    const statement = statements[at]!;
+    if (statement.kind === 'copy') {
+      // A copied value counts as if the entry contained it, so that the changes fit a watch response.
+      const source = overlay.get(statement.from);
+      writtenBytes ??= transactionSizeBytes(transaction);
+      writtenBytes += source === undefined ? 0 : valueSizeBytes(source.value);
+      if (writtenBytes > MAX_TRANSACTION_BYTES) return { kind: 'aborted', at, reply: TOO_LARGE };
+    }
+    let reply = executeStatement(overlay, statement, index, nowMs);
     // Only statements that changed nothing return a value, so replacing the reply hides no effect.
     const sizeBytes = operationReplyBytes(reply);
     if (replyBytes + sizeBytes <= MAX_TRANSACTION_REPLY_BYTES) replyBytes += sizeBytes;
-    else reply = { kind: 'replyTooLarge' };
-    if (onError === 'abort' && isFailure(reply)) {
-      return { kind: 'aborted', at: replies.length, reply };
-    }
+    else reply = TOO_LARGE;
+    const aborts =
+      onError === 'abort' || (statement.kind === 'read' && statement.isRequired === true);
+    if (aborts && isFailure(reply)) return { kind: 'aborted', at, reply };
     replies.push(reply);
+    const end = Math.min(replies.length + skipCountOf(statement, reply), statements.length);
+    while (replies.length < end) replies.push(SKIPPED);
   }
   return { kind: 'committed', version: index, replies };
+}
+
+function skipCountOf(statement: Statement, reply: StatementReply): number {
+  if (statement.kind !== 'guard' && statement.kind !== 'add') return 0;
+  return reply.kind === 'integer' || (reply.kind === 'guarded' && reply.isMet)
+    ? 0
+    : statement.skips;
 }

@@ -12,15 +12,17 @@ interface Change {
   readonly ttl: TtlChange;
 }
 
+type ReadableKeys = Pick<KeySpace, 'get' | 'expiryOf'>;
+
 export class Overlay implements KeySpace {
-  readonly #base: KeySpace;
+  readonly #base: ReadableKeys;
   /**
    * A Map keeps the order of first change, which determines the slots ("rows") that new keys get in
    * the store, and so the digests of snapshots (O12).
    */
   readonly #changes = new Map<string, Change>();
 
-  constructor(base: KeySpace) {
+  constructor(base: ReadableKeys) {
     this.#base = base;
   }
 
@@ -64,12 +66,15 @@ export class Overlay implements KeySpace {
     return growthBytes;
   }
 
-  /** Writes each key once, so a key that exists before and after keeps its row. */
-  commit(index: number): void {
+  /**
+   * Writes the changes to `store`, which must be the base. Each key is written once, so a key that
+   * exists before and after keeps its row.
+   */
+  commit(store: KeySpace, index: number): void {
     for (const [key, { content, ttl }] of this.#changes) {
-      if (content === 'removed') this.#base.remove(key, index);
-      else if (content !== 'unchanged') this.#base.set(key, content.value, content.version, ttl);
-      else if (ttl !== 'keep') this.#base.touch(key, ttl);
+      if (content === 'removed') store.remove(key, index);
+      else if (content !== 'unchanged') store.set(key, content.value, content.version, ttl);
+      else if (ttl !== 'keep') store.touch(key, ttl);
     }
   }
 

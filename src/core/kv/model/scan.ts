@@ -22,3 +22,24 @@ export interface ScanResult {
   /** True if the scan stopped at a limit. The next scan can continue after the last item. */
   readonly hasMore: boolean;
 }
+
+/**
+ * A page of keys in the order of their rows, which are the numbered slots of the store. A key keeps
+ * its row while it exists, and has the same row on every node (G4).
+ */
+export interface RowRange {
+  readonly fromRow: number;
+  /** How many keys to examine at most. */
+  readonly limit: number;
+  /** Only the examined keys that begin with this string are returned. */
+  readonly prefix: string;
+}
+
+export interface RowPage {
+  readonly keys: readonly string[];
+  /** The `fromRow` of the next page, or 0 after the last row. */
+  readonly nextRow: number;
+  /** The size of the whole store. Both are 0 for a range with a prefix, whose reader may not know it. */
+  readonly rowCount: number;
+  readonly keyCount: number;
+}

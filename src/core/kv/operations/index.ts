@@ -27,12 +27,12 @@ import { apply, enroll, type Apply, type Enroll } from './machine.js';
 import type { PutReply } from './put.js';
 import type { OperationReply } from './replies.js';
 import { setQuota, type SetQuota, type SetQuotaReply } from './set-quota.js';
-import { KEY_OPERATIONS, type KeyOperation } from './statements.js';
+import { KEY_OPERATIONS, STATEMENTS, type KeyOperation } from './statements.js';
 import type { TouchReply } from './touch.js';
 import { transaction, type Transaction, type TransactionReply } from './transaction.js';
 
 export type { Condition } from '../model/condition.js';
-export type { KeyOperation, Statement } from './statements.js';
+export type { BasicStatement, KeyOperation, Statement } from './statements.js';
 export type { Check, Transaction } from './transaction.js';
 
 export type Operation =
@@ -108,7 +108,12 @@ export function checkOperation(operation: Operation): Violation | undefined {
 
 /** The feature level (the version of the log's format) that the operation needs. */
 export function levelOf(operation: Operation): number {
-  return OPERATIONS.encodingOf(operation).level;
+  let { level } = OPERATIONS.encodingOf(operation);
+  if (operation.kind !== 'transaction') return level;
+  for (const statement of operation.statements) {
+    level = Math.max(level, STATEMENTS.encodingOf(statement).level);
+  }
+  return level;
 }
 
 export function mayGrow(operation: Operation): boolean {

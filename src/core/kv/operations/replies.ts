@@ -13,7 +13,10 @@ export type StatementFailure =
   | { readonly kind: 'notANumber' }
   | { readonly kind: 'overflow' }
   | { readonly kind: 'underflow' }
-  /** The values that the transaction returns would exceed `MAX_TRANSACTION_REPLY_BYTES`. */
+  /**
+   * The values that the transaction returns would exceed `MAX_TRANSACTION_REPLY_BYTES`, or those
+   * that it copies would take it beyond `MAX_TRANSACTION_BYTES`.
+   */
   | { readonly kind: 'replyTooLarge' }
   | { readonly kind: 'quotaExceeded' };
 
@@ -25,6 +28,17 @@ export type StatementReply =
   | { readonly kind: 'swapped'; readonly version: number }
   | { readonly kind: 'touched'; readonly exists: boolean }
   | { readonly kind: 'found'; readonly actual: VersionedValue | undefined; readonly expiry: Expiry }
+  /** `ttlMs` is the time left at the last clock entry; undefined if the key has no TTL. */
+  | {
+      readonly kind: 'guarded';
+      readonly isMet: boolean;
+      readonly exists: boolean;
+      readonly ttlMs: number | undefined;
+    }
+  /** The signed result of `add`. */
+  | { readonly kind: 'integer'; readonly value: bigint }
+  /** An earlier guard or `add` kept the statement from running. */
+  | { readonly kind: 'skipped' }
   | StatementFailure;
 
 export type OperationReply =
@@ -93,6 +107,9 @@ const IS_FAILURE: Record<StatementReply['kind'], boolean> = {
   swapped: false,
   touched: false,
   found: false,
+  guarded: false,
+  integer: false,
+  skipped: false,
   conditionFailed: true,
   notANumber: true,
   overflow: true,

@@ -8,7 +8,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { list, type Field } from '../../codec/fields.js';
 import { denialField, offerField } from '../model/access.js';
-import { readExpiry, writeExpiry } from '../model/expiry.js';
+import { readExpiry, readTtl, writeExpiry } from '../model/expiry.js';
 import { MAX_TICKETS_PER_OPERATION, MAX_TRANSACTION_KEYS } from '../model/format-constants.js';
 import type { TicketState } from '../model/ticket.js';
 import { readOptionalVersioned, writeOptionalVersioned } from '../model/value-codec.js';
@@ -118,6 +118,26 @@ const STATEMENT_REPLIES: Variants<StatementReply> = {
       expiry: readExpiry(reader),
     }),
   },
+  guarded: {
+    code: 24,
+    write: (writer, { isMet, exists, ttlMs }) => {
+      writer.bool(isMet);
+      writer.bool(exists);
+      writer.uint(ttlMs ?? 0);
+    },
+    read: (reader) => ({
+      kind: 'guarded',
+      isMet: reader.bool(),
+      exists: reader.bool(),
+      ttlMs: readTtl(reader),
+    }),
+  },
+  integer: {
+    code: 25,
+    write: (writer, { value }) => writer.u64(BigInt.asUintN(64, value)),
+    read: (reader) => ({ kind: 'integer', value: BigInt.asIntN(64, reader.u64()) }),
+  },
+  skipped: bare('skipped', 26),
 };
 
 /** A transaction's reply contains only these, so decoding never recurses (N10). */

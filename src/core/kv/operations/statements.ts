@@ -1,13 +1,20 @@
 /** The operations on keys, which a client may send alone or as the statements of a transaction. */
 
-import { COORDINATION_LEVEL } from '../model/format-constants.js';
+import { COORDINATION_LEVEL, NETWORK_LEVEL } from '../model/format-constants.js';
 import { checkKey } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
 import { compareAndSet, type CompareAndSet } from './compare-and-set.js';
 import { decrement, increment, type Decrement, type Increment } from './counters.js';
-import { OperationTable, type Declaration, type Declarations } from './declaration.js';
+import {
+  OperationTable,
+  type Declaration,
+  type Declarations,
+  type Encoding,
+} from './declaration.js';
 import { deletion, type Delete } from './delete.js';
+import { guard, type Guard } from './guard.js';
 import { put, type Put } from './put.js';
+import { add, copy, prolong, type Add, type Copy, type Prolong } from './redis-statements.js';
 import { touch, type Touch } from './touch.js';
 
 export type KeyOperation = Put | Delete | Increment | Decrement | CompareAndSet | Touch;
@@ -16,9 +23,14 @@ export type KeyOperation = Put | Delete | Increment | Decrement | CompareAndSet 
 export interface Read {
   readonly kind: 'read';
   readonly key: string;
+  /** If the value does not fit the reply, the transaction aborts whatever its `onError` says. */
+  readonly isRequired?: true;
 }
 
-export type Statement = KeyOperation | Read;
+/** The statements that the command line and the TypeScript client can express. */
+export type BasicStatement = KeyOperation | Read;
+
+export type Statement = BasicStatement | Guard | Add | Copy | Prolong;
 
 export const KEY_OPERATIONS: Declarations<KeyOperation> = {
   put,
@@ -29,15 +41,23 @@ export const KEY_OPERATIONS: Declarations<KeyOperation> = {
   touch,
 };
 
+const plainRead: Encoding<Read> = {
+  code: 9,
+  level: COORDINATION_LEVEL,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ kind: 'read', key: readKey(reader) }),
+};
+
+const requiredRead: Encoding<Read> = {
+  code: 47,
+  level: NETWORK_LEVEL,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ kind: 'read', key: readKey(reader), isRequired: true }),
+};
+
 const read: Declaration<Read> = {
-  encodings: [
-    {
-      code: 9,
-      level: COORDINATION_LEVEL,
-      write: (writer, { key }) => writeKey(writer, key),
-      read: (reader) => ({ kind: 'read', key: readKey(reader) }),
-    },
-  ],
+  encodings: [plainRead, requiredRead],
+  encodingOf: ({ isRequired }) => (isRequired === true ? requiredRead : plainRead),
   role: 'writer',
   keysOf: ({ key }) => [key],
   check: ({ key }) => checkKey(key),
@@ -45,4 +65,20 @@ const read: Declaration<Read> = {
   ttlCount: () => 0,
 };
 
-export const STATEMENTS = new OperationTable<Statement>({ ...KEY_OPERATIONS, read });
+export const STATEMENTS = new OperationTable<Statement>({
+  ...KEY_OPERATIONS,
+  read,
+  guard,
+  add,
+  copy,
+  prolong,
+});
+
+/**
+ * Whether the result depends on the replicated time. The leader appends a clock entry before such a
+ * statement, because the last one may be seconds old (V11).
+ */
+export function readsClock(statement: Statement): boolean {
+  if (statement.kind === 'guard') return statement.test.kind === 'expiresWithin';
+  return statement.kind === 'copy' || statement.kind === 'prolong';
+}

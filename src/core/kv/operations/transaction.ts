@@ -34,10 +34,10 @@ export type Check =
   /** Passes if the ticket (a client's place in a lock's queue) holds its lock. */
   | { readonly kind: 'held'; readonly ticket: number };
 
-export interface Transaction {
+export interface Transaction<S extends Statement = Statement> {
   readonly kind: 'transaction';
   readonly checks: readonly Check[];
-  readonly statements: readonly Statement[];
+  readonly statements: readonly S[];
   /**
    * If a statement fails, `abort` discards all changes, and `continue` skips that statement alone.
    */
@@ -124,30 +124,44 @@ function checkParts({ checks, statements }: Transaction): Violation | undefined 
   return undefined;
 }
 
-function checkSize({ checks, statements }: Transaction): Violation | undefined {
+function checkSize(operation: Transaction): Violation | undefined {
+  const { checks, statements } = operation;
   if (checks.length > MAX_TRANSACTION_CHECKS) {
     return tooLarge(`has ${checks.length} checks; the limit is ${MAX_TRANSACTION_CHECKS}`);
   }
   let keyCount = 0;
+  for (const statement of statements) {
+    keyCount += keyCountOf(statement);
+    if (keyCount > MAX_TRANSACTION_KEYS) {
+      return tooLarge(`has statements that name more than ${MAX_TRANSACTION_KEYS} keys together`);
+    }
+  }
+  const sizeBytes = transactionSizeBytes(operation);
+  // A string without a UTF-8 form has an infinite size. `checkParts` reports that error.
+  if (sizeBytes <= MAX_TRANSACTION_BYTES || sizeBytes === Infinity) return undefined;
+  return tooLarge(
+    `has ${sizeBytes} bytes of keys and values; the limit is ${MAX_TRANSACTION_BYTES}`,
+  );
+}
+
+/** What a statement counts towards `MAX_TRANSACTION_KEYS`. */
+export function keyCountOf(statement: Statement): number {
+  if (statement.kind === 'delete') return statement.keys.length;
+  return statement.kind === 'copy' ? 2 : 1;
+}
+
+/** The bytes of the keys and values in the transaction. */
+export function transactionSizeBytes({ checks, statements }: Transaction): number {
   let sizeBytes = 0;
   for (const check of checks) {
     if (check.kind === 'key')
       sizeBytes += keyBytes(check.key) + conditionSizeBytes(check.condition);
   }
   for (const statement of statements) {
-    const keys = keysOfStatement(statement);
-    keyCount += keys.length;
-    if (keyCount > MAX_TRANSACTION_KEYS) {
-      return tooLarge(`has statements that name more than ${MAX_TRANSACTION_KEYS} keys together`);
-    }
-    for (const key of keys) sizeBytes += keyBytes(key);
+    for (const key of keysOfStatement(statement)) sizeBytes += keyBytes(key);
     sizeBytes += valueBytesOf(statement);
   }
-  // A string without a UTF-8 form has an infinite size. `checkParts` reports that error.
-  if (sizeBytes <= MAX_TRANSACTION_BYTES || sizeBytes === Infinity) return undefined;
-  return tooLarge(
-    `has ${sizeBytes} bytes of keys and values; the limit is ${MAX_TRANSACTION_BYTES}`,
-  );
+  return sizeBytes;
 }
 
 function keysOfStatement(statement: Statement): readonly string[] {
@@ -167,6 +181,11 @@ function valueBytesOf(statement: Statement): number {
     case 'delete':
     case 'touch':
       return conditionSizeBytes(statement.condition);
+    case 'guard':
+      return statement.test.kind === 'sameBytes' ? valueSizeBytes(statement.test.value) : 0;
+    case 'add':
+    case 'copy':
+    case 'prolong':
     case 'increment':
     case 'decrement':
     case 'read':

@@ -88,8 +88,9 @@ export class LogClock {
 
   /**
    * Called in every turn, before writes are proposed, so that no write sees an overdue key (V9).
+   * `readsClock` says that the result of a write depends on the log time itself (V11).
    */
-  beforeWrites(hasWrites: boolean): void {
+  beforeWrites(hasWrites: boolean, readsClock: boolean): void {
     const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;
     if (machineName !== undefined) this.#stampCommands(hasWrites);
     if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
@@ -97,11 +98,13 @@ export class LogClock {
     if (logMs === undefined) return;
     const isAnyDue = nextDeadlineMs < logMs;
     if (this.#isPending) {
-      if (hasWrites && isAnyDue && logMs > this.#appendedMs) this.#append(logMs, 1);
+      if (((hasWrites && isAnyDue) || readsClock) && logMs > this.#appendedMs)
+        this.#append(logMs, 1);
       return;
     }
     if (this.#hasBacklog) this.#append(logMs, BACKLOG_ENTRIES);
     else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs) this.#append(logMs, 1);
+    else if (readsClock && logMs > this.#options.stateMachine.nowMs) this.#append(logMs, 1);
   }
 
   /**

@@ -125,7 +125,7 @@ export class MemoryGuard {
 
   /**
    * A session stores the reply, which has the current value of a key that was read or failed a
-   * condition.
+   * condition. A copied value is counted here too, because the entry does not contain it either.
    */
   #replyBytesOf(operation: Operation): number {
     let sizeBytes = 0;
@@ -141,6 +141,7 @@ export class MemoryGuard {
 
   #returnedBytesOf(operation: Operation | Statement): number {
     if (operation.kind === 'read') return this.#storedBytesOf(operation.key) ?? 0;
+    if (operation.kind === 'copy') return this.#storedBytesOf(operation.from) ?? 0;
     const isConditional =
       operation.kind === 'compareAndSet' ||
       ('condition' in operation && operation.condition !== undefined);
@@ -152,7 +153,11 @@ export class MemoryGuard {
    * releases, and overwrites that are no larger keep working on a full node.
    */
   #growsNow(operation: Operation | Statement): boolean {
-    if (operation.kind === 'read' || !mayGrow(operation)) return false;
+    if (operation.kind === 'read' || operation.kind === 'guard' || operation.kind === 'prolong')
+      return false;
+    if (operation.kind === 'add') return this.#storedBytesOf(operation.key) === undefined;
+    if (operation.kind === 'copy') return true;
+    if (!mayGrow(operation)) return false;
     if (operation.kind === 'transaction')
       return operation.statements.some((each) => this.#growsNow(each));
     if (operation.kind === 'increment' || operation.kind === 'decrement')

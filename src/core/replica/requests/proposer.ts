@@ -34,6 +34,7 @@ import {
 } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { levelOf, mayGrow, ttlCountOf } from '../../kv/operations/index.js';
+import { readsClock } from '../../kv/operations/statements.js';
 import { isMachineOperation } from '../../kv/operations/machine.js';
 import type { FeatureLevels } from './feature-levels.js';
 
@@ -80,6 +81,7 @@ export class Proposer {
   /** Writes that have arrived from clients and are not proposed yet. */
   #arrived: Proposal[] = [];
   #arrivedBytes = 0;
+  #readsClock = false;
   /** Writes that were proposed under an earlier leader and must be proposed again. */
   #again: Proposal[] = [];
   /** The batch that was forwarded last, and when to forward it again. */
@@ -98,6 +100,11 @@ export class Proposer {
 
   get waitingCount(): number {
     return this.#arrived.length + this.#again.length + this.#forwarded.length;
+  }
+
+  /** Whether the result of a write that is not proposed yet depends on the log time. */
+  get readsClock(): boolean {
+    return this.#readsClock;
   }
 
   submit(waiter: Waiter, command: ClientCommand, entry: Uint8Array): void {
@@ -250,12 +257,17 @@ export class Proposer {
   #keep(proposal: Proposal): void {
     this.#arrived.push(proposal);
     this.#arrivedBytes += proposal.sizeBytes;
+    const { command } = proposal;
+    if (command.kind !== 'register' && command.operation.kind === 'transaction') {
+      this.#readsClock ||= command.operation.statements.some(readsClock);
+    }
   }
 
   #takeArrived(): readonly Proposal[] {
     const arrived = this.#arrived;
     this.#arrived = [];
     this.#arrivedBytes = 0;
+    this.#readsClock = false;
     return arrived;
   }
 

@@ -175,7 +175,8 @@ export class Reader {
     this.#addedKeyCount = stateMachine.store.addedKeyCount;
     if (!this.hasScans || isLoading()) return;
     // Sorting must outrun writing, so a turn also sorts as many keys as it added (R11).
-    if (stateMachine.store.sortKeys(KEY_SORT_SLICE + addedCount)) return;
+    const needsOrder = this.#scans.some(({ body }) => body.kind === 'scan');
+    if (needsOrder && stateMachine.store.sortKeys(KEY_SORT_SLICE + addedCount)) return;
     let count = 0;
     for (; count < this.#scans.length && this.#scannedCount < SCAN_SLICE; count++) {
       this.#reply(this.#scans[count]!);
@@ -226,14 +227,15 @@ export class Reader {
   }
 
   #answer(read: Read): void {
-    if (read.body.kind === 'scan' && this.#mustWait()) this.#scans.push(read);
+    const { kind } = read.body;
+    if ((kind === 'scan' || kind === 'rows') && this.#mustWait(kind)) this.#scans.push(read);
     else this.#reply(read);
   }
 
   /** Whether a new scan must wait. If scans are queued, this turn has already sorted its slice. */
-  #mustWait(): boolean {
+  #mustWait(kind: 'scan' | 'rows'): boolean {
     if (this.hasScans || this.#scannedCount >= SCAN_SLICE) return true;
-    return this.#options.stateMachine.store.sortKeys(KEY_SORT_SLICE);
+    return kind === 'scan' && this.#options.stateMachine.store.sortKeys(KEY_SORT_SLICE);
   }
 
   #reply(read: Read): void {
@@ -263,6 +265,11 @@ export class Reader {
       }
       case 'accessState':
         sink.reply(requestId, { kind: 'accessState', state: stateMachine.access });
+        return;
+      case 'rows':
+        // The free rows that a page passes cost about as much as a thousand keys.
+        this.#scannedCount += body.limit === 0 ? 1 : Math.max(body.limit, 1_000);
+        sink.reply(requestId, { kind: 'rows', ...stateMachine.store.listRows(body) });
         return;
       case 'snapshot':
         this.#options.makeSnapshot(read);

@@ -77,6 +77,7 @@ export const MARKS = [
   'key expired',
   'transaction committed',
   'transaction aborted',
+  'statement skipped by a guard',
   'write rejected by the quota',
   'lock passed to a waiter',
   'lock lost by its holder',

@@ -114,6 +114,8 @@ export function drawCoordination(prng: Prng) {
       changeBytes: prng.pick([2_048, 4_096, 65_536]),
       valueBytes: prng.pick([2_048, 65_536]),
     },
+    /** The share of transactions with the statements of the Redis gateway. */
+    guardedShare: prng.pick([0, 0, 0.3]),
   };
 }
 

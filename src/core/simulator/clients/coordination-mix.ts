@@ -5,6 +5,7 @@
  */
 
 import type { Value, VersionedValue } from '../../kv/model/value.js';
+import type { GuardTest } from '../../kv/operations/guard.js';
 import type { Condition, KeyOperation, Operation, Statement } from '../../kv/operations/index.js';
 import type { CoordinationPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
@@ -45,6 +46,8 @@ export class CoordinationMix implements Mix {
       if (!this.#hasAccounts) return OPEN_ACCOUNTS;
       return prng.chance(0.4) ? readMany(ACCOUNTS) : this.#transfer();
     }
+    if (this.#plan.guardedShare > 0 && prng.chance(this.#plan.guardedShare))
+      return this.#guardedTransaction();
     if (prng.chance(0.3)) {
       return prng.chance(0.5) ? readMany(COORDINATION_KEYS) : read(prng.pick(COORDINATION_KEYS));
     }
@@ -82,6 +85,42 @@ export class CoordinationMix implements Mix {
       ),
       onError: prng.pick(['abort', 'continue'] as const),
     };
+  }
+
+  /** A batch like those of the Redis gateway, whose statements need feature level 3. */
+  #guardedTransaction(): Operation {
+    const prng = this.#prng;
+    const statements = Array.from({ length: prng.int(1, 5) }, () =>
+      prng.chance(0.3) ? this.#write() : this.#redisStatement(),
+    );
+    return {
+      kind: 'transaction',
+      checks: [],
+      statements,
+      onError: prng.chance(0.8) ? 'continue' : 'abort',
+    };
+  }
+
+  #redisStatement(): Statement {
+    const prng = this.#prng;
+    const key = prng.pick(COORDINATION_KEYS);
+    const skips = prng.int(0, 2);
+    const ms = prng.int(0, this.#plan.maxTtlMs);
+    const value = this.#lastSeen.get(key)?.value ?? this.#newValue();
+    const test = prng.pick<GuardTest>([
+      { kind: 'present' },
+      { kind: 'sameBytes', value },
+      { kind: 'expiresWithin', ms },
+    ]);
+    const guard: Statement = { kind: 'guard', key, test, isNegated: prng.chance(0.5), skips };
+    return prng.pick<Statement>([
+      guard,
+      guard,
+      { kind: 'add', key, by: BigInt(prng.int(0, 4) - 2), skips },
+      { kind: 'copy', from: prng.pick(COORDINATION_KEYS), key },
+      { kind: 'prolong', key, byMs: ms },
+      { kind: 'read', key, isRequired: true },
+    ]);
   }
 
   #write(): KeyOperation {

@@ -26,6 +26,8 @@ import { InvariantViolation } from './invariant-violation.js';
 const KEY_BYTES = 96;
 const TICKET_BYTES = 256;
 
+const utf8 = new TextEncoder();
+
 /** The first execution of a request. `arrivedUs` is when it first reached any node. */
 export interface Execution {
   readonly operation: Operation;
@@ -159,7 +161,7 @@ export class CoordinationCheck {
     const { key } = change;
     this.#usedBytes -= this.#keyBytes.get(key) ?? 0;
     if (change.kind === 'put') {
-      const sizeBytes = KEY_BYTES + key.length + asciiBytesOf(change.value);
+      const sizeBytes = KEY_BYTES + utf8.encode(key).length + contentBytesOf(change.value);
       this.#keyBytes.set(key, sizeBytes);
       this.#usedBytes += sizeBytes;
       return;
@@ -167,9 +169,9 @@ export class CoordinationCheck {
     if (change.isExpired) {
       this.#checkEnd(`key ${key}`, this.#leases.get(key), change.index);
       this.#options.mark('key expired');
+      this.#leases.delete(key);
     }
     this.#keyBytes.delete(key);
-    this.#leases.delete(key);
   }
 
   #onExecuted(index: number, { operation, reply, arrivedUs }: Execution): void {
@@ -230,12 +232,32 @@ export class CoordinationCheck {
     if (statement.kind === 'delete' && reply.kind === 'deleted') {
       for (const key of statement.keys) this.#leases.delete(key);
     }
+    if (reply.kind === 'skipped') this.#options.mark('statement skipped by a guard');
+    if (statement.kind === 'copy' && reply.kind === 'stored') {
+      this.#passOnLease(statement.from, statement.key, 0);
+    } else if (statement.kind === 'prolong' && reply.kind === 'touched') {
+      this.#passOnLease(statement.key, statement.key, statement.byMs);
+    }
     if (statement.kind !== 'put' && statement.kind !== 'touch') return;
     const { key, ttlMs } = statement;
     const hasEffect = reply.kind === 'stored' || (reply.kind === 'touched' && reply.exists);
     if (!hasEffect || ttlMs === 'keep') return;
     if (ttlMs === undefined) this.#leases.delete(key);
     else this.#leases.set(key, leaseOf(ttlMs));
+  }
+
+  /** The rest of a TTL starts anew, so the key may outlive the original by the entry's delay. */
+  #passOnLease(from: string, key: string, extraMs: number): void {
+    const lease = this.#leases.get(from);
+    if (lease === undefined) this.#leases.delete(key);
+    else {
+      const { ttlMs, arrivedUs } = lease;
+      this.#leases.set(key, {
+        ttlMs: ttlMs + extraMs,
+        arrivedUs,
+        appliedUs: this.#options.nowUs(),
+      });
+    }
   }
 
   #onTickets(index: number, operation: Operation | undefined): void {
@@ -302,7 +324,7 @@ export function isSelected({ key, isPrefix }: KeySelector, candidate: string): b
   return isPrefix ? candidate.startsWith(key) : candidate === key;
 }
 
-/** Simulated clients write only ASCII. */
-function asciiBytesOf(value: Value): number {
-  return value.kind === 'u64' ? 0 : value.value.length;
+function contentBytesOf({ kind, value }: Value): number {
+  if (kind === 'u64') return 0;
+  return kind === 'text' ? utf8.encode(value).length : value.length;
 }
