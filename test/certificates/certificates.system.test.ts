@@ -1,12 +1,30 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { identityOfCertificate } from '../../src/core/certificates/certificate-fields.js';
-import { authorityFiles, createKey, ensureAuthority, ensureNodeCredentials, issueCertificate, parseCredentials, readAuthority, readCredentials, readNodeCredentials } from '../../src/core/certificates/index.js';
+import {
+  authorityFiles,
+  createKey,
+  ensureAuthority,
+  ensureNodeCredentials,
+  issueCertificate,
+  parseCredentials,
+  readAuthority,
+  readCredentials,
+  readNodeCredentials,
+} from '../../src/core/certificates/index.js';
 import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
 import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
 
@@ -16,17 +34,24 @@ const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
 
 beforeAll(async () => {
   // Two nodes that start at once must agree on one authority.
-  await Promise.all([1, 2].map(async (pid) => {
-    await ensureAuthority(layout, clusterId);
-    await ensureNodeCredentials(layout, clusterId, [pid]);
-  }));
+  await Promise.all(
+    [1, 2].map(async (pid) => {
+      await ensureAuthority(layout, clusterId);
+      await ensureNodeCredentials(layout, clusterId, [pid]);
+    }),
+  );
 });
 afterAll(() => rmSync(directory, { recursive: true }));
 
 describe('the key files of a cluster', () => {
   it('give each node a certificate of the one authority, which only the owner can read', () => {
     for (const pid of [1, 2]) {
-      expect(readNodeCredentials(layout, clusterId, pid).identity).toEqual({ clusterId, role: 'node', pid, serial: 0 });
+      expect(readNodeCredentials(layout, clusterId, pid).identity).toEqual({
+        clusterId,
+        role: 'node',
+        pid,
+        serial: 0,
+      });
     }
     expect(readdirSync(join(directory, 'tls'))).toEqual(['ca.key', 'ca.pem']);
     for (const path of [layout.authorityKeyFile, layout.nodeCredentialsFile(1)]) {
@@ -38,15 +63,23 @@ describe('the key files of a cluster', () => {
     const { cert, ca } = readNodeCredentials(layout, clusterId, 1).pem();
     const certificates = [cert, ...ca].map((pem) => new X509Certificate(pem));
     const always = ['Jan  1 00:00:00 1970 GMT', 'Dec 31 23:59:59 9999 GMT'];
-    expect(certificates.map((one) => [one.ca, one.validFrom, one.validTo])).toEqual([[false, ...always], [true, ...always]]);
+    expect(certificates.map((one) => [one.ca, one.validFrom, one.validTo])).toEqual([
+      [false, ...always],
+      [true, ...always],
+    ]);
   });
 
   it('are rejected for another cluster', () => {
-    expect(() => readNodeCredentials(layout, 'cd'.repeat(16), 1)).toThrow('belongs to another cluster');
+    expect(() => readNodeCredentials(layout, 'cd'.repeat(16), 1)).toThrow(
+      'belongs to another cluster',
+    );
   });
 
   it("are not confused with a project's own tls/ directory", () => {
-    const other = new ClusterLayout({ directory: join(directory, 'project'), fileSystem: nodeFileSystem });
+    const other = new ClusterLayout({
+      directory: join(directory, 'project'),
+      fileSystem: nodeFileSystem,
+    });
     mkdirSync(join(other.directory, 'tls'), { recursive: true });
     writeFileSync(other.authorityKeyFile, createKey().privateKey);
     writeFileSync(other.authorityFile, 'a file of the project');
@@ -59,7 +92,9 @@ describe('the key files of a cluster', () => {
 describe('credentials', () => {
   it('never show their key when they are printed', () => {
     const credentials = readNodeCredentials(layout, clusterId, 1);
-    expect(inspect(credentials, { depth: null, showHidden: true }) + JSON.stringify(credentials)).not.toContain('PRIVATE');
+    expect(
+      inspect(credentials, { depth: null, showHidden: true }) + JSON.stringify(credentials),
+    ).not.toContain('PRIVATE');
   });
 
   it('say what is wrong with a file, without quoting it', () => {
@@ -69,10 +104,13 @@ describe('credentials', () => {
       'no certificate matches the private key': createKey().privateKey + cert + ca[0]!,
       'the certificate of the authority that signed it is missing': key + cert,
       'the private key cannot be decoded': key.replace('\nM', '\nA') + cert,
-      'the certificate has no valid omnikv:// URI': readFileSync(layout.authorityKeyFile, 'utf8') + ca[0]!,
+      'the certificate has no valid omnikv:// URI':
+        readFileSync(layout.authorityKeyFile, 'utf8') + ca[0]!,
     };
     for (const [reason, pem] of Object.entries(cases)) {
-      expect(() => parseCredentials(pem, 'FILE')).toThrow(new RegExp(`^cannot use FILE: ${reason}$`));
+      expect(() => parseCredentials(pem, 'FILE')).toThrow(
+        new RegExp(`^cannot use FILE: ${reason}$`),
+      );
     }
     expect(() => readCredentials(join(directory, 'none.pem'))).toThrow('does not exist');
     expect(() => readCredentials(directory)).toThrow('is not a file');
@@ -82,9 +120,13 @@ describe('credentials', () => {
 describe('issuing', () => {
   it('rejects anything but a P-256 public key', async () => {
     const identity = { clusterId, role: 'reader', name: 'a', serial: 1 } as const;
-    const otherCurve = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }).toString();
+    const otherCurve = generateKeyPairSync('ed25519')
+      .publicKey.export({ type: 'spki', format: 'pem' })
+      .toString();
     for (const publicKey of ['', 'garbage', otherCurve, createKey().privateKey]) {
-      await expect(issueCertificate(readAuthority(layout), { identity, publicKey })).rejects.toThrow('not a P-256 key');
+      await expect(
+        issueCertificate(readAuthority(layout), { identity, publicKey }),
+      ).rejects.toThrow('not a P-256 key');
     }
   });
 

@@ -16,15 +16,37 @@ describe('an endpoint', () => {
     expect(formatEndpoint(parseEndpoint(text))).toBe(canonical);
   });
 
-  it.each(['', ':1', 'a:0', 'a:65536', 'a:', 'a:1e3', '::1', '[::1', '[x]', '0', '127.1', '1.2.3.256', 'a b', 'a"b', 'a\n', '-a', 'a..b', 'tcp://a', 'unix:a', 'u@a'])(
-    '%j is rejected',
-    (text) => {
-      expect(() => parseEndpoint(text)).toThrow(/is not a valid address/);
-    },
-  );
+  it.each([
+    '',
+    ':1',
+    'a:0',
+    'a:65536',
+    'a:',
+    'a:1e3',
+    '::1',
+    '[::1',
+    '[x]',
+    '0',
+    '127.1',
+    '1.2.3.256',
+    'a b',
+    'a"b',
+    'a\n',
+    '-a',
+    'a..b',
+    'tcp://a',
+    'unix:a',
+    'u@a',
+  ])('%j is rejected', (text) => {
+    expect(() => parseEndpoint(text)).toThrow(/is not a valid address/);
+  });
 
   it('is parsed back from its own text', () => {
-    const host = fc.oneof(fc.domain(), fc.ipV4(), fc.ipV6().map((address) => `[${address}]`));
+    const host = fc.oneof(
+      fc.domain(),
+      fc.ipV4(),
+      fc.ipV6().map((address) => `[${address}]`),
+    );
     fc.assert(
       fc.property(host, fc.integer({ min: 1, max: 65_535 }), (name, port) => {
         const endpoint = parseEndpoint(`${name}:${port}`);

@@ -9,7 +9,12 @@ import { ManualScheduler } from '../support/manual-scheduler.js';
 function manualQueue(limit = 256) {
   const time = new ManualScheduler();
   const started: Socket[] = [];
-  const queue = new HandshakeQueue({ limit, scheduler: time, start: (raw) => started.push(raw), onDropped: () => undefined });
+  const queue = new HandshakeQueue({
+    limit,
+    scheduler: time,
+    start: (raw) => started.push(raw),
+    onDropped: () => undefined,
+  });
   let remotePort = 0;
   const connect = (remoteAddress = '127.0.0.1', { isSilent = false } = {}): Socket => {
     const fields = { remoteAddress, remotePort: ++remotePort, bytesRead: 1 };

@@ -7,7 +7,11 @@ import { ManualScheduler } from '../support/manual-scheduler.js';
 function manualResolver() {
   const time = new ManualScheduler();
   const pending = new Map<string, (result: Resolution) => void>();
-  const resolver = new HostResolver({ clock: time, scheduler: time, lookup: (host, done) => pending.set(host, done) });
+  const resolver = new HostResolver({
+    clock: time,
+    scheduler: time,
+    lookup: (host, done) => pending.set(host, done),
+  });
   return {
     time,
     resolver,

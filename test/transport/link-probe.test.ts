@@ -18,9 +18,19 @@ function probedLink(delayMs: number) {
     },
     close: () => void state.closes++,
   });
-  const responder = new ProbeResponder(socketTo((body) => probe.answered(body), () => false), INTERVAL_MS, time);
+  const responder = new ProbeResponder(
+    socketTo(
+      (body) => probe.answered(body),
+      () => false,
+    ),
+    INTERVAL_MS,
+    time,
+  );
   const probe: LinkProbe = new LinkProbe({
-    socket: socketTo((body) => responder.probed(body), () => state.isCut),
+    socket: socketTo(
+      (body) => responder.probed(body),
+      () => state.isCut,
+    ),
     intervalMs: INTERVAL_MS,
     clock: time,
     scheduler: time,

@@ -5,7 +5,12 @@ import { createConnection, createServer, type AddressInfo, type Socket } from 'n
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 
 import { hexOf } from '../../src/core/bytes.js';
-import { createAuthority, createKey, issueCertificates, parseCredentials } from '../../src/core/certificates/index.js';
+import {
+  createAuthority,
+  createKey,
+  issueCertificates,
+  parseCredentials,
+} from '../../src/core/certificates/index.js';
 import { tcpEndpoint, type TcpEndpoint } from '../../src/core/endpoint.js';
 import type { OmnikvError } from '../../src/core/errors.js';
 import type { Credentials, Identity } from '../../src/core/identity.js';
@@ -21,12 +26,21 @@ const clusterId = hexOf(CLUSTER);
 const node = (pid: number): Identity => ({ clusterId, role: 'node', pid, serial: 0 });
 export const WRITER: Identity = { clusterId, role: 'writer', name: 'shop', serial: 2 ** 50 + 7 };
 
-async function issueAll<Name extends string>(identities: Record<Name, Identity>): Promise<Record<Name, Credentials>> {
+async function issueAll<Name extends string>(
+  identities: Record<Name, Identity>,
+): Promise<Record<Name, Credentials>> {
   const authority = await createAuthority(clusterId);
-  const holders = Object.entries<Identity>(identities).map(([name, identity]) => ({ name, identity, ...createKey() }));
+  const holders = Object.entries<Identity>(identities).map(([name, identity]) => ({
+    name,
+    identity,
+    ...createKey(),
+  }));
   const certificates = await issueCertificates(authority, holders);
   const entries = holders.map(({ name, privateKey }, index) => {
-    return [name, parseCredentials(privateKey + certificates[index]! + authority.certificate, name)];
+    return [
+      name,
+      parseCredentials(privateKey + certificates[index]! + authority.certificate, name),
+    ];
   });
   return Object.fromEntries(entries) as Record<Name, Credentials>;
 }
@@ -68,10 +82,18 @@ export class TlsWorld {
   async node(
     pid: number,
     credentials: Credentials,
-    options: NodeOptions & { peers?: number[]; pskServices?: PskService[]; handshakeLimit?: number } = {},
+    options: NodeOptions & {
+      peers?: number[];
+      pskServices?: PskService[];
+      handshakeLimit?: number;
+    } = {},
   ): Promise<TlsNode> {
     const { peers = [], pskServices = [], handshakeLimit = 256 } = options;
-    const started = await this.#world.started(pid, peers, { handshakeTimeoutMs: 60_000, ...options, credentials });
+    const started = await this.#world.started(pid, peers, {
+      handshakeTimeoutMs: 60_000,
+      ...options,
+      credentials,
+    });
     const listener = new TlsListener({
       endpoint: tcpEndpoint('127.0.0.1', 0),
       node: {
@@ -143,5 +165,7 @@ export class TlsWorld {
 export function talk(socket: Socket, bytes: Uint8Array): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   socket.on('data', (chunk: Buffer) => chunks.push(chunk)).write(bytes);
-  return new Promise((resolve) => socket.once('close', () => resolve(new Uint8Array(Buffer.concat(chunks)))));
+  return new Promise((resolve) =>
+    socket.once('close', () => resolve(new Uint8Array(Buffer.concat(chunks)))),
+  );
 }

@@ -1,0 +1,45 @@
+/** The errors of commands. Their texts are those of Redis 7, unless they name omnikv. */
+
+import type { ByteString } from '../model/byte-string.js';
+import { errorReply, type ErrorReply } from '../model/reply.js';
+
+/** A command fails with this reply, and has no effect. */
+export class CommandError extends Error {
+  readonly reply: ErrorReply;
+
+  constructor(text: ByteString) {
+    super(text);
+    this.reply = errorReply(text);
+  }
+}
+
+/**
+ * Redis would have executed the command, but omnikv cannot. Inside MULTI this discards the whole
+ * transaction, because the program does not expect the other commands to run without this one.
+ */
+export class LimitError extends CommandError {
+  constructor(readonly reason: ByteString) {
+    super(`ERR ${reason}`);
+  }
+}
+
+export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
+
+export function syntaxError(): CommandError {
+  return new CommandError('ERR syntax error');
+}
+
+export function wrongArity(name: string): string {
+  return `wrong number of arguments for '${name}' command`;
+}
+
+/** Redis formats arguments into errors as C strings, which end at the first zero byte. */
+export function asCString(bytes: ByteString, maxLength = 128): ByteString {
+  return bytes.slice(0, maxLength).split('\0', 1)[0]!;
+}
+
+/** Returns the reply of a `CommandError`, and throws any other error again. */
+export function replyOfError(error: unknown): ErrorReply {
+  if (error instanceof CommandError) return error.reply;
+  throw error;
+}

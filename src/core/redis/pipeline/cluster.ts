@@ -1,0 +1,49 @@
+/** The gateway's way to the cluster, with the retry policy that all its requests share. */
+
+import type { Client, Request, ResponseTo, SendOptions } from '../../client/index.js';
+import type { Settle } from '../../client/exchanges/exchange.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
+import type { Clock, Random, Scheduler } from '../../platform/ports/index.js';
+import type { Backend } from '../commands/plan.js';
+
+/**
+ * A request that certainly had no effect fails at the deadline. A write that may have had one is
+ * repeated under its session and sequence number until the cluster answers, because a Redis client
+ * takes every error to mean that nothing happened (G5).
+ */
+const SEND_OPTIONS: SendOptions = {
+  deadlineMs: DEFAULT_COMMAND_TIMEOUT_MS,
+  attemptMs: 2_000,
+  isPersistent: true,
+  awaitsOutcome: true,
+};
+
+export interface ClusterPorts {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+}
+
+export class Cluster implements Backend {
+  readonly #client: Client;
+
+  constructor(
+    client: Client,
+    readonly ports: ClusterPorts,
+  ) {
+    this.#client = client;
+  }
+
+  send<R extends Request>(request: R): Promise<ResponseTo<R>> {
+    return this.#client.send(request, SEND_OPTIONS);
+  }
+
+  /** Like `send`, with callbacks. One of them may be called before this returns. */
+  submit<R extends Request>(request: R, settle: Settle<ResponseTo<R>>): void {
+    this.#client.sender.send(request, SEND_OPTIONS, settle);
+  }
+
+  random(): number {
+    return this.ports.random.fraction();
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Runs updates outside MULTI. Concurrent updates of one key would keep invalidating each other's
+ * reads, so they wait in a queue, and all that are waiting share one read and one write.
+ */
+
+import { replyOfError } from '../commands/errors.js';
+import type { Update } from '../commands/plan.js';
+import type { Reply } from '../model/reply.js';
+import type { Cluster } from './cluster.js';
+import { runAtomically } from './optimistic.js';
+
+interface Waiter {
+  readonly update: Update;
+  readonly resolve: (reply: Reply) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class Updater {
+  readonly #cluster: Cluster;
+  /** Has an entry for each key with a write in progress. A connection has at most one waiter. */
+  readonly #queues = new Map<string, Waiter[]>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  run(update: Update): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const waiter = { update, resolve, reject };
+      const queue = this.#queues.get(update.key);
+      if (queue === undefined) void this.#drain(update.key, [waiter]);
+      else queue.push(waiter);
+    });
+  }
+
+  async #drain(key: string, queue: Waiter[]): Promise<void> {
+    this.#queues.set(key, queue);
+    while (queue.length > 0) {
+      const waiters = queue.splice(0);
+      try {
+        const [replies] = (await runAtomically(this.#cluster, [chain(key, waiters)], [])) as [
+          Reply[],
+        ];
+        waiters.forEach(({ resolve }, at) => resolve(replies[at]!));
+      } catch (error) {
+        for (const { reject } of waiters) reject(error);
+      }
+    }
+    this.#queues.delete(key);
+  }
+}
+
+/** One update that applies the waiting ones in order, and replies with the array of their replies. */
+function chain(key: string, waiters: readonly Waiter[]): Update {
+  return {
+    kind: 'update',
+    key,
+    apply: (current) => {
+      let value: string | undefined;
+      const reply = waiters.map(({ update }) => {
+        try {
+          const updated = update.apply(value ?? current);
+          value = updated.value ?? value;
+          return updated.reply;
+        } catch (error) {
+          return replyOfError(error);
+        }
+      });
+      return { value, reply };
+    },
+  };
+}
