@@ -72,6 +72,7 @@ export type {
   FlushOutcome,
   ReportedState as StoredState,
   Storage,
+  Sharing,
   StorageBatch,
   StorageOperation,
 } from './omnipaxos/model/storage-port.js';

@@ -78,6 +78,7 @@ const comparable = (entries: readonly unknown[]) =>
 type Case = [string, () => Storage<unknown> | Promise<Storage<unknown>>, (n: number) => unknown];
 const BUILT_IN: Case[] = [
   ['objects in memory', () => new MemoryStorage(), object],
+  ['flat objects in memory', () => new MemoryStorage(), (n) => ({ key: 'k', n })],
   ['buffers in memory', () => new MemoryStorage(), bytes],
   ['objects on disk', () => onDisk(), object],
   ['buffers on disk', () => onDisk(bytesCodec), bytes],
@@ -267,6 +268,8 @@ describe('entries in memory', () => {
   it('keep their identity if they are deeply frozen or have methods', () => {
     const frozen = Object.freeze({ inner: Object.freeze([1]) });
     expect(stored(frozen)()).toBe(frozen);
+    const flat = Object.freeze({ n: 1 });
+    expect(stored(flat)()).toBe(flat);
     const shallow = Object.freeze({ inner: [1] });
     expect(stored(shallow)().inner).not.toBe(shallow.inner);
     expect(stored(new Counter())().next()).toBe(1);

@@ -9,9 +9,7 @@
 
 import { readUtf8 } from './utf8.js';
 import { DecodeFailure } from './decode-failure.js';
-
-const wideBytes = new Uint8Array(8);
-const wide = new DataView(wideBytes.buffer);
+import { readU64 } from './fixed-width.js';
 
 /** What `bytes()` returns. Views are cheaper than copies, but keep the whole source alive. */
 export type BytesAs = 'copies' | 'views';
@@ -68,9 +66,8 @@ export class ByteReader {
 
   u64(): bigint {
     this.#expectBytes(8);
-    for (let i = 0; i < 8; i++) wideBytes[i] = this.source[this.#position + i]!;
     this.#position += 8;
-    return wide.getBigUint64(0, true);
+    return readU64(this.source, this.#position - 8);
   }
 
   /** Returns a copy, so the caller can keep the bytes without keeping the frame alive. */
@@ -123,14 +120,4 @@ export class ByteReader {
       throw new DecodeFailure(`${count} bytes announced, ${this.remainingBytes} left`);
     }
   }
-}
-
-export function readU32(source: Uint8Array, offset: number): number {
-  return (
-    (source[offset]! |
-      (source[offset + 1]! << 8) |
-      (source[offset + 2]! << 16) |
-      (source[offset + 3]! << 24)) >>>
-    0
-  );
 }

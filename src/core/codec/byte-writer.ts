@@ -9,13 +9,11 @@
 import { assert } from '../assert.js';
 import { utf8ByteLength } from '../text.js';
 import { writeUtf8 } from './utf8.js';
+import { writeU64 } from './fixed-width.js';
 
 const MAX_UINT_BYTES = 8;
 /** Up to this length a loop is faster than `TextEncoder`, and the length takes one byte. */
 const SHORT_TEXT = 64;
-
-const wide = new DataView(new ArrayBuffer(8));
-const wideBytes = new Uint8Array(wide.buffer);
 
 export class ByteWriter {
   #buffer: Uint8Array;
@@ -73,25 +71,26 @@ export class ByteWriter {
     assert(Number.isSafeInteger(value) && value >= 0, 'ByteWriter: not an unsigned integer');
     this.#reserve(MAX_UINT_BYTES);
     const buffer = this.#buffer;
+    let at = this.#size;
     let rest = value;
     // Bitwise operators would truncate a number of more than 31 bits.
     while (rest > 0x7fffffff) {
-      buffer[this.#size++] = (rest % 128) | 0x80;
+      buffer[at++] = (rest % 128) | 0x80;
       rest = Math.floor(rest / 128);
     }
     while (rest >= 0x80) {
-      buffer[this.#size++] = (rest & 0x7f) | 0x80;
+      buffer[at++] = (rest & 0x7f) | 0x80;
       rest >>>= 7;
     }
-    buffer[this.#size++] = rest;
+    buffer[at] = rest;
+    this.#size = at + 1;
   }
 
   /** Writes eight bytes, without losing precision anywhere in the u64 range (Z2). */
   u64(value: bigint): void {
     assert(value >= 0n && value <= 0xffff_ffff_ffff_ffffn, 'ByteWriter: not an unsigned 64-bit');
     this.#reserve(8);
-    wide.setBigUint64(0, value, true);
-    for (let i = 0; i < 8; i++) this.#buffer[this.#size + i] = wideBytes[i]!;
+    writeU64(this.#buffer, this.#size, value);
     this.#size += 8;
   }
 
@@ -136,18 +135,12 @@ export class ByteWriter {
   }
 
   #reserve(count: number): void {
-    const needed = this.#size + count;
-    if (needed <= this.#buffer.length) return;
+    if (this.#size + count > this.#buffer.length) this.#grow(this.#size + count);
+  }
+
+  #grow(needed: number): void {
     const grown = new Uint8Array(Math.max(needed, 2 * this.#buffer.length));
     grown.set(this.#buffer.subarray(0, this.#size));
     this.#buffer = grown;
   }
-}
-
-/** Writes a u32 in little-endian order, like all fixed-width numbers on the wire and on disk. */
-export function writeU32(target: Uint8Array, offset: number, value: number): void {
-  target[offset] = value;
-  target[offset + 1] = value >>> 8;
-  target[offset + 2] = value >>> 16;
-  target[offset + 3] = value >>> 24;
 }

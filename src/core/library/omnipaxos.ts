@@ -9,7 +9,7 @@
 
 /* eslint-disable eslint-js/no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
 
-import { addBothNames, type LegacyMessage, type Message } from '../compat/messages.js';
+import type { LegacyMessage, Message } from '../compat/messages.js';
 import { withOldStatusFields, type OmniPaxosStatus } from '../compat/protocol-status.js';
 import { readConfigFile } from '../config/config-file.js';
 import {
@@ -29,16 +29,13 @@ import {
 } from '../omnipaxos/omnipaxos.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import type { FileSystem } from '../platform/ports/index.js';
-import { copyValue, isPlainData } from '../storage/format/copy-value.js';
+import { copyEntryValue, copyValue } from '../storage/format/copy-value.js';
+import { PersistentStorage } from '../storage/persistent-storage.js';
+import { copyEntries, copyMessage, type Copy } from './copy-message.js';
 
 /** Loading a configuration calls only these two methods. */
 type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
   Partial<Record<keyof FileSystem, unknown>>;
-
-type Copy<T> = (entry: T) => T;
-
-/** The deepest object in a message is `message.body.progress.ballot`. */
-const MESSAGE_DEPTH = 4;
 
 /**
  * One server of a replicated log. You bring the network and the clock:
@@ -63,8 +60,8 @@ export class OmniPaxos<T> extends Protocol<T> {
     const copyEntry = entryCopier(storage);
     super(copyOptions(options, copyEntry), storage);
     this.#copyArgument = copyEntry;
-    // A storage that can copy entries returns copies already.
-    this.#copyResult = storage.copyEntry === undefined ? copyEntry : (entry) => entry;
+    // A storage on disk decodes a new object for every read.
+    this.#copyResult = storage instanceof PersistentStorage ? (entry) => entry : copyEntry;
   }
 
   override appendAll(entries: readonly T[]): void {
@@ -93,7 +90,10 @@ export class OmniPaxos<T> extends Protocol<T> {
 
   override takeOutgoingMessages(): Message<T>[] {
     // Messages to several peers may share their entries, so each message gets its own.
-    return super.takeOutgoingMessages().map((message) => copyMessage(message, this.#copyArgument));
+    const messages = super.takeOutgoingMessages();
+    for (let at = 0; at < messages.length; at++)
+      messages[at] = copyMessage(messages[at]!, this.#copyArgument);
+    return messages;
   }
 
   override takeEvents(): ProtocolEvent[] {
@@ -168,7 +168,7 @@ export class OmniPaxosConfig extends ProtocolConfig {
 }
 
 function entryCopier<T>(storage: Storage<T>): Copy<T> {
-  if (storage.copyEntry === undefined) return copyValue;
+  if (storage.copyEntry === undefined) return copyEntryValue;
   return (entry) => {
     try {
       return storage.copyEntry?.(entry) as T;
@@ -217,41 +217,4 @@ function copyOptions<T>(options: OmniPaxosOptions<T>, copyEntry: Copy<T>) {
 function acceptingCopies<T>(isEqual: (a: T, b: T) => boolean, copyEntry: Copy<T>) {
   return (a: T, b: T): boolean =>
     isEqual(a, b) || (!isEqual(a, copyEntry(a)) && areEntriesEqual(a, b));
-}
-
-/** Returns anything but an array unchanged, for the protocol to reject. */
-function copyEntries<T>(entries: readonly T[], copyEntry: Copy<T>): readonly T[] {
-  const isArray: boolean = Array.isArray(entries);
-  return isArray ? entries.map((entry) => copyEntry(entry)) : entries;
-}
-
-function copyMessage<T>(message: Message<T> | LegacyMessage<T>, copyEntry: Copy<T>): Message<T> {
-  const copy = copyPart(message, copyEntry, MESSAGE_DEPTH);
-  addBothNames(copy);
-  return copy as Message<T>;
-}
-
-/** The message has not been validated yet, so it may have any shape. */
-function copyPart<T>(part: unknown, copyEntry: Copy<T>, depth: number): unknown {
-  if (depth === 0 || typeof part !== 'object' || part === null || Array.isArray(part)) return part;
-  const copy: Record<string, unknown> = isPlainData(part) ? { ...part } : fieldsOfInstance(part);
-  for (const name of Object.keys(copy)) {
-    const field = copy[name];
-    if (name === 'entries') copy[name] = copyEntries(field as T[], copyEntry);
-    else if (typeof field === 'object') copy[name] = copyPart(field, copyEntry, depth - 1);
-  }
-  return copy;
-}
-
-/**
- * Collects own and inherited fields, because a program's decoder may return class instances with
- * getters or default values on their prototypes.
- */
-function fieldsOfInstance(instance: object): Record<string, unknown> {
-  const names: string[] = [];
-  let holder: object | null = instance;
-  for (; holder !== null && holder !== Object.prototype; holder = Reflect.getPrototypeOf(holder)) {
-    names.push(...Object.getOwnPropertyNames(holder));
-  }
-  return Object.fromEntries(names.map((name) => [name, Reflect.get(instance, name)]));
 }

@@ -5,12 +5,13 @@
 import type {
   FlushOutcome,
   ReportedState,
+  Sharing,
   Storage,
   StorageBatch,
   StoredState,
 } from '../omnipaxos/model/storage-port.js';
 import { utf8ByteLength } from '../text.js';
-import { copyValue } from './format/copy-value.js';
+import { copyEntryValue, copyValue } from './format/copy-value.js';
 import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 
 /** How entries are measured and copied. */
@@ -44,7 +45,9 @@ function contentBytes(value: unknown, outer?: Set<unknown>): number {
   if (ArrayBuffer.isView(value)) return value.byteLength;
   let sizeBytes = 0;
   let seen = outer;
-  for (const field of Object.keys(value)) {
+  // V8 reads fields much faster in `for…in` than through `Object.keys`.
+  for (const field in value) {
+    if (!Object.prototype.hasOwnProperty.call(value, field)) continue;
     const inner: unknown = value[field as keyof typeof value];
     sizeBytes += FIELD_OVERHEAD_BYTES + field.length;
     if (typeof inner === 'object' && inner !== null) {
@@ -77,7 +80,7 @@ export class MemoryStorage<T> implements Storage<T> {
   /** Creates an empty log. */
   constructor(options: MemoryStorageOptions<T> = {}) {
     this.#sizeOf = options.sizeOf ?? defaultSizeOf;
-    this.#copyEntry = options.copyEntry ?? copyValue;
+    this.#copyEntry = options.copyEntry ?? copyEntryValue;
   }
 
   get isUsed(): boolean {
@@ -100,7 +103,7 @@ export class MemoryStorage<T> implements Storage<T> {
     return this.#sizeOf(entry);
   }
 
-  entries(fromIdx: number, toIdx: number, maxBytes = Infinity): readonly T[] {
+  entries(fromIdx: number, toIdx: number, maxBytes = Infinity, sharing?: Sharing): readonly T[] {
     const { compactedIdx, acceptedIdx } = this.#state;
     checkRange({ fromIdx, toIdx, compactedIdx, acceptedIdx });
     const from = fromIdx - compactedIdx;
@@ -112,19 +115,18 @@ export class MemoryStorage<T> implements Storage<T> {
       if (bytes > maxBytes && end > from) break;
       end += 1;
     }
-    return this.#entries.slice(from, end).map((entry) => this.#copyEntry(entry));
+    const entries = this.#entries.slice(from, end);
+    return sharing === 'byReference' ? entries : entries.map((entry) => this.#copyEntry(entry));
   }
 
-  submit(operations: StorageBatch<T>): number {
-    const batch = operations.map((operation) => {
-      if (operation.kind !== 'appendOnPrefix') return copyValue(operation);
-      return { ...operation, entries: operation.entries.map((entry) => this.#copyEntry(entry)) };
-    });
+  submit(operations: StorageBatch<T>, sharing?: Sharing): number {
+    const batch = sharing === 'byReference' ? operations : this.#copyBatch(operations);
     let { compactedIdx } = this.#state;
     this.#state = applyBatch(this.#state, batch);
     for (const operation of batch) {
       if (operation.kind === 'appendOnPrefix') {
-        this.#entries.length = operation.fromIdx - compactedIdx;
+        const keptCount = operation.fromIdx - compactedIdx;
+        if (keptCount < this.#entries.length) this.#entries.length = keptCount;
         for (const entry of operation.entries) this.#entries.push(entry);
       } else if (operation.kind === 'setSnapshot' && operation.compactedIdx > compactedIdx) {
         this.#entries = this.#entries.slice(operation.compactedIdx - compactedIdx);
@@ -149,6 +151,13 @@ export class MemoryStorage<T> implements Storage<T> {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  #copyBatch(batch: StorageBatch<T>): StorageBatch<T> {
+    return batch.map((operation) => {
+      if (operation.kind !== 'appendOnPrefix') return copyValue(operation);
+      return { ...operation, entries: operation.entries.map((entry) => this.#copyEntry(entry)) };
+    });
   }
 }
 

@@ -271,14 +271,10 @@ export class PersistentStorage<T> implements Storage<T> {
     if (this.#failure !== undefined) throw this.#failure;
     this.#refuseWhenClosed();
     const batch = this.#isCopying ? given.map(copyUnlessAppend) : given;
-    const operations = batch.map((operation): EncodedOperation => {
-      if (operation.kind !== 'appendOnPrefix') {
-        assert(isOperationWritable(operation), `${operation.kind} does not fit its format`);
-        return operation;
-      }
-      const { kind, fromIdx, entries } = operation;
-      return { kind, fromIdx, encoded: entries.map((entry) => this.#encode(entry)) };
-    });
+    // `map` returns another kind of array once V8 has compiled its caller, which would deoptimise
+    // everything that reads the result.
+    const operations: EncodedOperation[] = [];
+    for (const operation of batch) operations.push(this.#encodeOperation(operation));
     const bodyBytes = batchBodyBytes(operations);
     if (RECORD_HEADER_BYTES + bodyBytes > MAX_RECORD_BYTES) {
       throw new OmnikvError(
@@ -417,6 +413,16 @@ export class PersistentStorage<T> implements Storage<T> {
     // the rest of the protocol state (D7).
     const firstSeq = Math.min(seq ?? Infinity, this.#writer.seq);
     return { position: this.#position, firstSeq, snapshotIdx };
+  }
+
+  #encodeOperation(operation: StorageOperation<T>): EncodedOperation {
+    if (operation.kind !== 'appendOnPrefix') {
+      assert(isOperationWritable(operation), `${operation.kind} does not fit its format`);
+      return operation;
+    }
+    const encoded: Uint8Array[] = [];
+    for (const entry of operation.entries) encoded.push(this.#encode(entry));
+    return { kind: operation.kind, fromIdx: operation.fromIdx, encoded };
   }
 
   #encode(entry: T): Uint8Array {

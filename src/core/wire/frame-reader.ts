@@ -12,7 +12,7 @@
  */
 
 import { crc32OfRange } from '../codec/checksum.js';
-import { readU32 } from '../codec/byte-reader.js';
+import { readU32 } from '../codec/fixed-width.js';
 import type { ProtocolError } from '../codec/decoded.js';
 import { protocolError } from '../codec/decoded.js';
 import type { FrameKind } from './frame.js';

@@ -12,7 +12,8 @@
  */
 
 import { assert } from '../assert.js';
-import { ByteWriter, writeU32 } from '../codec/byte-writer.js';
+import { ByteWriter } from '../codec/byte-writer.js';
+import { writeU32 } from '../codec/fixed-width.js';
 import { crc32OfRange, joinCrc32 } from '../codec/checksum.js';
 
 export const FRAME_MAGIC = 0x4b4f; // "OK" in the stream

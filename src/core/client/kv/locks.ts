@@ -15,7 +15,9 @@ export const DEFAULT_LOCK_TTL_MS = 10_000;
 
 export class HeldLock implements Lock {
   readonly #claim: Claim;
-  readonly #controller = new AbortController();
+  /** Created on first use, because a signal and its error are slow to create and rarely needed. */
+  #controller: AbortController | undefined;
+  #isReleased = false;
 
   constructor(
     claim: Claim,
@@ -27,6 +29,10 @@ export class HeldLock implements Lock {
   }
 
   get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      if (this.#isReleased) this.#controller.abort(this.#releasedError());
+    }
     return this.#controller.signal;
   }
 
@@ -36,7 +42,8 @@ export class HeldLock implements Lock {
 
   readonly release = (): Promise<void> => {
     // Abort the signal first, so that the holder stops before another can acquire the lock (B4).
-    this.abort(new OmnikvError('OMNIKV_ABORTED', `lock ${JSON.stringify(this.name)} was released`));
+    this.#isReleased = true;
+    this.#controller?.abort(this.#releasedError());
     return new Promise((resolve) => this.#claim.release(resolve));
   };
 
@@ -46,12 +53,16 @@ export class HeldLock implements Lock {
 
   /** Tells the holder to stop. Its ticket (its place in the lock's queue) is still renewed. */
   abort(reason: unknown): void {
-    this.#controller.abort(reason);
+    if (!this.signal.aborted) this.#controller!.abort(reason);
   }
 
   /** Marks the lock as lost, because the cluster has reported that its ticket is gone. */
   lose(error: OmnikvError): void {
     this.#claim.lose(error);
+  }
+
+  #releasedError(): OmnikvError {
+    return new OmnikvError('OMNIKV_ABORTED', `lock ${JSON.stringify(this.name)} was released`);
   }
 }
 

@@ -39,6 +39,9 @@ export const NODE_ARGUMENTS = [
   // collection would then copy the objects that dead records still point to, and stall the event
   // loop (R8).
   '--no-allocation-site-pretenuring',
+  // Most of a node's code runs once per batch, which V8 would optimise only after some hundred
+  // thousand writes. This flag divides the threshold by four. Later versions of V8 reject it.
+  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=16000'] : []),
 ];
 /** A single malloc arena uses less memory than one arena per thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };

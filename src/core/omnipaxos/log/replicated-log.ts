@@ -212,12 +212,14 @@ export class ReplicatedLog<T> {
 
   /** Computes the encoded size of each entry. Throws `OMNIKV_INVALID_ENTRY`. */
   measure(entries: readonly T[]): MeasuredEntries<T> {
-    return { entries, sizes: entries.map((entry) => this.#storage.sizeOf(entry)) };
+    const sizes: number[] = [];
+    for (const entry of entries) sizes.push(this.#storage.sizeOf(entry));
+    return { entries, sizes };
   }
 
   entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[] {
     if (fromIdx >= toIdx) return [];
-    return this.#storage.entries(fromIdx, toIdx, maxBytes);
+    return this.#storage.entries(fromIdx, toIdx, maxBytes, 'byReference');
   }
 
   /** Returns up to `maxBytes` of entries starting at `fromIdx`, but at least one entry. */
@@ -459,7 +461,7 @@ export class ReplicatedLog<T> {
   }
 
   #submit(batch: StorageBatch<T>): void {
-    this.#lastPosition = this.#storage.submit(batch);
+    this.#lastPosition = this.#storage.submit(batch, 'byReference');
     this.#accepted.written({
       position: this.#lastPosition,
       acceptedRound: this.#acceptedRound,

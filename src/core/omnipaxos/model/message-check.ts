@@ -34,7 +34,7 @@ type Shapes = {
 const ITSELF = '';
 
 const count: Check = (value) => (isCount(value) ? undefined : ITSELF);
-const pid: Check = (value) => (isCount(value) && value <= MAX_PID ? undefined : ITSELF);
+const pid: Check = (value) => (isPid(value) ? undefined : ITSELF);
 const flag: Check = (value) => (typeof value === 'boolean' ? undefined : ITSELF);
 
 /** Rejects a ballot of a later configuration, which would beat every ballot of this one (E1). */
@@ -136,12 +136,36 @@ export function malformedField(
   message: unknown,
   sizeOf: (entry: never) => number,
 ): string | undefined {
+  if (isValidFrequentMessage(message, sizeOf as Scope['sizeOf'])) return undefined;
   const configurationId = isObject(message) ? (message.configurationId as number) : 0;
   const path = checkMessage(message, { configurationId, sizeOf: sizeOf as Scope['sizeOf'] });
   return path === ITSELF ? 'the message' : path;
 }
 
-/** Checks an object's fields. This runs for every message, so paths are built only on failure. */
+/**
+ * Accepts the three kinds of message that every entry causes, several times faster than the table.
+ * The table decides about everything else, so this must accept nothing that the table rejects.
+ */
+function isValidFrequentMessage(message: unknown, sizeOf: Scope['sizeOf']): boolean {
+  if (!isObject(message)) return false;
+  const { configurationId, from, to, body } = message;
+  if (!isCount(configurationId) || !isPid(from) || !isPid(to) || !isObject(body)) return false;
+  const { kind, ballot: given } = body;
+  const isBallot =
+    isObject(given) &&
+    isCount(given.configurationId) &&
+    given.configurationId <= configurationId &&
+    isCount(given.n) &&
+    isCount(given.priority) &&
+    isPid(given.pid);
+  if (!isBallot) return false;
+  if (kind === 'accepted') return isCount(body.acceptedIdx);
+  if (kind === 'decide') return isCount(body.decidedIdx);
+  if (kind !== 'acceptDecide' || !isCount(body.decidedIdx) || !isCount(body.firstIdx)) return false;
+  return entries(body.entries, { configurationId, sizeOf }) === undefined;
+}
+
+/** Checks an object's fields. Paths are built only on failure. */
 function inside<Value>(shape: Shape<Value>): Check {
   const fields = Object.entries<Check>(shape);
   return (value, scope) => {
@@ -160,6 +184,10 @@ function optional(check: Check): Check {
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isPid(value: unknown): boolean {
+  return isCount(value) && value <= MAX_PID;
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -83,6 +83,12 @@ export function storedStateOf(storage: Pick<Storage<unknown>, 'state'>): StoredS
   };
 }
 
+/**
+ * Tells a storage that the caller never changes the objects that it passes or gets, so that the
+ * storage need not copy them. A storage may ignore this.
+ */
+export type Sharing = 'byReference';
+
 /** The result of a flush. */
 export type FlushOutcome =
   | { readonly kind: 'durable'; readonly position: StoragePosition }
@@ -117,20 +123,19 @@ export interface Storage<T> {
    * at least one unless the range is empty. Throws a RangeError outside [compactedIdx,
    * acceptedIdx].
    */
-  entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[];
+  entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number, sharing?: Sharing): readonly T[];
 
   /** Returns the entry's encoded size, which size limits use. Throws `OMNIKV_INVALID_ENTRY`. */
   sizeOf(entry: T): number;
 
   /**
-   * Returns a copy that shares no mutable memory with `entry`. A storage that has this method must
-   * also return copies from `entries`. Without it, the library copies entries itself, as
-   * `MemoryStorage` does by default.
+   * Returns a copy that shares no mutable memory with `entry`. Without this method, the library
+   * copies entries as `MemoryStorage` does by default.
    */
   copyEntry?(entry: T): T;
 
   /** Makes the batch visible to reads and queues it for writing. Returns its position: 1, 2, 3 … */
-  submit(batch: StorageBatch<T>): StoragePosition;
+  submit(batch: StorageBatch<T>, sharing?: Sharing): StoragePosition;
 
   /** The position of the last durable batch, initially 0. */
   readonly durablePosition: StoragePosition;

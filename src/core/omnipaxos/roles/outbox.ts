@@ -46,9 +46,15 @@ export class Outbox<T> {
   }
 
   take(durablePosition: StoragePosition): Message<T>[] {
-    const released = this.#held.filter((held) => held.after <= durablePosition);
-    this.#held = this.#held.filter((held) => held.after > durablePosition);
-    return released.map((held) => held.message);
+    const released: Message<T>[] = [];
+    if (this.#held.length === 0) return released;
+    const waiting: Held<T>[] = [];
+    for (const held of this.#held) {
+      if (held.after <= durablePosition) released.push(held.message);
+      else waiting.push(held);
+    }
+    this.#held = waiting;
+    return released;
   }
 
   /**

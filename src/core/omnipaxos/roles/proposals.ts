@@ -158,8 +158,9 @@ export class Proposals<T> {
     }
     this.#waitingBytes -= bytes;
     const [entries, sizes] = [this.#entries, this.#sizes];
-    this.#entries = entries.splice(count);
-    this.#sizes = sizes.splice(count);
+    const isAll = count === entries.length;
+    this.#entries = isAll ? [] : entries.splice(count);
+    this.#sizes = isAll ? [] : sizes.splice(count);
     return { entries, sizes };
   }
 }

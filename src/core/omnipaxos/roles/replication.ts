@@ -114,14 +114,12 @@ export class Replication<T> {
     const follower = this.#followers.get(pid);
     if (follower === undefined) return;
     this.#updateDistance(pid, follower);
-    let acknowledged = 0;
-    for (const chunk of follower.inflight) {
-      if (chunk.endIdx > acceptedIdx) break;
+    const { inflight } = follower;
+    while (inflight.length > 0 && inflight[0]!.endIdx <= acceptedIdx) {
+      const chunk = inflight.shift()!;
       follower.inflightBytes -= chunk.sizeBytes;
       follower.windowBytes = this.#windowAfter(follower, chunk);
-      acknowledged++;
     }
-    follower.inflight.splice(0, acknowledged);
     // The follower can be ahead of `nextIdx` if the stream was restarted by a Promise that it sent
     // before the AcceptSync arrived (M13).
     if (follower.nextIdx !== undefined) follower.nextIdx = Math.max(follower.nextIdx, acceptedIdx);
@@ -201,7 +199,8 @@ export class Replication<T> {
   #chunkAt(firstIdx: LogIndex, maxBytes: number): Chunk<T> {
     const last = this.#lastChunk;
     if (last?.firstIdx === firstIdx && last.maxBytes === maxBytes) return last;
-    this.#lastChunk = { firstIdx, maxBytes, ...this.#log.chunk(firstIdx, maxBytes) };
+    const { entries, sizeBytes } = this.#log.chunk(firstIdx, maxBytes);
+    this.#lastChunk = { firstIdx, maxBytes, entries, sizeBytes };
     return this.#lastChunk;
   }
 }

@@ -18,6 +18,19 @@ export function copyValue<Value>(value: Value): Value {
 }
 
 /**
+ * Like `copyValue`, with a fast path for a flat object. Only log entries pass through here, so V8
+ * can specialise this function for the few shapes that a program's entries have.
+ */
+export function copyEntryValue<Entry>(entry: Entry): Entry {
+  if (!isObject(entry)) return entry;
+  if (entry.constructor !== Object || Reflect.getPrototypeOf(entry) !== Object.prototype)
+    return copyValue(entry);
+  const copy = { ...entry };
+  for (const field in copy) if (isObject(copy[field])) return copyValue(entry);
+  return Object.isFrozen(entry) ? entry : copy;
+}
+
+/**
  * Unlike `Buffer.prototype.slice`, which returns a view, this always copies. A Buffer stays a
  * Buffer.
  */

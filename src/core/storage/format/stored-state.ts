@@ -119,7 +119,9 @@ export function applyOperations(
 /** Like `applyOperations`, with stricter checks that apply to new batches but not to replay. */
 export function applyBatch<T>(state: StoredState, batch: StorageBatch<T>): StoredState {
   assert(batch.length > 0, 'a storage batch is never empty');
+  const operations: StateOperation[] = [];
   for (const operation of batch) {
+    operations.push(stateOperation(operation));
     // Decided entries never change: truncating below decidedIdx would lose acknowledged data.
     if (operation.kind !== 'appendOnPrefix') continue;
     assert(
@@ -127,7 +129,7 @@ export function applyBatch<T>(state: StoredState, batch: StorageBatch<T>): Store
       `a cut at ${operation.fromIdx} below the decided index ${state.decidedIdx}`,
     );
   }
-  return applyOperations(state, batch.map(stateOperation));
+  return applyOperations(state, operations);
 }
 
 /** Whether a server has ever promised or accepted anything with this storage. */

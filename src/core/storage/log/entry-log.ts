@@ -88,7 +88,9 @@ export class EntryLog<T> {
     if (this.#tail.block(append.extent) !== append.block) return;
     this.#index.setPlace(append.extent, place);
     const { entriesOffset } = place;
-    this.#tail.replace(append.extent, { kind: 'record', entriesOffset, ...record });
+    const { bytes, lsn } = record;
+    const { encoded } = append.block;
+    this.#tail.replace(append.extent, { kind: 'record', bytes, entriesOffset, lsn, encoded });
   }
 
   evict(durableLsn: number): void {
@@ -127,11 +129,11 @@ export class EntryLog<T> {
    * it added.
    */
   #readExtent(extent: number, ordinal: number, count: number, page: Page<T>): number {
-    const block = this.#tail.block(extent);
+    const submitted = this.#tail.block(extent)?.encoded;
     const { codec } = this.#options;
-    if (block?.kind === 'pending') {
+    if (submitted !== undefined) {
       for (let i = 0; i < count; i++) {
-        const encoded = block.encoded[ordinal + i]!;
+        const encoded = submitted[ordinal + i]!;
         if (!reserveInPage(page, encoded.length)) return i;
         page.entries.push(codec.decode(encoded));
       }

@@ -20,12 +20,20 @@ export interface RecordBlock {
   readonly bytes: Uint8Array;
   readonly entriesOffset: number;
   readonly lsn: number;
+  /**
+   * The entries as they were submitted, kept for the newest small records. Those are read at once
+   * to be sent and applied, which then needs no new view of each entry.
+   */
+  encoded?: readonly Uint8Array[] | undefined;
 }
 
 export type Block = PendingBlock | RecordBlock;
 
 /** The estimated memory use of a block in addition to its bytes. */
 const BLOCK_OVERHEAD_BYTES = 200;
+/** How many records keep `encoded`, and the largest size of such a record. */
+const RECENT_RECORDS = 3;
+const MAX_RECENT_RECORD_BYTES = 512 * 1_024;
 
 export class LogTail {
   readonly #budgetBytes: number;
@@ -65,6 +73,9 @@ export class LogTail {
 
   /** Replaces a pending block with the record that now holds its entries. */
   replace(extent: number, block: RecordBlock): void {
+    if (block.bytes.length > MAX_RECENT_RECORD_BYTES) block.encoded = undefined;
+    const older = this.block(extent - RECENT_RECORDS);
+    if (older?.kind === 'record') older.encoded = undefined;
     this.#blocks[this.#head + extent - this.#firstExtent] = block;
     this.#recordBytes += block.bytes.length + BLOCK_OVERHEAD_BYTES;
   }

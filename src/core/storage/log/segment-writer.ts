@@ -134,7 +134,8 @@ export class SegmentWriter {
     this.#offset += buffer.length;
     this.#write(buffer, start, (error) => {
       if (error === undefined) {
-        this.#head = { ...head, syncedLsn: head.nextLsn - 1 };
+        const { nextLsn, prevHeaderCrc } = head;
+        this.#head = { nextLsn, prevHeaderCrc, syncedLsn: nextLsn - 1 };
         this.#durableEnd = this.#offset;
       }
       done(error);

@@ -1,0 +1,101 @@
+/**
+ * Copies the messages that pass between a program and the protocol. An incoming message has not
+ * been validated yet, so it may have any shape. Its copy is as malformed as it is.
+ */
+
+import {
+  addBothNames,
+  type LegacyMessage,
+  type Message,
+  type MessageBody,
+} from '../compat/messages.js';
+import type { Ballot } from '../omnipaxos/model/ballot.js';
+import { isPlainData } from '../storage/format/copy-value.js';
+
+export type Copy<T> = (entry: T) => T;
+
+/** The deepest object in a message is `message.body.progress.ballot`. */
+const MESSAGE_DEPTH = 4;
+
+/** Returns anything but an array unchanged, for the protocol to reject. */
+export function copyEntries<T>(entries: readonly T[], copyEntry: Copy<T>): readonly T[] {
+  const isArray: boolean = Array.isArray(entries);
+  if (!isArray) return entries;
+  const copies: T[] = [];
+  for (const entry of entries) copies.push(copyEntry(entry));
+  return copies;
+}
+
+/** The copy has both the current and the deprecated field names. */
+export function copyMessage<T>(
+  message: Message<T> | LegacyMessage<T>,
+  copyEntry: Copy<T>,
+): Message<T> {
+  const body = copyFrequentBody((message as Message<T> | undefined)?.body, copyEntry);
+  if (body !== undefined) {
+    const { configurationId, from, to } = message;
+    return { configurationId, from, to, body };
+  }
+  const copy = copyPart(message, copyEntry, MESSAGE_DEPTH);
+  addBothNames(copy);
+  return copy as Message<T>;
+}
+
+/**
+ * Copies the three kinds of message that every entry causes, several times faster than `copyPart`.
+ * Returns undefined for other kinds, and for a body without a `ballot`.
+ */
+function copyFrequentBody<T>(
+  body: MessageBody<T> | undefined,
+  copyEntry: Copy<T>,
+): MessageBody<T> | undefined {
+  switch (body?.kind) {
+    case 'acceptDecide': {
+      const { kind, firstIdx, decidedIdx } = body;
+      const ballot = copyBallot(body.ballot);
+      if (ballot === undefined) return undefined;
+      const entries = copyEntries(body.entries, copyEntry);
+      return { kind, ballot, firstIdx, entries, decidedIdx, n: ballot };
+    }
+    case 'accepted': {
+      const ballot = copyBallot(body.ballot);
+      return ballot && { kind: body.kind, ballot, acceptedIdx: body.acceptedIdx, n: ballot };
+    }
+    case 'decide': {
+      const ballot = copyBallot(body.ballot);
+      return ballot && { kind: body.kind, ballot, decidedIdx: body.decidedIdx, n: ballot };
+    }
+    default:
+      return undefined;
+  }
+}
+
+function copyBallot(ballot: Ballot | null | undefined): Ballot | undefined {
+  if (typeof ballot !== 'object' || ballot === null) return undefined;
+  const { configurationId, n, priority, pid } = ballot;
+  return { configurationId, n, priority, pid };
+}
+
+function copyPart<T>(part: unknown, copyEntry: Copy<T>, depth: number): unknown {
+  if (depth === 0 || typeof part !== 'object' || part === null || Array.isArray(part)) return part;
+  const copy: Record<string, unknown> = isPlainData(part) ? { ...part } : fieldsOfInstance(part);
+  for (const name of Object.keys(copy)) {
+    const field = copy[name];
+    if (name === 'entries') copy[name] = copyEntries(field as T[], copyEntry);
+    else if (typeof field === 'object') copy[name] = copyPart(field, copyEntry, depth - 1);
+  }
+  return copy;
+}
+
+/**
+ * Collects own and inherited fields, because a program's decoder may return class instances with
+ * getters or default values on their prototypes.
+ */
+function fieldsOfInstance(instance: object): Record<string, unknown> {
+  const names: string[] = [];
+  let holder: object | null = instance;
+  for (; holder !== null && holder !== Object.prototype; holder = Reflect.getPrototypeOf(holder)) {
+    names.push(...Object.getOwnPropertyNames(holder));
+  }
+  return Object.fromEntries(names.map((name) => [name, Reflect.get(instance, name)]));
+}
