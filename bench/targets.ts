@@ -27,13 +27,17 @@ export function reportTargets({ targets, figures }: Outcome, isJson: boolean): v
   if (isJson) {
     process.stdout.write(`${JSON.stringify({ ok: isOk, targets, figures })}\n`);
   } else {
-    const verdict = (holds: boolean | undefined): string => {
-      return holds === undefined ? '' : holds ? 'holds' : 'DOES NOT HOLD';
-    };
-    const rows = targets.map((row) => [row.what, row.measured, row.target, verdict(row.holds)]);
-    process.stdout.write(`${renderTable([['', 'measured', 'target', ''], ...rows])}\n`);
+    process.stdout.write(`${renderTargets(targets)}\n`);
   }
   if (!isOk) process.exitCode = 1;
+}
+
+export function renderTargets(targets: readonly Target[]): string {
+  const verdict = (holds: boolean | undefined): string => {
+    return holds === undefined ? '' : holds ? 'holds' : 'DOES NOT HOLD';
+  };
+  const rows = targets.map((row) => [row.what, row.measured, row.target, verdict(row.holds)]);
+  return renderTable([['', 'measured', 'target', ''], ...rows]);
 }
 
 export function say(text: string): void {

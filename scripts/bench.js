@@ -23,7 +23,7 @@ const BENCHMARKS = new Map([
   ['snapshot', 'snapshot'],
   ['start', 'start'],
   ['sync', 'sync/main'],
-  ['table', 'table'],
+  ['table', 'table/main'],
 ]);
 
 const entry = BENCHMARKS.get(process.argv[2]);

@@ -11,7 +11,7 @@ const RATE_SCRIPT = fileURLToPath(new URL('rate.js', import.meta.url));
 const RUST_PATH = join(ROOT, 'bench/core/rust');
 
 const LOADS = [
-  { what: '256 entries at a time', batchSize: 256, entryCount: 2_000_000, atLeast: 0.7 },
+  { what: '256 entries at a time', batchSize: 256, entryCount: 1_000_000, atLeast: 0.7 },
   { what: 'one entry at a time', batchSize: 1, entryCount: 200_000, atLeast: 0.25 },
 ];
 

@@ -1,0 +1,87 @@
+/**
+ * Measures every figure of docs/benchmarks.md, and rewrites that page's results.
+ *
+ * npm run bench:table -- --only skeleton,core --repetitions 3 --duration 2 --page docs/benchmarks.md
+ *
+ * Each section is written as soon as it is measured. One that fails keeps its old results, and makes
+ * the exit status 1. The goals are printed at the end; missing one does not affect the status.
+ */
+
+import { readFile } from 'node:fs/promises';
+import { availableParallelism, cpus } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
+
+import { reasonOf } from '../../src/core/errors.js';
+import { readArguments } from '../bench-options.js';
+import { runScript } from '../bench-run.js';
+import { untilInterrupted } from '../run.js';
+import { renderTargets, say, type Target } from '../targets.js';
+import { renderSection, withBlock, writeBlock } from './page.js';
+import { SECTIONS, type Section } from './sections.js';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const PAGE = 'docs/benchmarks.md';
+
+function sectionsNamed(names: readonly string[]): readonly Section[] {
+  if (names.length === 0) return SECTIONS;
+  return names.map((name) => {
+    const section = SECTIONS.find((each) => each.name === name);
+    if (section !== undefined) return section;
+    const known = SECTIONS.map((each) => each.name).join(', ');
+    throw new Error(`--only ${name}: the sections are ${known}`);
+  });
+}
+
+async function describeCommit(): Promise<string> {
+  const git = async (...args: string[]) => (await execa('git', args, { cwd: ROOT })).stdout;
+  const commit = await git('rev-parse', '--short', 'HEAD');
+  const changes = await git('status', '--porcelain', '--untracked-files=no', `:!${PAGE}`);
+  return changes === '' ? commit : `${commit}, with uncommitted changes`;
+}
+
+async function describeMachine(): Promise<string> {
+  const versions = [`Node ${process.versions.node}`];
+  for (const [name, program] of Object.entries({ etcd: 'etcd', Redis: 'redis-server' })) {
+    const { stdout, failed } = await execa(program, ['--version'], { reject: false });
+    if (!failed) versions.push(`${name} ${/\d+(\.\d+)+/.exec(stdout)?.[0] ?? ''}`);
+  }
+  const cores = `${availableParallelism()} cores (${cpus()[0]?.model ?? 'unknown'})`;
+  return `${versions.join(', ')}, ${cores}.`;
+}
+
+await runScript('bench:table', async () => {
+  const given = readArguments({ only: '', repetitions: '3', duration: '2', page: '' });
+  const sections = sectionsNamed(given.list('only'));
+  const settings = {
+    repetitions: given.count('repetitions'),
+    durationSeconds: given.count('duration'),
+  };
+  const [path = join(ROOT, PAGE)] = given.list('page');
+  // Fail before measuring if the page lacks a block.
+  const page = await readFile(path, 'utf8');
+  for (const { name } of sections) withBlock(page, name, '');
+  const [commit, machine] = [await describeCommit(), await describeMachine()];
+  const signal = untilInterrupted();
+  const targets: Target[] = [];
+  const failures: string[] = [];
+  for (const section of sections) {
+    if (signal.aborted) throw new Error('interrupted');
+    const startMs = performance.now();
+    try {
+      const rows = await section.measure(settings);
+      const block = renderSection(section, rows, commit);
+      process.stdout.write(`${block}\n\n`);
+      await writeBlock(path, 'setup', machine);
+      await writeBlock(path, section.name, block);
+      targets.push(...rows.flatMap(({ target }) => target ?? []));
+    } catch (error) {
+      failures.push(section.name);
+      say(`${section.name} failed: ${reasonOf(error)}`);
+    }
+    say(`${section.name} took ${Math.round((performance.now() - startMs) / 1_000)} s`);
+  }
+  if (targets.length > 0) process.stdout.write(`${renderTargets(targets)}\n`);
+  if (failures.length > 0) throw new Error(`to retry what failed: --only ${failures.join(',')}`);
+});

@@ -1,0 +1,186 @@
+/**
+ * The sections of the results in docs/benchmarks.md. Each runs a benchmark as a process of its own,
+ * so that one which fails or hangs does not affect the others.
+ */
+
+import { fileURLToPath } from 'node:url';
+import { execaNode } from 'execa';
+
+import { format, formatRatio, targetOf, type Comparison } from '../comparison.js';
+import type { Run } from '../partitions/report.js';
+import { median, opsPerSecond, ratiosOf, type Measurement } from '../report.js';
+import type { Target } from '../targets.js';
+
+export interface Row {
+  readonly cells: readonly [what: string, own: string, other: string, ratio: string];
+  /** The row's goal, if it has one. Goals are printed, and not written to the page. */
+  readonly target?: Target | undefined;
+}
+
+export interface Settings {
+  readonly repetitions: number;
+  readonly durationSeconds: number;
+}
+
+export interface Section {
+  /** The name for `--only`, and in the page's markers. */
+  readonly name: string;
+  readonly title: string;
+  measure(settings: Settings): Promise<readonly Row[]>;
+}
+
+interface Gap {
+  readonly system: string;
+  readonly signal: string;
+  readonly gapMs: number;
+}
+
+interface StartTimes {
+  readonly node: readonly number[];
+  readonly commands: { readonly get: readonly number[] };
+}
+
+/** A benchmark that runs for longer is interrupted, and then has `CLEANUP_MS` to stop its nodes. */
+const TIMEOUT_MS = 300_000;
+const CLEANUP_MS = 20_000;
+const CUT_SECONDS = 10;
+const PARTITIONS = {
+  'quorum-loss': 'Only one follower of five nodes reaches a majority: next write',
+  constrained: 'The same, and its log is behind: next write',
+};
+const SKELETON_LOADS = [
+  { what: 'Puts of 8 bytes, 256 callers', valueBytes: 8, atLeast: 0.85 },
+  { what: 'Puts of 1 KiB, 256 callers', valueBytes: 1_024, atLeast: 0.7 },
+];
+/** A start takes milliseconds and varies widely, so each repetition times several. */
+const STARTS_PER_REPETITION = 7;
+
+export const SECTIONS: readonly Section[] = [
+  { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('table/throughput.js') },
+  {
+    name: 'coordination',
+    title: 'Transactions, locks, watches and TTLs',
+    measure: comparisonsOf('coordination/main.js'),
+  },
+  { name: 'failover', title: 'Failover', measure: failoverRows },
+  { name: 'partitions', title: 'Partial partitions', measure: partitionRows },
+  {
+    name: 'redis',
+    title: 'The Redis gateway',
+    measure: comparisonsOf('redis/main.js', ({ repetitions }) => `--kills ${repetitions}`),
+  },
+  { name: 'skeleton', title: 'The cost of consensus', measure: skeletonRows },
+  { name: 'core', title: 'The log library', measure: coreRows },
+  { name: 'start', title: 'The command line', measure: startRows },
+];
+
+/** Returns a benchmark's JSON. An exit status of 1 with output only means that it missed a goal. */
+async function outputOf<T>(script: string, args: string): Promise<T> {
+  const path = fileURLToPath(new URL(`../${script}`, import.meta.url));
+  const { stdout, timedOut } = await execaNode(path, [...args.trim().split(' '), '--json'], {
+    reject: false,
+    stderr: 'inherit',
+    ipc: false,
+    timeout: TIMEOUT_MS,
+    killSignal: 'SIGINT',
+    forceKillAfterDelay: CLEANUP_MS,
+  });
+  if (stdout === '') throw new Error(`${script} ${timedOut ? 'timed out' : 'printed no result'}`);
+  return JSON.parse(stdout) as T;
+}
+
+async function figuresOf<T>(script: string, args: string): Promise<T> {
+  return (await outputOf<{ readonly figures: T }>(script, args)).figures;
+}
+
+function rowOf(comparison: Comparison): Row {
+  const { what, unit, against, own, other, ratio, goal } = comparison;
+  const title = what.charAt(0).toUpperCase() + what.slice(1);
+  return {
+    cells: [title, format(own, unit), `${against}: ${format(other, unit)}`, formatRatio(ratio)],
+    target: goal && targetOf(comparison),
+  };
+}
+
+/** Measures with a script that takes the usual options, and whose figures are comparisons. */
+function comparisonsOf(
+  script: string,
+  moreArgs: (settings: Settings) => string = () => '',
+): Section['measure'] {
+  return async (settings) => {
+    const { repetitions, durationSeconds } = settings;
+    const args = `--repetitions ${repetitions} --duration ${durationSeconds} ${moreArgs(settings)}`;
+    return (await figuresOf<Comparison[]>(script, args)).map(rowOf);
+  };
+}
+
+async function failoverRows({ repetitions }: Settings): Promise<Row[]> {
+  const gaps = await figuresOf<Gap[]>('failover.js', `--repetitions ${repetitions} --pauses 1`);
+  const medianOf = (name: string): string => {
+    const kills = gaps.filter(({ system, signal }) => system === name && signal === 'SIGKILL');
+    if (kills.length === 0) throw new Error(`${name} was not measured`);
+    return format(median(kills.map(({ gapMs }) => gapMs)), 'ms');
+  };
+  const other = `etcd: ${medianOf('etcd')}; tuned: ${medianOf('etcd-tuned')}`;
+  return [{ cells: ['The leader is killed: next write', medianOf('omnikv'), other, ''] }];
+}
+
+async function partitionRows(): Promise<Row[]> {
+  const scenarios = Object.keys(PARTITIONS).join(',');
+  const args = `--vs etcd --scenario ${scenarios} --cut ${CUT_SECONDS} --after 1`;
+  const runs = await figuresOf<Run[]>('partitions/main.js', args);
+  return Object.entries(PARTITIONS).map(([scenario, what]) => {
+    const firstWriteOf = (system: string): string => {
+      const run = runs.find((each) => each.scenario === scenario && each.system === system);
+      if (run === undefined) throw new Error(`${system} was not measured`);
+      const { firstNewWriteMs } = run;
+      return firstNewWriteMs === undefined
+        ? `none in ${CUT_SECONDS} s`
+        : format(firstNewWriteMs, 'ms');
+    };
+    return { cells: [what, firstWriteOf('omnikv'), `etcd: ${firstWriteOf('etcd')}`, ''] };
+  });
+}
+
+async function skeletonRows({ repetitions, durationSeconds }: Settings): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const { what, valueBytes, atLeast } of SKELETON_LOADS) {
+    const args = `--value-size ${valueBytes} --repetitions ${repetitions} --duration ${durationSeconds}`;
+    const { measurements } = await outputOf<{ measurements: Measurement[] }>('main.js', args);
+    const rateOf = (name: string): number =>
+      median(measurements.filter(({ system }) => system === name).map(opsPerSecond));
+    const sides = { base: 'omnikv', other: 'skeleton', figure: opsPerSecond };
+    rows.push(
+      rowOf({
+        what,
+        unit: '/s',
+        against: 'skeleton',
+        own: rateOf('omnikv'),
+        other: rateOf('skeleton'),
+        ratio: median(ratiosOf(measurements, sides)),
+        goal: { atLeast },
+      }),
+    );
+  }
+  return rows;
+}
+
+async function coreRows({ repetitions }: Settings): Promise<Row[]> {
+  return (await figuresOf<Comparison[]>('core/main.js', `--pairs ${repetitions}`)).map(rowOf);
+}
+
+async function startRows({ repetitions }: Settings): Promise<Row[]> {
+  const args = `--repetitions ${STARTS_PER_REPETITION * repetitions} --starts 0`;
+  const { node, commands } = await figuresOf<StartTimes>('start.js', args);
+  return [
+    rowOf({
+      what: '`omnikv get` as a process',
+      unit: 'ms',
+      against: '`node -e 0`',
+      own: median(commands.get),
+      other: median(node),
+      ratio: median(commands.get.map((getMs, round) => getMs / node[round]!)),
+      goal: { atMost: 1.8 },
+    }),
+  ];
+}
