@@ -22,6 +22,7 @@ const PROGRAMS = {
   'cli/help': 'src/cli/help.ts',
   'cli/command-not-found': 'src/cli/command-not-found.ts',
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
+  'redis-gateway': 'src/core/redis/process/main.ts',
   reaper: 'src/core/testing/reaper.ts',
 };
 

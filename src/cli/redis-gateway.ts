@@ -1,16 +1,16 @@
 /** The part that the Redis gateway has in start, stop, restart, status and logs. */
 
-import { resolveSelectors } from '../core/admin/index.js';
 import {
   configuredSettings,
   findGateway,
+  gatewayDirectoryOf,
   isGatewayConfigured,
   startGateway,
   stopGateway,
   type Cluster,
+  type ClusterLocation,
   type GatewayAddress,
   type GatewayStopOutcome,
-  type LocalCluster,
   type StartedGateway,
 } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
@@ -34,14 +34,6 @@ export function chooseProcesses(argument: readonly string[] = []): ProcessChoice
   }
   const selectors = words.filter((word) => word !== 'redis');
   return { selectors, hasNodes: selectors.length > 0, gateway: 'named' };
-}
-
-export async function chosenNodes(
-  cluster: LocalCluster,
-  { selectors, hasNodes }: ProcessChoice,
-  fallback: 'all' | 'down',
-): Promise<readonly number[]> {
-  return hasNodes ? await resolveSelectors(cluster, { selectors, fallback }) : [];
 }
 
 export async function startChosenGateway(
@@ -110,7 +102,12 @@ export function renderGatewayStop(
 }
 
 /** Prints nothing for a directory that neither runs nor configures a gateway. */
-export async function renderGatewayStatus(output: Output, cluster: Cluster): Promise<JsonObject> {
+export async function renderGatewayStatus(
+  output: Output,
+  location: ClusterLocation,
+): Promise<JsonObject> {
+  const cluster = gatewayDirectoryOf(location);
+  if (cluster === undefined) return {};
   const running = await findGateway(cluster);
   if (running !== undefined) {
     const { osPid, socket, port } = running;

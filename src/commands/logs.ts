@@ -11,7 +11,8 @@ import {
 } from '../cli/views/render-log-line.js';
 import { loggerFileOf } from '../cli/base/node-config-file.js';
 import { EXIT } from '../core/errors.js';
-import { chooseProcesses, chosenNodes } from '../cli/redis-gateway.js';
+import { chooseProcesses } from '../cli/redis-gateway.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;
@@ -42,14 +43,17 @@ export default class Logs extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Logs);
-    const cluster = this.findCluster(flags);
-    const choice = chooseProcesses(args.nodes);
-    const pids = await chosenNodes(cluster, choice, 'all');
+    const { selectors, hasNodes, gateway } = chooseProcesses(args.nodes);
     const tails: { readonly pid: LogLine['pid']; readonly tail: LogTail }[] = [];
-    for (const pid of pids)
-      tails.push({ pid, tail: new LogTail(await loggerFileOf(cluster, pid)) });
-    if (choice.gateway !== 'no') {
-      tails.push({ pid: 'redis', tail: new LogTail(cluster.layout.redisLogFile) });
+    if (hasNodes) {
+      const cluster = this.findCluster(flags);
+      for (const pid of await resolveSelectors(cluster, { selectors, fallback: 'all' })) {
+        tails.push({ pid, tail: new LogTail(await loggerFileOf(cluster, pid)) });
+      }
+    }
+    if (gateway !== 'no') {
+      const { layout } = this.findGatewayDirectory(flags);
+      tails.push({ pid: 'redis', tail: new LogTail(layout.redisLogFile) });
     }
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;
     this.#show(

@@ -3,12 +3,8 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { restartNodes } from '../core/cluster/index.js';
-import {
-  chooseProcesses,
-  chosenNodes,
-  renderGatewayStart,
-  restartChosenGateway,
-} from '../cli/redis-gateway.js';
+import { chooseProcesses, renderGatewayStart, restartChosenGateway } from '../cli/redis-gateway.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';
@@ -26,17 +22,17 @@ export default class Restart extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restart);
-    const cluster = this.findCluster(flags);
     const choice = chooseProcesses(args.nodes);
     const restartGateway = async () => {
       if (flags.rolling && choice.gateway !== 'named') return undefined;
-      return await restartChosenGateway(cluster, choice, flags.timeout);
+      return await restartChosenGateway(this.findGatewayDirectory(flags), choice, flags.timeout);
     };
     if (!choice.hasNodes) {
       this.output.success(renderGatewayStart(this.output, await restartGateway()));
       return;
     }
-    const pids = await chosenNodes(cluster, choice, 'all');
+    const cluster = this.findCluster(flags);
+    const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'all' });
     const report = await this.step(`restarting ${nameNodes(pids)}`, async (onStep) => {
       const mode = flags.rolling ? 'rolling' : 'atOnce';
       return await restartNodes(cluster, {

@@ -19,12 +19,8 @@ import {
   type Cluster,
   type StartedGateway,
 } from '../core/cluster/index.js';
-import {
-  chooseProcesses,
-  chosenNodes,
-  renderGatewayStart,
-  startChosenGateway,
-} from '../cli/redis-gateway.js';
+import { chooseProcesses, renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
@@ -52,21 +48,20 @@ export default class Start extends ClusterCommand {
     if (flags.foreground && !flags.wait) {
       throw usageError('start', '--foreground and --no-wait exclude each other');
     }
-    const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
-    const cluster = this.findCluster(flags);
-    this.#nameOuterCluster(cluster, flags);
     const choice = chooseProcesses(args.nodes);
     const startGateway = () => {
       const options = { timeoutMs: flags.timeout, isForeground: flags.foreground };
-      return startChosenGateway(cluster, choice, options);
+      return startChosenGateway(this.findGatewayDirectory(flags), choice, options);
     };
     if (!choice.hasNodes) {
-      if (flags.foreground)
-        throw usageError('redis', 'omnikv redis runs a gateway in the foreground');
+      if (flags.foreground) throw usageError('redis', 'use omnikv redis for the foreground');
       this.output.success(renderGatewayStart(this.output, await startGateway()));
       return;
     }
-    const pids = await chosenNodes(cluster, choice, 'down');
+    const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
+    const cluster = this.findCluster(flags);
+    this.#nameOuterCluster(cluster, flags);
+    const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
     if (flags.foreground) {
       await this.#foreground(cluster, pids, flags.timeout, await startGateway());

@@ -20,7 +20,7 @@ import {
 } from '../cli/views/render-status.js';
 import { collectOverview, statusToJson } from '../core/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
-import { dataDirectoryOf, isRemote } from '../core/cluster/index.js';
+import { dataDirectoryOf } from '../core/cluster/index.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -64,7 +64,7 @@ export default class Status extends ClusterCommand {
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(line);
-    const gateway = isRemote(cluster) ? {} : await renderGatewayStatus(this.output, cluster);
+    const gateway = await renderGatewayStatus(this.output, cluster);
     for (const note of statusNotes(status)) this.output.note(note);
     this.conclude(
       { ...statusToJson(status), ...gateway },

@@ -6,12 +6,8 @@ import { renderStop } from '../cli/views/render-report.js';
 import { stopNodes } from '../core/cluster/index.js';
 import { allPids } from '../core/admin/index.js';
 import { SHUTDOWN_GRACE_MS } from '../core/limits.js';
-import {
-  chooseProcesses,
-  chosenNodes,
-  renderGatewayStop,
-  stopChosenGateway,
-} from '../cli/redis-gateway.js';
+import { chooseProcesses, renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
+import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';
@@ -28,16 +24,22 @@ export default class Stop extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
-    const cluster = this.findCluster(flags);
     const choice = chooseProcesses(args.nodes);
-    const pids = await chosenNodes(cluster, choice, 'all');
-    // The gateway stops first, because it needs the nodes to answer the commands in progress.
-    const outcome = await stopChosenGateway(cluster, choice, flags.timeout);
-    const gateway = renderGatewayStop(this.output, outcome);
+    const stopGateway = async () => {
+      const directory = this.findGatewayDirectory(flags);
+      return renderGatewayStop(
+        this.output,
+        await stopChosenGateway(directory, choice, flags.timeout),
+      );
+    };
     if (!choice.hasNodes) {
-      this.output.success(gateway);
+      this.output.success(await stopGateway());
       return;
     }
+    const cluster = this.findCluster(flags);
+    const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'all' });
+    // The gateway stops first, because it needs the nodes to answer the commands in progress.
+    const gateway = await stopGateway();
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });

@@ -1,11 +1,10 @@
 /** Unchanged Redis clients and libraries work through the gateway, also while leaders are killed. */
 
-import { startCluster } from 'omnikv/testing';
+import { startCluster } from '../../dist/esm/testing.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
 import { Clients, FLOWS } from './flows.js';
 
 let keyCount = 0;
@@ -38,33 +37,21 @@ describe('with the redisUrl of a test cluster', () => {
     { timeout: 600_000 },
     async () => {
       const clients = new Clients(cluster.redisUrl);
-      const flows = FLOWS.filter(({ lacks }) => !lacks);
-      const roundCounts = flows.map(() => 0);
-      let isRunning = true;
-      const loops = flows.map(async ({ name, open }, index) => {
-        try {
-          for (const round = await open(clients); isRunning; roundCounts[index]++)
-            await round(newKey());
-        } catch (error) {
-          clients.errors.push(new Error(`${name}: ${error.message}`, { cause: error }));
-        }
-      });
-      const everyFlowCompletesARound = () => {
-        const before = [...roundCounts];
-        const hasAdvanced = () => roundCounts.every((count, index) => count > before[index]);
-        return until(() => clients.errors.length > 0 || hasAdvanced(), 'a round of every flow');
-      };
       try {
-        await everyFlowCompletesARound();
-        for (let kills = 0; kills < killCount && clients.errors.length === 0; kills++) {
+        const flows = FLOWS.filter(({ lacks }) => !lacks);
+        const rounds = await Promise.all(flows.map(({ open }) => open(clients)));
+        for (let kills = 0; kills < killCount; kills++) {
           await cluster.waitFor('leader');
-          await cluster.crash('leader');
-          await everyFlowCompletesARound();
+          // Every flow is in the middle of a round when the leader dies, and runs one more afterwards.
+          let isKilled = false;
+          const loops = rounds.map(async (round) => {
+            while (!isKilled) await round(newKey());
+            await round(newKey());
+          });
+          await Promise.all([...loops, cluster.crash('leader').finally(() => (isKilled = true))]);
           await cluster.recover();
         }
       } finally {
-        isRunning = false;
-        await Promise.all(loops);
         await clients.close();
       }
       expect(clients.errors).toEqual([]);

@@ -30,8 +30,10 @@ const BINARY = Buffer.from([0, 255, 13, 10, 128]);
 const succeeds = (...command) =>
   execaSync(command[0], command.slice(1), { reject: false }).exitCode === 0;
 /** Debian's package installs the library for the system's Python only. */
-const PYTHON = ['/usr/bin/python3', 'python3'].find((name) => succeeds(name, '-c', 'import redis'));
-const HAS_REDIS_CLI = succeeds('redis-cli', '--version');
+export const PYTHON = ['/usr/bin/python3', 'python3'].find((name) =>
+  succeeds(name, '-c', 'import redis'),
+);
+export const HAS_REDIS_CLI = succeeds('redis-cli', '--version');
 
 /** Opens the clients of a flow, closes them in the end, and collects their connection errors. */
 export class Clients {

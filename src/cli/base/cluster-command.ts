@@ -8,10 +8,12 @@ import { string } from '@oclif/core/args';
 import { string as stringFlag } from '@oclif/core/flags';
 import {
   chooseCluster,
+  gatewayDirectoryOf,
   isRemote,
   knownAddresses,
   locateCluster,
   reach,
+  type Cluster,
   type LocalCluster,
   type ReachedCluster,
 } from '../../core/cluster/index.js';
@@ -93,6 +95,11 @@ export abstract class ClusterCommand extends BaseCommand {
   /** The usual advice for an unreachable cluster is to start it, which needs a node here. */
   override async catch(thrown: Error): Promise<void> {
     await super.catch(this.#isRemote ? withoutLocalAdvice(thrown) : thrown);
+  }
+
+  /** Finds the directory of the Redis gateway, which may be a guest directory. */
+  protected findGatewayDirectory(flags: DirectoryFlags): Cluster {
+    return gatewayDirectoryOf(this.reachCluster(flags)) ?? this.findCluster(flags);
   }
 
   /** A flag takes precedence over both variables. */

@@ -28,6 +28,11 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['transaction', 'expire', 'watch', 'lock', 'lock list'],
   },
   {
+    title: 'Redis clients',
+    about: 'Let programs use the cluster through their Redis client.',
+    commands: ['redis'],
+  },
+  {
     title: 'Look',
     about: 'See what the cluster does, and why.',
     commands: ['status', 'top', 'dashboard', 'clusters', 'why', 'explain'],

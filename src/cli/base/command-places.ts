@@ -17,7 +17,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'access list', 'access revoke', 'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
-    'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
+    'redis', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
   ],
   /** These act on the processes and files of the nodes in the cluster directory. */
   nodeHost: [

@@ -42,7 +42,12 @@ export {
   type GatewayStopOutcome,
   type StartedGateway,
 } from './redis/gateway-process.js';
-export { findGateway, isGatewayConfigured, type GatewayAddress } from './redis/gateway-record.js';
+export {
+  findGateway,
+  gatewayDirectoryOf,
+  isGatewayConfigured,
+  type GatewayAddress,
+} from './redis/gateway-record.js';
 export { gatewaySettings } from './redis/gateway-settings.js';
 export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './reach-cluster.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';

@@ -2,9 +2,11 @@
 
 import { parseObject, readProcessIdentity } from '../../config/run-file.js';
 import { machine } from '../../platform/machine.js';
+import { nodeFileSystem } from '../../platform/node/node-file-system.js';
+import { socketSurroundings } from '../../platform/surroundings.js';
 import type { ProcessIdentity } from '../../platform/ports/processes.js';
 import { readIfThere, removeIfThere, writeFileAtomically } from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import { isRemote, type Cluster, type ClusterLocation } from '../directory/find-cluster.js';
 
 export type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;
 
@@ -18,6 +20,17 @@ export interface GatewayAddress {
 export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
   /** True if `omnikv start` started the gateway, and false for `omnikv redis`. */
   readonly isManaged: boolean;
+}
+
+/**
+ * Returns the directory that holds a gateway's files, or undefined for a URL. A guest directory
+ * serves as a cluster directory without nodes.
+ */
+export function gatewayDirectoryOf(location: ClusterLocation): Cluster | undefined {
+  if (!isRemote(location)) return location;
+  const { layout, clusterId } = location;
+  const environment = socketSurroundings();
+  return layout && { layout, clusterId, pids: [], environment, fileSystem: nodeFileSystem };
 }
 
 export function writeGatewayRecord(cluster: PlacedCluster, record: GatewayRecord): void {

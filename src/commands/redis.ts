@@ -1,0 +1,50 @@
+import { resolve } from 'node:path';
+
+import { string } from '@oclif/core/flags';
+import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { portFlag } from '../cli/base/flags.js';
+import { describeAddress } from '../cli/redis-gateway.js';
+import type { GatewayAddress } from '../core/cluster/index.js';
+import { workingDirectory } from '../core/platform/surroundings.js';
+import { runGateway } from '../core/redis/index.js';
+
+export default class Redis extends ClusterCommand {
+  static override summary = 'Serve Redis clients in the foreground.';
+  static override description =
+    'Listens on run/redis.sock, which only this user can open, and keeps its connections while the ' +
+    'cluster elects a new leader. --port needs a password, from --password-file or OMNIKV_REDIS_PASSWORD. ' +
+    'Ctrl-C and SIGTERM answer the commands in progress, and exit with 0.';
+  static override examples = [
+    '<%= config.bin %> redis',
+    '<%= config.bin %> redis --port 6379 --password-file redis.password',
+  ];
+  static override flags = {
+    port: portFlag({ description: 'also listen on this port of 127.0.0.1' }),
+    'password-file': string({ description: 'the file that holds the password', helpValue: 'FILE' }),
+    socket: string({ description: 'listen here instead of on run/redis.sock', helpValue: 'PATH' }),
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(Redis);
+    const { output, interruption } = this;
+    const absolute = (path: string | undefined) => path && resolve(workingDirectory(), path);
+    // Without a listener, SIGUSR1 would open a debugger port to every user of the machine.
+    process.on('SIGUSR1', () => undefined);
+    interruption.begin();
+    let served: GatewayAddress | undefined;
+    await runGateway(this.reachCluster(flags), {
+      port: flags.port,
+      passwordFile: absolute(flags['password-file']),
+      socket: absolute(flags.socket),
+      signal: interruption.signal,
+      onReady(address) {
+        served = address;
+        output.line(`serving Redis clients at ${describeAddress(address)}`);
+        output.streamItem({ socket: address.socket, port: address.port ?? null });
+        output.note('Ctrl-C stops the gateway; the cluster keeps running');
+      },
+      onWarning: (text) => output.note(text),
+    }).finally(() => interruption.end());
+    output.success({ socket: served?.socket ?? null, port: served?.port ?? null });
+  }
+}

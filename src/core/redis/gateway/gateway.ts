@@ -1,0 +1,124 @@
+/** Serves Redis connections with one client of the cluster. The caller accepts the sockets. */
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+
+import type { Client } from '../../client/index.js';
+import { CLOSE_TIMEOUT_MS } from '../../limits.js';
+import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
+import { LogThrottle } from '../../transport/log-throttle.js';
+import { bytesOfText, type ByteString } from '../model/byte-string.js';
+import { Engine } from '../pipeline/engine.js';
+import type { GatewayState } from './client-state.js';
+import { CONNECTION_COMMANDS } from './connection-commands.js';
+import { DEFAULT_MEMORY_LIMITS, MemoryBudget, type MemoryLimits } from './memory-budget.js';
+import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
+import { SERVER_COMMANDS } from './server-commands.js';
+
+export interface GatewayOptions {
+  readonly client: Client;
+  readonly scheduler: Scheduler;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly version: string;
+  readonly password: string | undefined;
+  readonly maxConnections: number;
+  readonly memoryLimits?: MemoryLimits | undefined;
+}
+
+export class Gateway implements GatewayState {
+  readonly version: string;
+  readonly maxConnections: number;
+  readonly isPassword: GatewayState['isPassword'];
+  readonly clients = new Set<RedisConnection>();
+  readonly totals = { connections: 0, rejectedConnections: 0, commands: 0 };
+  port = 0;
+
+  readonly #engine: Engine<RedisConnection>;
+  readonly #context: ConnectionContext;
+  readonly #clock: Clock;
+  readonly #startedAtMs: number;
+  #onEmpty: (() => void) | undefined;
+
+  constructor(options: GatewayOptions) {
+    const { client, scheduler, clock, logger, password } = options;
+    this.version = options.version;
+    this.maxConnections = options.maxConnections;
+    this.isPassword = password === undefined ? undefined : passwordCheck(password);
+    this.#clock = clock;
+    this.#startedAtMs = clock.nowMs();
+    const connectionCommands = [...CONNECTION_COMMANDS, ...SERVER_COMMANDS];
+    this.#engine = new Engine<RedisConnection>({ client, logger, connectionCommands });
+    const throttle = new LogThrottle(logger, clock);
+    this.#context = {
+      gateway: this,
+      budget: new MemoryBudget(options.memoryLimits ?? DEFAULT_MEMORY_LIMITS),
+      scheduler,
+      openPipeline: (connection) => this.#engine.open(connection),
+      warn: (event, fields) => throttle.warn(event, event, fields),
+      onClosed: (connection) => {
+        this.clients.delete(connection);
+        if (this.clients.size === 0) this.#onEmpty?.();
+      },
+    };
+  }
+
+  get uptimeMs(): number {
+    return this.#clock.nowMs() - this.#startedAtMs;
+  }
+
+  get commands(): GatewayState['commands'] {
+    return this.#engine.commands;
+  }
+
+  /** The socket must allow half-open connections, so that a client can end its input early. */
+  accept(socket: Duplex, peer: Peer): void {
+    if (this.clients.size >= this.maxConnections && !this.#evictUnauthenticated()) {
+      this.#reject(socket);
+    } else this.clients.add(new RedisConnection(socket, peer, this.#context));
+  }
+
+  /**
+   * Answers the commands that have been accepted, and resolves when all connections are closed.
+   * Resolves to the number of connections that had to be cut off after `graceMs`.
+   */
+  async close(graceMs: number): Promise<number> {
+    if (this.clients.size === 0) return 0;
+    await new Promise<void>((resolve) => {
+      const timer = this.#context.scheduler.after(graceMs, resolve);
+      this.#onEmpty = () => {
+        timer.cancel();
+        resolve();
+      };
+      for (const connection of this.clients) connection.finish();
+    });
+    const leftCount = this.clients.size;
+    for (const connection of this.clients) connection.destroy();
+    return leftCount;
+  }
+
+  /** Any local user can open TCP connections, which must not keep real clients out. */
+  #evictUnauthenticated(): boolean {
+    for (const connection of this.clients) {
+      if (connection.isAuthenticated) continue;
+      connection.destroy();
+      return true;
+    }
+    return false;
+  }
+
+  #reject(socket: Duplex): void {
+    this.totals.rejectedConnections++;
+    this.#context.warn('too-many-clients', { limit: this.maxConnections });
+    const timer = this.#context.scheduler.after(CLOSE_TIMEOUT_MS, () => socket.destroy());
+    socket.on('error', () => socket.destroy()).on('close', () => timer.cancel());
+    socket.resume().end('-ERR max number of clients reached\r\n');
+  }
+}
+
+/** Comparing digests takes the same time for every candidate of one length. */
+function passwordCheck(password: string): (candidate: ByteString) => boolean {
+  const digestOf = (bytes: ByteString) => createHash('sha256').update(bytes, 'latin1').digest();
+  const expected = digestOf(bytesOfText(password));
+  return (candidate) => timingSafeEqual(digestOf(candidate), expected);
+}

@@ -1,0 +1,315 @@
+/**
+ * Connects one client's socket to its command pipeline, with back-pressure in both directions. The
+ * connection stops reading while the pipeline is full, and the pipeline stops executing while the
+ * client has too many unread replies.
+ *
+ * Some clients send their unanswered commands again after a reconnect. A connection therefore
+ * answers every command that it has started before it closes, unless the client is gone or does not
+ * read its replies.
+ */
+
+import type { Duplex } from 'node:stream';
+
+import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS } from '../../limits.js';
+import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import type { ByteString } from '../model/byte-string.js';
+import type { Connection } from '../model/connection.js';
+import { errorReply, type Reply } from '../model/reply.js';
+import type { Pipeline } from '../pipeline/pipeline.js';
+import { memoryOf } from '../pipeline/planner.js';
+import { ReplyWriter, type ProtocolVersion } from '../resp/reply-writer.js';
+import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
+import type { ClientState, GatewayState } from './client-state.js';
+import type { MemoryBudget, MemoryUser } from './memory-budget.js';
+import { ReplyQueue } from './reply-queue.js';
+
+export interface ConnectionContext {
+  readonly gateway: GatewayState;
+  readonly budget: MemoryBudget;
+  readonly scheduler: Scheduler;
+  openPipeline(connection: RedisConnection): Pipeline<RedisConnection>;
+  warn(event: string, fields: Readonly<Record<string, unknown>>): void;
+  onClosed(connection: RedisConnection): void;
+}
+
+export interface Peer {
+  readonly address: ByteString;
+  readonly needsPassword: boolean;
+}
+
+/**
+ * `finishing` accepts no more commands, and answers those that it has. `flushing` sends the last
+ * replies. `ending` has handed them all to the socket, and waits for the client to close.
+ */
+type Phase = 'open' | 'finishing' | 'flushing' | 'ending' | 'closed';
+
+export class RedisConnection implements Connection, ClientState, MemoryUser {
+  readonly gateway: GatewayState;
+  readonly id: number;
+  readonly address: ByteString;
+  readonly connectedAtMs: number;
+  isAuthenticated: boolean;
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+
+  readonly #socket: Duplex;
+  readonly #context: ConnectionContext;
+  readonly #needsPassword: boolean;
+  readonly #parser = new RequestParser();
+  readonly #writer = new ReplyWriter((bytes) => this.#send(bytes));
+  readonly #queue: ReplyQueue;
+  readonly #pipeline: Pipeline<RedisConnection>;
+  #phase: Phase = 'open';
+  #hasUnparsedInput = false;
+  #hasInputEnded = false;
+  #isPaused = false;
+  #isAdvancing = false;
+  #isQuitting = false;
+  #timer: Timer | undefined;
+  /** The size of each command that has no reply yet, from index `#answeredCount` on. */
+  #commandSizes: number[] = [];
+  #answeredCount = 0;
+  #unansweredBytes = 0;
+
+  constructor(socket: Duplex, peer: Peer, context: ConnectionContext) {
+    this.gateway = context.gateway;
+    this.id = ++context.gateway.totals.connections;
+    this.address = peer.address;
+    this.connectedAtMs = context.gateway.uptimeMs;
+    this.isAuthenticated = !peer.needsPassword;
+    this.#needsPassword = peer.needsPassword;
+    this.#socket = socket;
+    this.#context = context;
+    this.#queue = new ReplyQueue(socket);
+    this.#pipeline = context.openPipeline(this);
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
+    socket.on('drain', () => this.#onDrain());
+    socket.on('end', () => {
+      this.#hasInputEnded = true;
+      this.#advance();
+    });
+    socket.on('error', () => this.destroy());
+    socket.on('close', () => this.destroy());
+  }
+
+  get protocol(): ProtocolVersion {
+    return this.#writer.protocol;
+  }
+
+  set protocol(version: ProtocolVersion) {
+    this.#writer.protocol = version;
+  }
+
+  get unreadBytes(): number {
+    return this.#queue.sizeBytes;
+  }
+
+  /** A socket that is below its own high-water mark would never emit the `drain` that resumes. */
+  get isCongested(): boolean {
+    if (!this.#socket.writableNeedDrain) return false;
+    return this.unreadBytes > this.#context.budget.unreadLimit(this.isAuthenticated);
+  }
+
+  reply(reply: Reply): void {
+    if (this.#phase !== 'open' && this.#phase !== 'finishing') return;
+    this.gateway.totals.commands++;
+    this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
+    this.#writer.write(reply);
+    if (this.#isQuitting) this.#stopExecuting();
+  }
+
+  flush(): void {
+    this.#writer.flush();
+    this.#advance();
+  }
+
+  abort(reason: string): void {
+    this.#context.warn('connection-aborted', { client: this.id, reason });
+    this.#stopExecuting();
+  }
+
+  reset(): void {
+    this.#pipeline.reset();
+    this.protocol = 2;
+    this.name = '';
+    this.isAuthenticated = !this.#needsPassword;
+  }
+
+  quit(): void {
+    this.#isQuitting = true;
+  }
+
+  /** Accepts no more commands, and closes once the accepted ones are answered. */
+  finish(): void {
+    if (this.#phase === 'open') this.#phase = 'finishing';
+    this.#advance();
+  }
+
+  abandonCommand(): void {
+    const message = 'ERR OMNIKV_OVERLOADED too many large commands are arriving at once';
+    this.#reject(this.#parser.abandon(message));
+    this.wake();
+  }
+
+  evict(): void {
+    this.#context.warn('client-not-reading', { client: this.id, unreadBytes: this.unreadBytes });
+    this.destroy();
+  }
+
+  wake(): void {
+    this.#context.scheduler.defer(() => this.#advance());
+  }
+
+  destroy(): void {
+    if (this.#phase === 'closed') return;
+    this.#phase = 'closed';
+    this.#pipeline.close();
+    this.#cancelTimer();
+    this.#queue.clear();
+    this.#socket.destroy();
+    this.#context.budget.release(this);
+    this.#context.onClosed(this);
+  }
+
+  #onData(chunk: Buffer): void {
+    // A closing connection reads and discards its input. Unread input would reset a TCP connection,
+    // and the client could lose the last replies.
+    if (this.#phase !== 'open') return;
+    this.#parser.feed(chunk.toString('latin1'));
+    this.#hasUnparsedInput = true;
+    this.#advance();
+  }
+
+  #onDrain(): void {
+    if (this.#phase === 'ending' || this.#phase === 'closed') return;
+    this.#cancelTimer();
+    this.#queue.send();
+    this.#context.budget.setUnread(this, this.unreadBytes);
+    this.#advance();
+  }
+
+  #send(bytes: ByteString): void {
+    if (this.#phase === 'closed') return;
+    this.#queue.push(bytes);
+    this.#context.budget.setUnread(this, this.unreadBytes);
+  }
+
+  /** Does all the work that is possible now. The pipeline may call `flush` from within `run`. */
+  #advance(): void {
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    try {
+      do {
+        while (this.#canParse()) this.#parseOne();
+        this.#pipeline.run();
+      } while (this.#canParse());
+    } catch (error) {
+      this.#context.warn('connection-failed', { client: this.id, error });
+      this.destroy();
+    } finally {
+      this.#isAdvancing = false;
+    }
+    if (this.#phase !== 'closed') this.#controlFlow();
+  }
+
+  /** Before AUTH, commands are parsed one at a time, because each may lift the parser's limits. */
+  #canParse(): boolean {
+    if (!this.#hasUnparsedInput || this.#phase !== 'open') return false;
+    return this.isAuthenticated ? !this.#pipeline.isFull : this.#pipeline.isIdle;
+  }
+
+  #parseOne(): void {
+    this.#parser.isAuthenticated = this.isAuthenticated;
+    const request = this.#parser.next();
+    if (request === undefined) this.#hasUnparsedInput = false;
+    else if (!Array.isArray(request)) this.#reject(request);
+    else if (isHttp(request)) {
+      this.#context.warn('http-request', { client: this.id });
+      this.#phase = 'finishing';
+    } else {
+      const sizeBytes = memoryOf(request);
+      this.#commandSizes.push(sizeBytes);
+      this.#unansweredBytes += sizeBytes;
+      this.#pipeline.push(request);
+    }
+  }
+
+  #reject({ kind, message }: RequestError): void {
+    if (this.#phase !== 'open') return;
+    this.#context.warn('bad-request', { client: this.id, message });
+    this.#commandSizes.push(0);
+    this.#pipeline.pushError(errorReply(message));
+    if (kind === 'protocol') this.#phase = 'finishing';
+  }
+
+  #controlFlow(): void {
+    const { budget, scheduler } = this.#context;
+    if (2 * this.#answeredCount > this.#commandSizes.length) {
+      this.#commandSizes = this.#commandSizes.slice(this.#answeredCount);
+      this.#answeredCount = 0;
+    }
+    budget.setUnanswered(this, this.#unansweredBytes);
+    budget.setIncomplete(this, this.#parser.heldBytes);
+    if (this.#phase === 'open' && this.#hasInputEnded && !this.#hasUnparsedInput) {
+      this.#phase = 'finishing';
+    }
+    if (this.#phase === 'finishing' && this.#pipeline.isIdle) this.#stopExecuting();
+    if (this.#phase === 'flushing' && this.#queue.isEmpty) this.#end();
+    this.#setPaused(this.#phase === 'open' && (this.#hasUnparsedInput || !budget.mayRead(this)));
+    if (this.#waitsForReader()) {
+      this.#timer ??= scheduler.after(CLIENT_READ_TIMEOUT_MS, () => this.#onStalled());
+    }
+  }
+
+  #waitsForReader(): boolean {
+    return this.#phase === 'flushing' || this.isCongested;
+  }
+
+  /** The client has read nothing for a long time. Its limit may have risen meanwhile. */
+  #onStalled(): void {
+    this.#timer = undefined;
+    if (this.#waitsForReader()) this.evict();
+    else this.#advance();
+  }
+
+  #setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  #stopExecuting(): void {
+    if (this.#phase !== 'open' && this.#phase !== 'finishing') return;
+    this.#phase = 'flushing';
+    this.#pipeline.close();
+    this.#writer.flush();
+    this.wake();
+  }
+
+  #end(): void {
+    const { scheduler } = this.#context;
+    this.#phase = 'ending';
+    this.#cancelTimer();
+    this.#timer = scheduler.after(CLIENT_READ_TIMEOUT_MS, () => this.evict());
+    this.#socket.end(() => {
+      if (this.#phase === 'closed') return;
+      this.#cancelTimer();
+      this.#timer = scheduler.after(CLOSE_TIMEOUT_MS, () => this.destroy());
+    });
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+}
+
+/**
+ * A web page can make a browser post to the port, and the lines of the body would run as inline
+ * commands. Like Redis, the gateway recognises such a request by the lines that precede the body.
+ */
+function isHttp([name = '']: Request): boolean {
+  return (name.length === 4 || name.length === 5) && /^(?:post|host:)$/i.test(name);
+}

@@ -1,0 +1,37 @@
+import type { Arguments, ConnectionCommand } from '../model/connection.js';
+import type { Reply } from '../model/reply.js';
+import type { ClientState } from './client-state.js';
+
+interface Subcommand {
+  /** Counts the command's name and the subcommand's name, too. */
+  readonly arity: number;
+  /** The arguments, as HELP shows them. */
+  readonly usage?: string;
+  run(args: Arguments, client: ClientState): Reply;
+}
+
+/** Builds a command from its subcommands, and adds HELP. `bare` runs if no subcommand is given. */
+export function withSubcommands(
+  name: string,
+  subcommands: Readonly<Record<string, Subcommand>>,
+  bare?: Subcommand['run'],
+): ConnectionCommand<ClientState> {
+  const help = (): Reply => {
+    const lines = Object.entries(all).map(([word, { usage = '' }]) => {
+      return `${word.toUpperCase()} ${usage}`.trimEnd();
+    });
+    const head = `${name.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`;
+    return [head, ...lines].map((text) => ({ kind: 'status', text }));
+  };
+  const all: Record<string, Subcommand> = { ...subcommands, help: { arity: 2, run: help } };
+  return {
+    kind: 'connection',
+    name,
+    arity: bare === undefined ? -2 : -1,
+    subcommands: Object.fromEntries(Object.entries(all).map(([word, { arity }]) => [word, arity])),
+    run(args, client) {
+      const [, word] = args;
+      return word === undefined ? bare!(args, client) : all[word.toLowerCase()]!.run(args, client);
+    },
+  };
+}

@@ -1,0 +1,116 @@
+/**
+ * The gateway of a cluster directory. It serves `run/redis.sock`, records itself in
+ * `run/redis.json`, and restores both if they are removed, as a node does with its files (S12).
+ */
+
+import { lstatSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { withCliLock } from '../../cluster/directory/cli-lock.js';
+import { removeIfThere } from '../../cluster/directory/cluster-files.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import { prepareSocketDirectory } from '../../cluster/directory/socket-directory.js';
+import {
+  findGateway,
+  forgetGateway,
+  readGatewayRecord,
+  writeGatewayRecord,
+  type GatewayRecord,
+} from '../../cluster/redis/gateway-record.js';
+import { readClusterConfig } from '../../config/cluster-config.js';
+import { REDIS_SOCKET_NAME } from '../../config/cluster-layout.js';
+import { OmnikvError } from '../../errors.js';
+import { RUN_FILE_CHECK_MS } from '../../limits.js';
+import { machine } from '../../platform/machine.js';
+import { sleep } from '../../platform/node/real-time.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { GatewayServer } from './gateway-server.js';
+
+export interface DirectoryGatewayOptions {
+  readonly cluster: Cluster;
+  readonly server: GatewayServer;
+  readonly logger: Logger;
+  readonly isManaged: boolean;
+  readonly signal: AbortSignal;
+  readonly onReady: (record: GatewayRecord) => void;
+}
+
+/**
+ * Serves until `signal` aborts, and closes the server. Throws `OMNIKV_GATEWAY_RUNS`, or
+ * `OMNIKV_NOT_A_CLUSTER` once the cluster has been moved, removed or replaced.
+ */
+export async function serveDirectory(options: DirectoryGatewayOptions): Promise<void> {
+  const { cluster, server } = options;
+  try {
+    options.onReady(await publish(options));
+    await watchFiles(options);
+  } finally {
+    await server.close();
+    forgetGateway(cluster, process.pid);
+  }
+}
+
+async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord> {
+  const { cluster, server, isManaged } = options;
+  return await withCliLock(cluster, {}, async () => {
+    const other = await findGateway(cluster);
+    if (other !== undefined && other.osPid !== process.pid) {
+      const message = `process ${other.osPid} already serves ${other.socket}`;
+      throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
+    }
+    await prepareSocketDirectory(cluster, { isAnyNodeRunning: true });
+    const socket = join(cluster.layout.socketDirectory, REDIS_SOCKET_NAME);
+    const link = join(cluster.layout.runDirectory, REDIS_SOCKET_NAME);
+    if (socket !== link || isLink(link)) removeIfThere(cluster.fileSystem, link);
+    if (!server.hasSocket) await server.listen(socket);
+    if (socket !== link) linkIfPossible(socket, link);
+    const record = { ...machine.processes.current(), socket, port: server.port, isManaged };
+    writeGatewayRecord(cluster, record);
+    return record;
+  });
+}
+
+function isLink(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+}
+
+/** The link keeps the relative path `run/redis.sock` working when the socket is elsewhere. */
+function linkIfPossible(socket: string, link: string): void {
+  try {
+    symlinkSync(socket, link);
+  } catch {
+    // A file system without sockets often has no symbolic links either.
+  }
+}
+
+async function watchFiles(options: DirectoryGatewayOptions): Promise<void> {
+  const { cluster, server, logger, signal } = options;
+  let isFailing = false;
+  for (;;) {
+    await sleep(RUN_FILE_CHECK_MS, signal).catch(() => undefined);
+    if (signal.aborted) return;
+    if (isGone(cluster)) {
+      const message = `the cluster in ${cluster.layout.directory} was moved, removed or replaced`;
+      throw new OmnikvError('OMNIKV_NOT_A_CLUSTER', message);
+    }
+    try {
+      if (!server.hasSocket || readGatewayRecord(cluster) === undefined) await publish(options);
+      isFailing = false;
+    } catch (error) {
+      // The connected clients are still served, so this is no reason to exit.
+      if (!isFailing) logger.warn('run-files-not-restored', { error });
+      isFailing = true;
+    }
+  }
+}
+
+function isGone({ layout, fileSystem, clusterId }: Cluster): boolean {
+  const path = layout.clusterFile;
+  try {
+    if (fileSystem.status(path) === undefined) return true;
+    return readClusterConfig({ fileSystem, path }).clusterId !== clusterId;
+  } catch {
+    // A file that cannot be read right now says nothing about the cluster.
+    return false;
+  }
+}

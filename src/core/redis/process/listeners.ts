@@ -1,0 +1,48 @@
+/** The Unix socket and the TCP port of a gateway. */
+
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Server } from 'node:net';
+
+import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
+import { nodeSocketFiles } from '../../platform/node/socket-file.js';
+import type { Logger } from '../../platform/ports/index.js';
+import { listenAt } from '../../transport/socket-listener.js';
+import type { Gateway } from '../gateway/gateway.js';
+import { bytesOfText } from '../model/byte-string.js';
+
+/** Only the owner can open the socket, so its clients need no password. */
+export async function listenOnSocket(
+  gateway: Gateway,
+  path: string,
+  logger: Logger,
+): Promise<Server> {
+  const peer = { address: `${bytesOfText(path)}:0`, needsPassword: false };
+  const server = createServer({ allowHalfOpen: true }, (socket) => gateway.accept(socket, peer));
+  try {
+    await listenAt(server, path, nodeSocketFiles);
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
+    throw new OmnikvError('OMNIKV_GATEWAY_RUNS', `another process already serves ${path}`);
+  }
+  return server.on('error', (error) => logger.warn('accept-failed', { error }));
+}
+
+export async function listenOnPort(
+  gateway: Gateway,
+  port: number,
+  logger: Logger,
+): Promise<Server> {
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const address = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
+    gateway.accept(socket, { address, needsPassword: true });
+  });
+  try {
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+  } catch (error) {
+    const message = `port ${port} of 127.0.0.1 cannot be opened: ${reasonOf(error)}`;
+    const suggestions = ['Choose another port, or stop the program that uses this one.'];
+    throw new OmnikvError('OMNIKV_PORT_IN_USE', message, { suggestions, cause: error });
+  }
+  gateway.port = (server.address() as AddressInfo).port;
+  return server.on('error', (error) => logger.warn('accept-failed', { error }));
+}

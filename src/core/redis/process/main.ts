@@ -1,0 +1,72 @@
+/** The background process of the Redis gateway. `cluster/redis/gateway-process.ts` starts it. */
+
+import { once } from 'node:events';
+
+import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
+import { locateCluster } from '../../cluster/directory/find-cluster.js';
+import type {
+  GatewayReadyMessage,
+  GatewayStartMessage,
+} from '../../cluster/redis/gateway-process.js';
+import { gatewayDirectoryOf } from '../../cluster/redis/gateway-record.js';
+import { EXIT, OmnikvError, reasonOf } from '../../errors.js';
+import { machine } from '../../platform/machine.js';
+import { FileLogger } from '../../platform/node/file-logger.js';
+import { serveDirectory } from './directory-gateway.js';
+import { GatewayServer } from './gateway-server.js';
+
+const stopping = new AbortController();
+let logger: FileLogger | undefined;
+let isDetached = false;
+
+async function run(): Promise<void> {
+  const [settings] = (await once(process, 'message')) as [GatewayStartMessage];
+  const location = locateCluster({ directory: process.argv[2] });
+  const cluster = gatewayDirectoryOf(location)!;
+  logger = new FileLogger({ path: cluster.layout.redisLogFile });
+  const client = await connectToCluster(location);
+  await serveDirectory({
+    cluster,
+    server: new GatewayServer({ ...settings, client, logger }),
+    logger,
+    isManaged: true,
+    signal: stopping.signal,
+    onReady(record) {
+      isDetached = !settings.isForeground;
+      void report({ record });
+    },
+  });
+}
+
+function report(message: GatewayReadyMessage): Promise<unknown> {
+  return new Promise((resolve) => {
+    if (process.connected) process.send?.(message, resolve);
+    else resolve(undefined);
+  });
+}
+
+async function fail(error: unknown): Promise<never> {
+  const { code, message, exit, suggestions } =
+    error instanceof OmnikvError ? error : new OmnikvError('OMNIKV_INTERNAL', reasonOf(error));
+  // Writing to the log of a cluster that is being removed would create its files again.
+  if (code === 'OMNIKV_NOT_A_CLUSTER') process.stderr.write(`${code}: ${message}\n`);
+  else {
+    logger?.error('fatal', { code, error });
+    logger?.flushNow();
+  }
+  await report({ failure: { code, message, exit, suggestions } });
+  process.exit(exit);
+}
+
+machine.closeInheritedFiles();
+process.umask(0o077);
+for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => stopping.abort());
+// Without a listener, SIGHUP would end the process, and SIGUSR1 would open a debugger port.
+for (const signal of ['SIGHUP', 'SIGUSR1'] as const) process.on(signal, () => undefined);
+process.on('disconnect', () => {
+  if (!isDetached) stopping.abort();
+});
+run().then(() => {
+  logger?.flushNow();
+  process.exit(EXIT.done);
+}, fail);

@@ -1,0 +1,75 @@
+/** Runs a gateway in the calling process, for `omnikv redis`. */
+
+import { once } from 'node:events';
+import { dirname, join } from 'node:path';
+
+import { ensureDirectory, writing } from '../../cluster/directory/cluster-files.js';
+import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
+import type { Cluster, ClusterLocation } from '../../cluster/directory/find-cluster.js';
+import { gatewayDirectoryOf, type GatewayAddress } from '../../cluster/redis/gateway-record.js';
+import { gatewaySettings } from '../../cluster/redis/gateway-settings.js';
+import { REDIS_SOCKET_NAME } from '../../config/cluster-layout.js';
+import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js';
+import { reasonOf } from '../../errors.js';
+import { FileLogger } from '../../platform/node/file-logger.js';
+import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
+import { requireOwner } from '../../platform/node/ownership.js';
+import type { Logger } from '../../platform/ports/index.js';
+import { workingDirectory } from '../../platform/surroundings.js';
+import { serveDirectory } from './directory-gateway.js';
+import { GatewayServer } from './gateway-server.js';
+
+export interface RunGatewayOptions extends RedisConfig {
+  /** An absolute path. With it, the gateway writes nothing to the cluster directory. */
+  readonly socket: string | undefined;
+  readonly signal: AbortSignal;
+  readonly onReady: (address: GatewayAddress) => void;
+  readonly onWarning: (text: string) => void;
+}
+
+/** Resolves when `signal` has aborted and the commands in progress have been answered. */
+export async function runGateway(
+  location: ClusterLocation,
+  options: RunGatewayOptions,
+): Promise<void> {
+  const cluster = options.socket === undefined ? gatewayDirectoryOf(location) : undefined;
+  const settings = gatewaySettings(cluster && readRedisConfig(cluster), options);
+  const file = cluster && openLog(cluster);
+  const logger = withWarnings(file, options.onWarning);
+  const client = await connectToCluster(location);
+  const server = new GatewayServer({ ...settings, client, logger });
+  if (cluster === undefined) await serveSocket(server, options);
+  else await serveDirectory({ ...options, cluster, server, logger, isManaged: false });
+  file?.flushNow();
+}
+
+async function serveSocket(server: GatewayServer, options: RunGatewayOptions): Promise<void> {
+  const { signal, socket = join(workingDirectory(), 'run', REDIS_SOCKET_NAME) } = options;
+  try {
+    if (options.socket === undefined) ensureDirectory(fileSystem, dirname(socket));
+    await server.listen(socket);
+    options.onReady({ socket, port: server.port });
+    if (!signal.aborted) await once(signal, 'abort');
+  } finally {
+    await server.close();
+  }
+}
+
+function openLog({ layout, pids }: Cluster): FileLogger {
+  requireOwner(layout, pids);
+  return writing(layout.redisLogFile, () => new FileLogger({ path: layout.redisLogFile }));
+}
+
+function withWarnings(file: Logger | undefined, onWarning: (text: string) => void): Logger {
+  const log = (level: keyof Logger): Logger['warn'] => {
+    return (event, fields = {}) => {
+      file?.[level](event, fields);
+      if (level === 'info') return;
+      const details = Object.entries(fields).map(([name, value]) => {
+        return `${name}=${JSON.stringify(reasonOf(value))}`;
+      });
+      onWarning([event, ...details].join(' '));
+    };
+  };
+  return { info: log('info'), warn: log('warn'), error: log('error') };
+}

@@ -1,0 +1,65 @@
+/** The examples of docs/redis.md do what the page says, and its table lists every command. */
+
+import { once } from 'node:events';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import Redis from 'ioredis';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { readRoot, ROOT } from '../style/sources.js';
+import { cliEnvironment } from '../support/cli.js';
+import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { HAS_REDIS_CLI, PYTHON } from './flows.js';
+
+const PAGE = 'docs/redis.md';
+
+describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and python3-redis)`, () => {
+  const cluster = new TempCluster();
+  let freePort;
+
+  beforeAll(async () => {
+    const server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    freePort = server.address().port;
+    await once(server.close(), 'close');
+    mkdirSync(cluster.path('node_modules'));
+    symlinkSync(ROOT, cluster.path('node_modules', 'omnikv'));
+    for (const name of ['ioredis', 'redis']) {
+      symlinkSync(
+        join(import.meta.dirname, 'node_modules', name),
+        cluster.path('node_modules', name),
+      );
+    }
+  });
+  afterAll(() => cluster.dispose());
+
+  // The page's port may belong to a real Redis on this machine.
+  it.each(consoleExamples(PAGE))('$command', ({ command, output }) =>
+    expectExample(cluster, { command: command.replace('6379', freePort), output }),
+  );
+
+  it.each(codeBlocks(PAGE, 'js|python'))(
+    'program %# prints what its comments say',
+    async (source) => {
+      const isPython = source.startsWith('import redis\n');
+      const [program, ...flags] = isPython
+        ? [PYTHON, '-c']
+        : [process.execPath, '--input-type=module', '-e'];
+      const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
+      const { stdout } = await execa(program, [...flags, source], options);
+      const comments = [...source.matchAll(/(?:log|print)\(.* (?:\/\/|#) (.*)$/gm)];
+      expect(stdout).toBe(comments.map(([, line]) => line).join('\n'));
+    },
+  );
+
+  it('lists exactly the commands that the gateway has', async () => {
+    const section = /^## Commands$[^]*?^\|---[^]*?\n\n/m.exec(readRoot(PAGE))[0].split('|---')[2];
+    const listed = [...section.matchAll(/`([A-Z]+)`/g)].map(([, name]) => name.toLowerCase());
+    const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
+    const names = await redis.command('LIST').finally(() => redis.disconnect());
+    expect(listed.sort()).toEqual(names.sort());
+  });
+});
