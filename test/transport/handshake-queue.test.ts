@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 
 import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../src/core/limits.js';
-import { HandshakeQueue } from '../../src/core/transport/tls/handshake-queue.js';
+import { HandshakeQueue } from '../../src/core/transport/port/handshake-queue.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 
 function manualQueue(limit = 256) {

@@ -17,8 +17,8 @@ import type { Credentials, Identity } from '../../src/core/identity.js';
 import { nodeClock } from '../../src/core/platform/node/node-clock.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import { ClientConnection } from '../../src/core/transport/client-connection.js';
-import type { PskService } from '../../src/core/transport/tls/psk-service.js';
-import { TlsListener } from '../../src/core/transport/tls/tls-listener.js';
+import type { PskService } from '../../src/core/transport/port/psk-service.js';
+import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
 import type { NodeHello } from '../../src/core/wire/connection-handlers.js';
 import { CLUSTER, memoryLogger, OTHER_CLUSTER, World, type TestNode } from './fixtures.js';
 

@@ -7,9 +7,9 @@ import { nodeClock } from '../../src/core/platform/node/node-clock.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import type { Scheduler } from '../../src/core/platform/ports/index.js';
 import type { GateDecision } from '../../src/core/transport/access-gate.js';
-import { callWithPsk } from '../../src/core/transport/tls/psk-call.js';
-import type { PskService } from '../../src/core/transport/tls/psk-service.js';
-import { TlsListener } from '../../src/core/transport/tls/tls-listener.js';
+import { callWithPsk } from '../../src/core/transport/port/psk-call.js';
+import type { PskService } from '../../src/core/transport/port/psk-service.js';
+import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
 import {
   decodeHelloReply,
   encodeClientRequest,

@@ -32,9 +32,9 @@ import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.
 import { realScheduler, sleep } from '../platform/node/real-time.js';
 import type { Logger } from '../platform/ports/index.js';
 import { serveHealth } from '../transport/health-server.js';
-import { callWithPsk } from '../transport/tls/psk-call.js';
-import type { PskService } from '../transport/tls/psk-service.js';
-import { TlsListener } from '../transport/tls/tls-listener.js';
+import { callWithPsk } from '../transport/port/psk-call.js';
+import type { PskService } from '../transport/port/psk-service.js';
+import { TlsListener } from '../transport/port/tls-listener.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
 import { findCluster } from './directory/find-cluster.js';
 import { findRemains, initCluster } from './init-cluster.js';

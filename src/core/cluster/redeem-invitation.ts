@@ -10,7 +10,7 @@ import {
 } from '../certificates/index.js';
 import { OmnikvError, type ErrorId } from '../errors.js';
 import { nowMs, realScheduler, sleep } from '../platform/node/real-time.js';
-import { callWithPsk } from '../transport/tls/psk-call.js';
+import { callWithPsk } from '../transport/port/psk-call.js';
 
 const RETRY_MS = 200;
 

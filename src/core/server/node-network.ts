@@ -20,9 +20,9 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import type { Logger, Timer } from '../platform/ports/index.js';
 import type { SocketServer } from '../transport/socket-server.js';
-import type { PskService } from '../transport/tls/psk-service.js';
+import type { PskService } from '../transport/port/psk-service.js';
 import { contextOf } from '../transport/tls/tls-connect.js';
-import { TlsListener, type TlsListenerCounters } from '../transport/tls/tls-listener.js';
+import { TlsListener, type TlsListenerCounters } from '../transport/port/tls-listener.js';
 
 export interface NodeNetworkOptions {
   readonly layout: ClusterLayout;

@@ -26,7 +26,7 @@ import { readMembershipFile, type PersistentStorage } from '../storage/index.js'
 import { connectionLimits, tlsHandshakeLimit } from '../transport/connection-limits.js';
 import { PeerLinks } from '../transport/peer-links.js';
 import { SocketServer } from '../transport/socket-server.js';
-import type { PskService } from '../transport/tls/psk-service.js';
+import type { PskService } from '../transport/port/psk-service.js';
 import type { Refusal } from '../replica/requests/request.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';

@@ -15,7 +15,7 @@ import { INVITATION_ID_BYTES } from '../../kv/model/access.js';
 import type { Logger } from '../../platform/ports/index.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
-import type { PskService } from '../../transport/tls/psk-service.js';
+import type { PskService } from '../../transport/port/psk-service.js';
 import { isFounding } from './founding-admission.js';
 import type { NodeAccess } from './node-access.js';
 

@@ -29,7 +29,7 @@ import { denialError } from '../../kv/model/denials.js';
 import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../limits.js';
 import type { Logger } from '../../platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
-import type { PskService } from '../../transport/tls/psk-service.js';
+import type { PskService } from '../../transport/port/psk-service.js';
 import type { NewInvitation } from '../../wire/client-messages.js';
 import type { AddressBook } from './address-book.js';
 import type { OwnRequests } from './own-requests.js';

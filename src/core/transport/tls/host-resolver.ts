@@ -3,7 +3,7 @@
  * syncs the log, for many seconds if a name server does not answer (N29).
  *
  * Lookups therefore run one at a time. One that hangs must not delay the names of other peers, so a
- * second may start beside it, for a name that was not slow the last time. A result is used until a
+ * second may run concurrently, for a name that was not slow the last time. A result is used until a
  * connection to it fails, and even then until a new result has arrived.
  */
 

@@ -43,7 +43,7 @@ export class TcpConnect {
   #addresses: string[] = [];
   #attempts: Socket[] = [];
   #timer: Timer | undefined;
-  #cancelLookup: (() => void) | undefined;
+  readonly #cancelLookup: (() => void) | undefined;
 
   constructor(options: TcpConnectOptions, done: (result: Socket | Error) => void) {
     this.#options = options;

@@ -9,8 +9,8 @@ import type { Scheduler } from '../../platform/ports/index.js';
 import { FRAME_KIND } from '../../wire/index.js';
 import { decodePskReply, encodePskRequest } from '../../wire/psk-codec.js';
 import { FrameSocket } from '../frame-socket.js';
-import { connectTls, describeTlsError, isNotTls } from './tls-connect.js';
-import { contextOptions, loadTls } from './tls-context.js';
+import { connectTls, describeTlsError, isNotTls } from '../tls/tls-connect.js';
+import { contextOptions, loadTls } from '../tls/tls-context.js';
 
 /** OpenSSL uses a key from Node's callback only with a cipher suite whose hash is SHA-256. */
 const CIPHERS = 'TLS_AES_128_GCM_SHA256';

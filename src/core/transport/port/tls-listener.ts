@@ -22,9 +22,14 @@ import { FrameSocket } from '../frame-socket.js';
 import { LogThrottle } from '../log-throttle.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { servePskRequest, type PskService } from './psk-service.js';
-import { TCP_OPTIONS } from './tcp-connect.js';
-import { describeTlsError } from './tls-connect.js';
-import { authenticate, contextOptions, loadTls, type CertificateProblem } from './tls-context.js';
+import { TCP_OPTIONS } from '../tls/tcp-connect.js';
+import { describeTlsError } from '../tls/tls-connect.js';
+import {
+  authenticate,
+  contextOptions,
+  loadTls,
+  type CertificateProblem,
+} from '../tls/tls-context.js';
 
 export interface TlsListenerOptions {
   readonly endpoint: TcpEndpoint;
