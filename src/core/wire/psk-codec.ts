@@ -2,7 +2,7 @@
  * The frames of a connection that a pre-shared key authenticates. The service defines the payloads.
  *
  *     request: the payload
- *     reply:   0 | payload
+ *     reply:   0 | length | payload
  *              1 | error id | message | number of suggestions | suggestions
  */
 
