@@ -25,7 +25,7 @@ import { abortedError, actionAfter, errorOf, isQuorumMissing, type Refusal } fro
 import { CONNECT_BACKOFF_MAX_MS, NO_NODE, Routing } from './routing.js';
 
 const TICK_MS = 10;
-/** A tick visits every call, and a handle may have tens of thousands of long polls. */
+/** A tick may visit every call, and a handle may have tens of thousands of long polls. */
 const LONG_POLL_TICK_MS = 50;
 /** How many redirects a call follows without backing off (C6). */
 const MAX_HOPS = 4;
@@ -64,6 +64,8 @@ interface CallGroup {
   readonly calls: CallList;
   readonly tickMs: number;
   timer: Timer | undefined;
+  /** No call needs attention before this time, so earlier ticks do not visit the calls. */
+  dueAtMs: number;
 }
 
 export class Dispatcher implements LinkOwner {
@@ -72,12 +74,8 @@ export class Dispatcher implements LinkOwner {
   readonly #routing: Routing;
   readonly #follower: MemberFollower | undefined;
   readonly #links = new Map<number, NodeLink>();
-  readonly #ordinary: CallGroup = { calls: new CallList(), tickMs: TICK_MS, timer: undefined };
-  readonly #longPolls: CallGroup = {
-    calls: new CallList(),
-    tickMs: LONG_POLL_TICK_MS,
-    timer: undefined,
-  };
+  readonly #ordinary = newGroup(TICK_MS);
+  readonly #longPolls = newGroup(LONG_POLL_TICK_MS);
   readonly #aborts = new AbortWatch<Call>((call) => {
     const { isInDoubt, requestId } = call.exchange;
     this.#end(call, abortedError(call.signal, { isInDoubt, requestId }));
@@ -141,6 +139,7 @@ export class Dispatcher implements LinkOwner {
     const call = new Call(exchange, route, this.nowMs(), limits);
     const group = this.#groupOf(call);
     group.calls.add(call);
+    group.dueAtMs = Math.min(group.dueAtMs, call.deadlineAtMs);
     if (call.signal !== undefined) this.#aborts.add(call, call.signal);
     if (group.timer === undefined) this.#scheduleTick(group);
     return call;
@@ -167,7 +166,7 @@ export class Dispatcher implements LinkOwner {
     else {
       const pids = pinned === undefined ? this.#routing.pids : [pinned];
       // A slow connection attempt can fail, and end its node's backoff, before its timeout.
-      call.wakeAtMs = Math.min(this.#routing.earliestRetryMs(pids), nowMs + CONNECT_BACKOFF_MAX_MS);
+      this.#wakeAt(call, Math.min(this.#routing.earliestRetryMs(pids), nowMs + CONNECT_BACKOFF_MAX_MS));
     }
   }
 
@@ -331,7 +330,7 @@ export class Dispatcher implements LinkOwner {
   /** Retries all waiting calls on the next tick, because a node has become reachable. */
   #wakeAll(): void {
     for (const call of this.#allCalls()) {
-      if (call.wakeAtMs !== undefined) call.wakeAtMs = 0;
+      if (call.wakeAtMs !== undefined) this.#wakeAt(call, 0);
     }
   }
 
@@ -354,6 +353,7 @@ export class Dispatcher implements LinkOwner {
       return;
     }
     if (!isQuorumMissing(call.refusal)) call.refusal = refusal;
+    this.#groupOf(call).dueAtMs = -Infinity;
     if (action !== 'askAnother') {
       this.#pause(call, undefined);
       return;
@@ -386,8 +386,14 @@ export class Dispatcher implements LinkOwner {
   #pause(call: Call, avoid: number | undefined): void {
     call.avoid = avoid;
     call.hopCount = 0;
-    call.wakeAtMs = this.nowMs() + this.#routing.retryDelayMs(call.failedAttempts);
+    this.#wakeAt(call, this.nowMs() + this.#routing.retryDelayMs(call.failedAttempts));
     call.failedAttempts += 1;
+  }
+
+  #wakeAt(call: Call, atMs: number): void {
+    const group = this.#groupOf(call);
+    call.wakeAtMs = atMs;
+    group.dueAtMs = Math.min(group.dueAtMs, atMs);
   }
 
   #scheduleTick(group: CallGroup): void {
@@ -410,6 +416,7 @@ export class Dispatcher implements LinkOwner {
   #checkCalls(group: CallGroup): void {
     const nowMs = this.nowMs();
     for (const link of this.#links.values()) link.tick(nowMs);
+    if (nowMs < group.dueAtMs) return;
     const calls = group.calls.snapshot();
     // Expire the newest calls first: ending an older call frees a session, which would send a
     // waiting call.
@@ -424,6 +431,7 @@ export class Dispatcher implements LinkOwner {
         this.send(call);
       }
     }
+    group.dueAtMs = group.calls.snapshot().reduce((atMs, call) => Math.min(atMs, dueAtOf(call)), Infinity);
   }
 
   #expire(call: Call): void {
@@ -503,6 +511,15 @@ export class Dispatcher implements LinkOwner {
     this.#groupOf(call).calls.remove(call);
     if (call.signal !== undefined) this.#aborts.remove(call, call.signal);
   }
+}
+
+function newGroup(tickMs: number): CallGroup {
+  return { calls: new CallList(), tickMs, timer: undefined, dueAtMs: Infinity };
+}
+
+/** A call that was told "no quorum" may fail early at any tick. */
+function dueAtOf({ refusal, deadlineAtMs, wakeAtMs = Infinity }: Call): number {
+  return isQuorumMissing(refusal) ? -Infinity : Math.min(deadlineAtMs, wakeAtMs);
 }
 
 /** Returns the applied index that a response implies, or 0 if it implies none. */
