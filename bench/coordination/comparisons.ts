@@ -46,9 +46,15 @@ export async function compareCoordination(
   const watchLatency = againstEtcd(async (coordinator, side) => {
     const { measured, running } = contestants[side];
     const load = { concurrency: 16, keyCount: KEYS, ratePerSecond: BACKGROUND_PUTS_PER_SECOND };
-    const background = loadPuts(measured, running, { ...load, durationMs, warmUpMs: 1_000 });
+    // A 99th percentile of fewer than 200 puts would only be the slowest of them.
+    const watchMs = Math.max(durationMs, 200 * WATCHED_PUT_INTERVAL_MS);
+    const background = loadPuts(measured, running, {
+      ...load,
+      durationMs: watchMs,
+      warmUpMs: 1_000,
+    });
     await sleep(1_000);
-    return (await Promise.all([watchP99Ms(coordinator, durationMs), background]))[0];
+    return (await Promise.all([watchP99Ms(coordinator, watchMs), background]))[0];
   });
   return [
     await compare(

@@ -42,6 +42,29 @@ describe('a watch', () => {
     ]);
   });
 
+  it('shares its requests with equal watches, which still end and fall behind on their own', async () => {
+    const { cluster, wire, kv, writer, until } = opened();
+    await until(kv.put('warm', 0n));
+    const watches = Array.from({ length: 20 }, () => kv.watch({ key: 'n' }));
+    const [stopped, slow, ...others] = watches;
+    const seen = others.map((watch) => follow(watch).seen);
+    const ofPrefix = follow(kv.watch({ prefix: 'n' })).seen;
+    await cluster.pass(50);
+    await stopped!.return();
+    const before = wire.count('watch');
+    for (const n of [1n, 2n, 3n]) {
+      await until(writer.put('n', n));
+      await cluster.pass(50);
+    }
+    expect(wire.count('watch') - before).toBe(2 * 3);
+    await until(writer.put('n2', 4n));
+    const late = follow(slow!).seen;
+    await cluster.pass(50);
+    const changes = [{ value: 1n }, { value: 2n }, { value: 3n }];
+    for (const each of [...seen, late]) expect(each).toMatchObject(changes);
+    expect(ofPrefix).toMatchObject([...changes, { value: 4n }]);
+  });
+
   it('resumes inside an entry without losing the rest of it', async () => {
     const { kv, until } = opened();
     const watch = kv.watch();

@@ -22,6 +22,7 @@ import type { Change, StateChange } from '../options.js';
 import { Alarm } from './alarm.js';
 import { persistent, persistentPoll } from './persistent.js';
 import type { ReadIndex } from './read-index.js';
+import type { SharedPolls } from './shared-polls.js';
 
 const PAGE_KEYS = 2_000;
 /**
@@ -56,6 +57,7 @@ export interface WatchContext {
   readonly sender: Sender;
   readonly ports: ClientPorts;
   readonly readIndex: ReadIndex;
+  readonly sharedPolls: SharedPolls;
 }
 
 interface Page {
@@ -78,6 +80,8 @@ export class WatchStream {
   #boundary: string | undefined;
   /** The page that waits for the cursor to reach its index. */
   #page: Page | undefined;
+  /** Leaves the last shared poll. It has no effect once that poll is answered. */
+  #leavePoll: (() => void) | undefined;
   #resetCount = 0;
   #isPaused = false;
   #isEnded = false;
@@ -104,6 +108,7 @@ export class WatchStream {
     this.#isEnded = true;
     this.#lagPause.clear();
     this.#context.readIndex.cancel(this.#indexReader);
+    this.#leavePoll?.();
     this.#controller.abort(STOPPED);
     this.#handlers.ended(error);
   }
@@ -142,11 +147,12 @@ export class WatchStream {
 
   #poll(waitMs: number): void {
     const { selector } = this.#request;
-    this.#context.sender.send(
-      { kind: 'watch', selector, since: this.#cursor, waitMs },
-      persistentPoll(this.#controller.signal, waitMs),
-      this.#settle((response) => this.#onChanges(response)),
-    );
+    const { sender, sharedPolls } = this.#context;
+    const request = { kind: 'watch', selector, since: this.#cursor, waitMs } as const;
+    const settle = this.#settle((response: AnswerTo<'watch'>) => this.#onChanges(response));
+    // A poll that must not wait cannot join one that does.
+    if (waitMs === 0) sender.send(request, persistentPoll(this.#controller.signal, 0), settle);
+    else this.#leavePoll = sharedPolls.poll(request, settle);
   }
 
   #onChanges({ changes, next }: AnswerTo<'watch'>): void {

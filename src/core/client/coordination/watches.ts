@@ -5,6 +5,7 @@ import type { Sender } from '../client.js';
 import { AbortWatch } from '../dispatch/abort-watch.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 import { ReadIndex } from './read-index.js';
+import { SharedPolls } from './shared-polls.js';
 import {
   WatchStream,
   type WatchContext,
@@ -25,7 +26,7 @@ export class Watches {
 
   constructor(sender: Sender, ports: ClientPorts) {
     const readIndex = new ReadIndex(sender, ports);
-    this.#context = { sender, ports, readIndex };
+    this.#context = { sender, ports, readIndex, sharedPolls: new SharedPolls(sender) };
     this.sender = {
       send: (request, options, settle) => {
         const mustWait = readIndex.isReading && !isQuery(request);

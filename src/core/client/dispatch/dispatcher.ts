@@ -166,7 +166,10 @@ export class Dispatcher implements LinkOwner {
     else {
       const pids = pinned === undefined ? this.#routing.pids : [pinned];
       // A slow connection attempt can fail, and end its node's backoff, before its timeout.
-      this.#wakeAt(call, Math.min(this.#routing.earliestRetryMs(pids), nowMs + CONNECT_BACKOFF_MAX_MS));
+      this.#wakeAt(
+        call,
+        Math.min(this.#routing.earliestRetryMs(pids), nowMs + CONNECT_BACKOFF_MAX_MS),
+      );
     }
   }
 
@@ -431,7 +434,9 @@ export class Dispatcher implements LinkOwner {
         this.send(call);
       }
     }
-    group.dueAtMs = group.calls.snapshot().reduce((atMs, call) => Math.min(atMs, dueAtOf(call)), Infinity);
+    group.dueAtMs = group.calls
+      .snapshot()
+      .reduce((atMs, call) => Math.min(atMs, dueAtOf(call)), Infinity);
   }
 
   #expire(call: Call): void {

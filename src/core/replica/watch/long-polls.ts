@@ -96,8 +96,14 @@ export class LongPolls implements StateObserver {
     this.#count += 1;
     const waitMs = Math.min(body.waitMs, MAX_LONG_POLL_MS);
     const endsAtMs = Math.min(waiter.arrivedAtMs + waitMs, waiter.deadlineAtMs);
-    if (body.kind === 'ticket') this.#dueTickets.push({ ...waiter, body, endsAtMs });
-    else this.#dueWatches.push({ ...waiter, body, endsAtMs, since: body.since });
+    // Spreading `waiter` would give the polls different hidden classes, and slow every use of them.
+    const { sink, requestId, arrivedAtMs, deadlineAtMs } = waiter;
+    if (body.kind === 'ticket') {
+      this.#dueTickets.push({ sink, requestId, arrivedAtMs, deadlineAtMs, body, endsAtMs });
+      return;
+    }
+    const { since } = body;
+    this.#dueWatches.push({ sink, requestId, arrivedAtMs, deadlineAtMs, body, endsAtMs, since });
   }
 
   onPut(index: number, key: string, value: Value): void {
