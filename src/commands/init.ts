@@ -1,13 +1,14 @@
 import { resolve } from 'node:path';
 
-import { boolean, string } from '@oclif/core/flags';
+import { boolean } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
+import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { DEFAULT_INIT_NODES, initCluster, loopbackWarning } from '../core/cluster/index.js';
-import { parseNetwork, withPortOffset } from '../core/config/network-config.js';
+import { withPortOffset } from '../core/config/network-config.js';
 import { formatEndpoint } from '../core/endpoint.js';
 import { MAX_INIT_NODES } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
@@ -25,15 +26,7 @@ export default class Init extends BaseCommand {
     nodes: indexFlag({ description: `how many nodes, 1 to ${MAX_INIT_NODES} (3)` }),
     force: boolean({ description: 'move the data of a stopped cluster aside and start over' }),
     redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
-    listen: string({
-      description: 'accept TLS connections from other hosts; each further node gets the next port',
-      helpValue: 'HOST:PORT',
-    }),
-    advertise: string({
-      description: 'the address that other hosts dial, if it differs from --listen',
-      helpValue: 'HOST:PORT',
-      dependsOn: ['listen'],
-    }),
+    ...networkFlags(),
   };
 
   async run(): Promise<void> {
@@ -43,8 +36,7 @@ export default class Init extends BaseCommand {
     if (nodeCount < 1 || nodeCount > MAX_INIT_NODES) {
       throw usageError('init', `--nodes is ${nodeCount}; 1 to ${MAX_INIT_NODES} are possible`);
     }
-    const network =
-      flags.listen === undefined ? undefined : parseNetwork(flags.listen, flags.advertise);
+    const network = networkOf(flags);
     const report = await initCluster({
       directory: resolve(workingDirectory(), flags.dir ?? ''),
       nodeCount,

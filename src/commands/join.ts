@@ -5,11 +5,11 @@ import { boolean, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
+import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { renderJoin } from '../cli/views/render-access.js';
 import { joinCluster, loopbackWarning } from '../core/cluster/index.js';
-import { parseNetwork } from '../core/config/network-config.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
@@ -19,22 +19,14 @@ export default class Join extends BaseCommand {
     'Creates a node, or the credentials of a client, in this directory or in --dir. A node needs --listen, ' +
     'and votes once omnikv start has returned. If the command is interrupted, run it again.';
   static override examples = [
-    '<%= config.bin %> join INVITATION --listen db2:16664',
+    '<%= config.bin %> join INVITATION --listen db2:16664 --dir db',
     '<%= config.bin %> join --token-file invitation.txt --dir shop',
   ];
   static override args = {
     invitation: argument({ description: 'what omnikv invite printed', ignoreStdin: true }),
   };
   static override flags = {
-    listen: string({
-      description: 'where the new node accepts TLS connections',
-      helpValue: 'HOST:PORT',
-    }),
-    advertise: string({
-      description: 'the address that other hosts dial, if it differs from --listen',
-      helpValue: 'HOST:PORT',
-      dependsOn: ['listen'],
-    }),
+    ...networkFlags('where the new node accepts TLS connections'),
     'token-file': string({
       description: 'read the invitation from this file or from -, so that ps does not show it',
       helpValue: 'FILE',
@@ -49,8 +41,7 @@ export default class Join extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Join);
     checkDirectoryFlag(flags);
-    const network =
-      flags.listen === undefined ? undefined : parseNetwork(flags.listen, flags.advertise);
+    const network = networkOf(flags);
     const invitation = await invitationOf(args.invitation, flags['token-file']);
     const report = await this.step('redeeming the invitation', () => {
       return joinCluster({

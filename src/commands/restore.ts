@@ -6,6 +6,7 @@ import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
+import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
@@ -20,7 +21,7 @@ export default class Restore extends BaseCommand {
     'keep running. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
     'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes it uses the most ' +
     'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
-    'and all locks are free. TTLs are shortened by the age of the data, so keys that have expired ' +
+    'and all locks are free. Other hosts must be invited again. TTLs are shortened by the age of the data, so keys that have expired ' +
     'since then do not come back.';
   static override examples = [
     '<%= config.bin %> restore monday.omnikv --dir copy',
@@ -42,11 +43,13 @@ export default class Restore extends BaseCommand {
     nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
     force: boolean({ description: 'move the data of a stopped cluster aside first' }),
+    ...networkFlags(),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restore);
     checkDirectoryFlag(flags);
+    const network = networkOf(flags);
     const pathOf = (path: string): string => resolve(workingDirectory(), path);
     if ((args.file === undefined) === (flags.from === undefined)) {
       throw usageError('restore', 'restore needs a FILE, or --from and the data of a node');
@@ -68,6 +71,7 @@ export default class Restore extends BaseCommand {
         source,
         directory: pathOf(flags.dir ?? ''),
         nodeCount: flags.nodes ?? DEFAULT_INIT_NODES,
+        network,
         mode: flags.force ? 'replace' : 'new',
         typed: flags.from === undefined ? 'omnikv restore FILE' : 'omnikv restore --from DIR',
         signal: this.interruption.signal,

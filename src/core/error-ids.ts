@@ -343,7 +343,7 @@ const registry = {
   OMNIKV_CERTIFICATE: {
     exit: EXIT.unavailable,
     meaning:
-      'One end of a TLS connection did not accept the other: a certificate is missing, revoked or from another cluster, or an invitation is not valid.',
+      'One end of a TLS connection did not accept the other: a certificate is missing, of a removed node or from another cluster, or an invitation is not valid.',
     next: 'Check the address. To get new credentials, run omnikv invite on a node, and omnikv join here.',
   },
   OMNIKV_NO_CREDENTIALS: {

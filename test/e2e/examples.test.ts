@@ -4,10 +4,11 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { freePorts } from '../../bench/processes.js';
 import { HISTORY_HEADER } from '../../src/core/checker/index.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
@@ -56,6 +57,7 @@ const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: 
 };
 
 const cluster = new TempCluster();
+const networked = new TempCluster();
 let bin: string;
 
 beforeAll(() => {
@@ -68,13 +70,18 @@ beforeAll(() => {
   writeBackup(cluster.path('monday.omnikv'), countingEntries(5));
   writeFileSync(cluster.path('history.ndjson'), `${HISTORY_HEADER}\n`);
 });
-afterAll(async () => await cluster.dispose());
+afterAll(async () => {
+  await networked.dispose();
+  await cluster.dispose();
+});
 
 /** What the last example may have left otherwise than the next one needs it. */
 const CHANGES_NODES = /^(crash|cut|destroy|init|link|pause|scenario|stop)$/;
 const CHANGES_KEYS = /^(cas|del|expire|put)$/;
 /** Other examples speak of nodes 1 to 3. */
 const CHANGES_MEMBERS = /^member:(?!list)/;
+/** These share a cluster of their own, which listens on a port. */
+const NEEDS_NETWORK = /^(invite|join|access:.*)$/;
 
 let areMembersReady = true;
 let areNodesReady = false;
@@ -149,6 +156,33 @@ async function runShell(line: string): Promise<{ status: number | null; output: 
   return { status, output };
 }
 
+/** No other test uses this loopback address, so none can take a port between two steps. */
+const HOST = '127.0.0.45';
+
+/** Runs an example with a real invitation and a loopback address in place of its placeholders. */
+async function runNetworkExample(line: string) {
+  if (!existsSync(networked.path('config'))) {
+    await networked.ok(
+      'init',
+      '--nodes',
+      '1',
+      '--listen',
+      `${HOST}:${(await freePorts(1)).join()}`,
+    );
+    await networked.ok('start');
+  }
+  const offer = line.includes('--listen')
+    ? ['node']
+    : ['reader', line.includes('revoke') ? 'shop' : 'app'];
+  const { invitation, id } = await networked.json('invite', ...offer);
+  writeFileSync(networked.path('invitation.txt'), String(invitation));
+  const filled = line
+    .replace('INVITATION', String(invitation))
+    .replace('db2:', `${HOST}:`)
+    .replace(/[0-9a-f]{16}$/, String(id));
+  return await networked.run(filled.split(' ').slice(1));
+}
+
 // What is hidden is the old name of something.
 describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command) => {
   const examples = (command.examples ?? []).map((example) =>
@@ -159,6 +193,14 @@ describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command)
     expect(command.summary).toMatch(/^[A-Z].*\.$/);
     expect(examples.length).toBeGreaterThanOrEqual(2);
   });
+
+  if (NEEDS_NETWORK.test(command.id)) {
+    it.each(examples)('%s', async (example) => {
+      const { status, stderr } = await runNetworkExample(example);
+      expect(status, stderr).toBe(0);
+    });
+    return;
+  }
 
   describe('examples', () => {
     beforeEach(prepare);

@@ -140,7 +140,7 @@ describe('a caller with a certificate', () => {
   );
 
   it.each([
-    ['revoked', 'OMNIKV_CERTIFICATE', 'its access was revoked'],
+    ['revoked', 'OMNIKV_NOT_ALLOWED', 'its access was revoked'],
     ['removed', 'OMNIKV_CERTIFICATE', 'it was removed from the cluster'],
     ['tryAgain', 'OMNIKV_UNREACHABLE', 'it does not know this certificate yet'],
   ] as const)(

@@ -74,11 +74,18 @@ export async function revokeAccess(
   return 'invitation';
 }
 
-/** Withdraws the invitations of nodes that are not members yet. The leader then removes them. */
+/**
+ * Gives up nodes that are not members yet. The leader removes an invited node itself once its
+ * invitation is withdrawn, so that it cannot admit the node at the same time.
+ */
 export async function abandonJoiningNodes(client: Client, pids: readonly number[]): Promise<void> {
   const { state } = await client.send({ kind: 'accessState' });
   for (const { id } of pids.flatMap((pid) => invitationOf(state, pid) ?? [])) {
     await changeAccess(client, { kind: 'withdraw', id });
+  }
+  for (const { pid, standing } of state.nodes) {
+    if (standing !== 'reserved' || !pids.includes(pid)) continue;
+    await changeAccess(client, { kind: 'remove', pid });
   }
 }
 

@@ -9,6 +9,7 @@
 
 import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../cluster/init-cluster.js';
+import type { NetworkConfig } from '../config/network-config.js';
 import { membershipOf } from '../membership.js';
 import { machine } from '../platform/machine.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
@@ -34,6 +35,8 @@ export interface RestoreOptions {
   readonly source: StateSource;
   readonly directory: string;
   readonly nodeCount: number;
+  /** The addresses of node 1, as for `initCluster`. Default: no port is open. */
+  readonly network?: NetworkConfig | undefined;
   /** With `replace`, an existing cluster is moved aside first. */
   readonly mode: 'new' | 'replace';
   /** The command as a user would type it, for suggestions in errors. */
@@ -65,6 +68,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const report = await initCluster({
     directory,
     nodeCount,
+    network: options.network,
     mode,
     typed,
     fill: async (cluster) => {

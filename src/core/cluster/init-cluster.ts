@@ -240,7 +240,10 @@ export async function replaceExisting(cluster: Cluster): Promise<string | undefi
   await stopGateway(cluster);
   if (findRemains(layout, fileSystem).length === 0) return undefined;
   const names = listIfThere(fileSystem, layout.configDirectory).filter(isConfigName);
-  return moveAside(cluster, names, { keyFiles: authorityFiles(layout) });
+  const isGuest =
+    names.includes('cluster.toml') && statusOf(fileSystem, layout.clientCredentialsFile);
+  const keyFiles = [...authorityFiles(layout), ...(isGuest ? [layout.clientCredentialsFile] : [])];
+  return moveAside(cluster, names, { keyFiles });
 }
 
 /** Checks every node that has a file in `data/`, `config/` or `run/`, since any may be missing. */

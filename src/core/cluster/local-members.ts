@@ -5,6 +5,7 @@
  * The data of a removed node is moved aside and never deleted (P10).
  */
 
+import { encodeAddressesFile, readAddressesFile } from '../config/addresses-file.js';
 import { nextNetwork } from '../config/network-config.js';
 import { loadNodeConfig } from '../config/node-config.js';
 import { renderNodeFile } from '../config/templates.js';
@@ -90,6 +91,7 @@ export function createNode(cluster: Cluster, { pid, members }: NewNode): void {
   const hasFile = (node: number): boolean =>
     fileSystem.status(layout.nodeConfigFile(node)) !== undefined;
   if (hasFile(pid)) return;
+  copyAddresses(cluster, pid);
   // The file must list the peers stored with the data, even if the members have changed since
   // (M12).
   const peers = readMembershipFile(fileSystem, path)?.peers ?? members;
@@ -106,6 +108,16 @@ export function createNode(cluster: Cluster, { pid, members }: NewNode): void {
     network: nextNetwork(networks),
   });
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
+}
+
+/** A new node needs the addresses of the nodes on other hosts before it has a log. */
+function copyAddresses({ fileSystem, layout }: Cluster, pid: number): void {
+  const [newest] = layout
+    .pids()
+    .flatMap((other) => readAddressesFile(fileSystem, layout.addressesFile(other)) ?? [])
+    .sort((a, b) => b.idx - a.idx);
+  if (newest === undefined) return;
+  writeFileAtomically(fileSystem, layout.addressesFile(pid), encodeAddressesFile(newest));
 }
 
 /** Moves a stopped node's data and configuration aside, and returns their new location. */

@@ -204,7 +204,7 @@ const ERROR_OF_REJECTION: Readonly<Record<RejectionReason, ErrorId>> = {
   tooManyConnections: 'OMNIKV_TOO_MANY_CLIENTS',
   certificate: 'OMNIKV_CERTIFICATE',
   removed: 'OMNIKV_CERTIFICATE',
-  revoked: 'OMNIKV_CERTIFICATE',
+  revoked: 'OMNIKV_NOT_ALLOWED',
   tryAgain: 'OMNIKV_UNREACHABLE',
   shuttingDown: 'OMNIKV_SHUTTING_DOWN',
   unsupportedVersion: 'OMNIKV_PROTOCOL',

@@ -16,7 +16,9 @@ import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeRemark } from '../diagnosis/describe-diagnosis.js';
 import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from '../nodes/current-members.js';
-import { abandonJoiningNodes } from '../access.js';
+import type { Client } from '../../client/index.js';
+import { NETWORK_LEVEL } from '../../kv/model/format-constants.js';
+import { abandonJoiningNodes, reserveNodeIds } from '../access.js';
 import {
   allPids,
   type ManagedCluster,
@@ -92,11 +94,13 @@ export async function changeMembers(
 ): Promise<MemberReport> {
   const guard = await provisioner.lock();
   try {
-    const { inForce, answers } = await queryMembers(cluster, change);
+    const { inForce, answers, leader } = await queryMembers(cluster, change);
     validateChange(cluster, inForce, change);
     const elsewhere = change.removed.filter((pid) => !cluster.pids.includes(pid));
-    const joining = elsewhere.filter((pid) => !inForce.members.includes(pid));
-    if (joining.length > 0) await abandon(cluster, joining);
+    const joining = change.removed.filter((pid) => !inForce.members.includes(pid));
+    if (joining.length > 0 && mayHaveRoster(leader)) {
+      await withClient(cluster, (client) => abandonJoiningNodes(client, joining));
+    }
     let configuration = inForce;
     const added: number[] = [];
     for (const step of stepsOf(change, answers)) {
@@ -115,9 +119,17 @@ export async function changeMembers(
   }
 }
 
-async function abandon(cluster: ManagedCluster, pids: readonly number[]): Promise<void> {
+/** The log lists the nodes only from feature level 3 on. An older node cannot be asked for them. */
+function mayHaveRoster(leader: NodeAnswer): boolean {
+  return (leader.status?.store?.level ?? 0) >= NETWORK_LEVEL;
+}
+
+async function withClient<T>(
+  cluster: ManagedCluster,
+  work: (client: Client) => Promise<T>,
+): Promise<T> {
   const client = await cluster.connect();
-  await abandonJoiningNodes(client, pids).finally(() => client.close());
+  return await work(client).finally(() => client.close());
 }
 
 interface Step extends MemberChange {
@@ -150,7 +162,7 @@ async function takeStep(
 ): Promise<Pick<MemberReport, 'configuration' | 'added'>> {
   const { inForce, leader } = await queryMembers(cluster, step);
   if (step.removed.includes(leader.pid)) await replaceLeader(cluster, inForce, step);
-  const added = await prepareNodes(provisioner, inForce, step);
+  const added = await prepareNodes({ cluster, provisioner }, { inForce, leader }, step);
   const configuration = await new Change({ cluster, provisioner }, step, added).run();
   const pids = step.removed.filter((pid) => cluster.pids.includes(pid));
   if (pids.length > 0) await provisioner.stop(pids);
@@ -242,8 +254,8 @@ async function replaceLeader(
 
 /** Returns the nodes to add, reusing joining nodes before it creates new ones. */
 async function prepareNodes(
-  provisioner: NodeProvisioner,
-  inForce: Configuration,
+  { cluster, provisioner }: { cluster: ManagedCluster; provisioner: NodeProvisioner },
+  { inForce, leader }: Pick<Members, 'inForce' | 'leader'>,
   { addedCount, removed, leaving }: Step,
 ): Promise<readonly number[]> {
   // On a repeated command, a node that has already been removed needs no further replacement.
@@ -252,8 +264,13 @@ async function prepareNodes(
   const joining = provisioner.joiningPids(inForce);
   const left = joining.filter((pid) => !leaving.includes(pid));
   const taken = left.slice(0, neededCount);
-  const lastPid = Math.max(inForce.lastPid, ...joining);
-  const made = Array.from({ length: neededCount - taken.length }, (_, at) => lastPid + 1 + at);
+  const abovePid = Math.max(inForce.lastPid, ...joining);
+  const count = neededCount - taken.length;
+  const reserved =
+    count > 0 && mayHaveRoster(leader)
+      ? await withClient(cluster, (client) => reserveNodeIds(client, { count, abovePid }))
+      : undefined;
+  const made = reserved ?? Array.from({ length: count }, (_, at) => abovePid + 1 + at);
   if (made.some((pid) => pid > MAX_PID)) {
     throw new OmnikvError('OMNIKV_USAGE', `no node can have an id above ${MAX_PID}`);
   }

@@ -17,6 +17,7 @@ const MEMBERS_PERIOD_MS = 1_000;
 /** These errors are about this host's credentials, and say nothing about the nodes. */
 const REJECTIONS: readonly (ErrorId | undefined)[] = [
   'OMNIKV_CERTIFICATE',
+  'OMNIKV_NOT_ALLOWED',
   'OMNIKV_NO_CREDENTIALS',
 ];
 

@@ -160,7 +160,7 @@ export class NodeAccess {
       return lastPid > 0 && !current.includes(pid) && !nodes.some((node) => node.pid === pid);
     });
     if (stranger === undefined) return undefined;
-    const message = `cannot add node ${stranger}: its id is not reserved in the log`;
+    const message = `cannot add node ${stranger}: its id is not reserved in the log; omnikv member remove ${stranger} abandons it`;
     return { code: 'OMNIKV_MEMBER_ID_USED', message, leader: this.#pid };
   }
 

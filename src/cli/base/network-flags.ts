@@ -1,0 +1,25 @@
+/** The flags of the commands that create nodes with a port. */
+
+import { string } from '@oclif/core/flags';
+import { parseNetwork, type NetworkConfig } from '../../core/config/network-config.js';
+
+export function networkFlags(
+  description = 'accept TLS connections from other hosts; each further node gets the next port',
+) {
+  return {
+    listen: string({ description, helpValue: 'HOST:PORT' }),
+    advertise: string({
+      description: 'the address that other hosts dial, if it differs from --listen',
+      helpValue: 'HOST:PORT',
+      dependsOn: ['listen'],
+    }),
+  };
+}
+
+/** Returns undefined without `--listen`. Throws `OMNIKV_USAGE`. */
+export function networkOf(flags: {
+  readonly listen: string | undefined;
+  readonly advertise: string | undefined;
+}): NetworkConfig | undefined {
+  return flags.listen === undefined ? undefined : parseNetwork(flags.listen, flags.advertise);
+}
