@@ -3,7 +3,8 @@
  *
  * Unsigned integers up to 2^53 - 1 are written as LEB128 in their shortest form, so that equal
  * values have equal bytes. A u64 is eight bytes, little-endian. Passing a value that cannot be
- * written exactly is a bug in the caller: it fails an assertion and is never truncated (R5).
+ * written exactly is a bug in the caller: it fails an assertion and is never truncated (R5). Only
+ * `u8` does not check its value.
  */
 
 import { assert } from '../assert.js';
@@ -118,7 +119,7 @@ export class ByteWriter {
     this.#size += sizeBytes;
   }
 
-  /** Writes a short string in one pass, which covers most keys. Returns false if it is not ASCII. */
+  /** Writes a short string, as most keys are, in one pass. Returns false if it is not ASCII. */
   #tryAscii(text: string): boolean {
     const { length } = text;
     this.#reserve(1 + length);

@@ -44,7 +44,7 @@ export function noFields(): void {
   // There is nothing to write.
 }
 
-/** An integer of at most `max`. `what` names the field in error messages. */
+/** An integer of at most `max`, which only reading checks. `what` names the field in errors. */
 export function uintUpTo(max: number, what: string): Field<number> {
   return {
     write: (writer, value) => writer.uint(value),
@@ -52,7 +52,10 @@ export function uintUpTo(max: number, what: string): Field<number> {
   };
 }
 
-/** A string of at most `maxBytes` of UTF-8. `what` names the field in error messages. */
+/**
+ * A string of at most `maxBytes` of UTF-8, which only reading checks. `what` names the field in
+ * error messages.
+ */
 export function text(maxBytes: number, what: string): Field<string> {
   return {
     write: (writer, value) => writer.text(value),

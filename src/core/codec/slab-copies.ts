@@ -2,7 +2,8 @@
  * Copies byte ranges into shared slabs, because a separate allocation outside V8's heap takes
  * several times as long as the copy itself.
  *
- * Every copy keeps its whole slab alive, so use this only for copies that are released together.
+ * Very small and very large ranges get their own memory. Any other copy keeps its whole slab alive,
+ * so use this only for copies that are released together.
  */
 
 const SLAB_BYTES = 64 * 1024;

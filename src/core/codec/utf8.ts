@@ -2,9 +2,10 @@
  * Encodes and decodes UTF-8, and computes the UTF-8 size and order of strings without encoding
  * them.
  *
- * A string with a lone surrogate has no UTF-8 form, and is rejected rather than repaired. Keys are
- * ordered by their UTF-8 bytes, which is code point order. JavaScript's `<` differs: it compares
- * UTF-16 code units, and so puts U+10000 and above before U+E000 to U+FFFF.
+ * A string with a lone surrogate has no UTF-8 form, so callers must reject it before writing it;
+ * `utf8SizeBytes` detects one. Keys are ordered by their UTF-8 bytes, which is code point order.
+ * JavaScript's `<` differs: it compares UTF-16 code units, and so puts U+10000 and above before
+ * U+E000 to U+FFFF.
  */
 
 import { utf8ByteLength } from '../text.js';

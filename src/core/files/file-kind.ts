@@ -16,7 +16,7 @@ interface KindEntry {
 
 const HEAD_BYTES = 512;
 
-/** The first match counts. */
+/** The kinds are tried in this order, and the first whose signature matches is used. */
 const KINDS = {
   backup: {
     signature: /^[^]{4}\x01\0\0\0[^]{24}OMNIKVSN/,
@@ -69,8 +69,8 @@ const KINDS = {
 type FileKind = keyof typeof KINDS;
 
 /**
- * If text is expected, this reads no further than the first line, so that a program that waits for
- * the answer to that line is not blocked.
+ * Returns undefined if no signature matches. Unless a backup is expected, this waits for no more
+ * than the first line, so that a program that waits for the answer to that line is not blocked.
  */
 export async function kindOfInput(input: Input, expected: FileKind): Promise<FileKind | undefined> {
   const head = await input.peek((bytes) => {

@@ -75,7 +75,7 @@ export function adviceForDirectory(path: string): readonly string[] | undefined 
 /** An input that is decompressed if it is gzip, and whose beginning can be inspected first. */
 export class Input implements AsyncIterable<Buffer> {
   readonly path: string;
-  /** The size on disk; undefined unless the path names a regular file. */
+  /** The size on disk; undefined for standard input and for anything but a regular file. */
   readonly sizeBytes: number | undefined;
   readonly #explain: (cause: unknown) => unknown;
   readonly #raw: Readable;
@@ -84,7 +84,10 @@ export class Input implements AsyncIterable<Buffer> {
   #isCompressed = false;
   #readBytes = 0;
 
-  /** `hint` and `id` describe the error for a path that cannot be read. The caller closes the input. */
+  /**
+   * `hint` and `id` are the suggestion and the code of the error for a path that cannot be read.
+   * The caller closes the input.
+   */
   constructor(path: string, hint: string, id?: ErrorId) {
     this.path = path;
     this.#explain = (cause) => readError(path, cause, hint, id);

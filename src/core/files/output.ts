@@ -2,7 +2,8 @@
  * Writes a stream of bytes to a new file, a pipe, a device or standard output (`-`).
  *
  * A file gets its name only when it is complete and synced, and never replaces another file. The
- * partial file of a killed process is removed by the next write into the same directory.
+ * partial file of a killed process is removed when the same host next writes a file into that
+ * directory.
  */
 
 import { createHash } from 'node:crypto';
@@ -40,7 +41,8 @@ export function isStandardOutput(path: string): boolean {
 
 /**
  * A name that ends in .gz is compressed. The destination is opened before the first chunk is
- * requested. Throws OMNIKV_IO unless every byte was written, also if the reader of a pipe exits.
+ * requested. Rejects unless every byte was written: usually with OMNIKV_IO, also if the reader of a
+ * pipe exits, and with OMNIKV_USAGE if binary data would go to a terminal.
  */
 export async function writeOutput(
   path: string,
@@ -120,7 +122,9 @@ async function writeDevice(path: string, chunks: Chunks, options: WriteOutputOpt
   }
 }
 
-/** Waits for a reader without blocking a thread, which would keep Ctrl-C from ending the process. */
+/**
+ * Waits for a reader without blocking a thread, as a blocked one would prevent an exit on Ctrl-C.
+ */
 async function openPipe(path: string, signal: AbortSignal | undefined): Promise<number> {
   for (;;) {
     try {

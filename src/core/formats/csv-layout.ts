@@ -1,6 +1,6 @@
 /**
- * Works out from the beginning of a CSV file how it is laid out: its separator, where its header is,
- * and which columns hold the key and the value. A layout that is ambiguous is an error.
+ * Detects the layout of a CSV file from its beginning: its separator, where its header is, and
+ * which columns hold the key and the value. A layout that is ambiguous is an error.
  */
 
 import { parse, type Options } from 'csv-parse/sync';
@@ -163,7 +163,10 @@ function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvCho
   };
 }
 
-/** The separator that splits the most rows. */
+/**
+ * Returns the table whose separator splits the most rows. Throws FormatError for a tie that the
+ * rules below do not resolve.
+ */
 function chooseTable(tables: readonly Table[]): Table {
   const scores = tables.map(({ rows }) => rows.filter((row) => row.length > 1).length);
   const best = Math.max(...scores);

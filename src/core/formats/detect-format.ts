@@ -1,5 +1,6 @@
 /**
- * Decides from its first lines which format an input has. The content counts more than the name.
+ * Decides from its first lines which format an input has. A name that ends in .csv or .env settles
+ * it, unless the content is JSON or operations or begins with a `sep=` line.
  */
 
 import type { Input } from '../files/index.js';

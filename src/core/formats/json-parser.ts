@@ -2,7 +2,7 @@
  * Parses a stream of JSON documents without rounding a number and without holding a whole document.
  *
  * The outermost array or object of each document is streamed: its items are delivered one by one.
- * Trailing commas, and lines that begin with `#` or `//`, are accepted.
+ * Trailing commas are accepted, and a line that begins with `#` or `/` is skipped as a comment.
  */
 
 import { TextDecoder } from 'node:util';

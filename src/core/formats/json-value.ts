@@ -28,7 +28,10 @@ export function valueOfJson(node: JsonNode): Value {
   return typed ?? { kind: 'text', value: node.text };
 }
 
-/** etcd and Consul store bytes, which are usually text. */
+/**
+ * etcd and Consul store bytes, which are usually text. UTF-8 without a zero byte becomes text or a
+ * u64, and anything else stays bytes.
+ */
 export function valueOfBytes(bytes: Buffer): Value {
   const isText = isUtf8(bytes) && !bytes.includes(0);
   return isText ? valueOfText(bytes.toString()) : { kind: 'bytes', value: bytes };

@@ -67,7 +67,7 @@ function closingQuote(text: string, quote: string): number {
   return -1;
 }
 
-/** A backslash before any other character is kept. */
+/** Resolves the escapes of a double-quoted value. An unknown escape keeps its backslash. */
 function unescaped(text: string): string {
   return text.replaceAll(/\\([nrt"\\$`\n])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
 }

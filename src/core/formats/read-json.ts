@@ -22,13 +22,19 @@ import type { TextChunks } from './text-input.js';
 export type JsonShape = 'json' | 'json-object' | 'etcd' | 'consul';
 
 export interface JsonChoice extends ColumnChoice {
-  /** If undefined, the shape is detected from the first document. */
+  /** If undefined, the shape is `json` if a column is chosen, and is otherwise detected. */
   readonly shape?: JsonShape | undefined;
-  /** Records are never taken for those of etcd or Consul, whose values are base64. */
+  /**
+   * If true, a record's fields never identify it as one of etcd or Consul, whose values are base64.
+   * A whole etcd response is still recognised by its header.
+   */
   readonly isLiteral?: boolean;
 }
 
-/** An outermost object with more members than this is a map, and is not held in memory. */
+/**
+ * While the shape is unknown, an outermost object with more members than this is taken for a map of
+ * keys to values, and is not held in memory.
+ */
 const MAX_RECORD_FIELDS = 32;
 const RECORD_ADVICE = [
   'A record is {"key":"city","value":"Berlin"}; --key-column and --value-column name other fields.',

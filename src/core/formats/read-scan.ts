@@ -9,7 +9,10 @@ import { forEachLine, type TextChunks } from './text-input.js';
 const SCAN_LINE = /^([^\t"][^\t]*)\t(\d+|".*"|base64:[\w+/=]*)$/s;
 const ADVICE = 'omnikv export writes every key and value in a form that import restores exactly';
 
-/** Returns false if every value is a number, because the TSV reader gives the same result. */
+/**
+ * Whether every line has the form of scan output. Returns false if every value is a number, because
+ * the TSV reader then gives the same result.
+ */
 export function isScanOutput(lines: readonly string[]): boolean {
   const values = lines.map((line) => SCAN_LINE.exec(line)?.[2]);
   const isScan = values.every(

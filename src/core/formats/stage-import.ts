@@ -1,8 +1,9 @@
 /**
  * Reads and validates a whole input before anything is written to a cluster.
  *
- * The records are sorted into a temporary file. That keeps memory bounded, lets a pipe be validated
- * like a file, and brings duplicate keys together, so that each key is written once.
+ * The records are sorted, in a temporary file if there are many. That keeps memory bounded, lets a
+ * pipe be validated like a file, and brings duplicate keys together, so that each key is written
+ * once.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -40,7 +41,10 @@ export interface StagedImport {
 
 const MAX_NOTES = 20;
 
-/** Throws OMNIKV_USAGE, OMNIKV_INVALID_KEY or OMNIKV_VALUE_TOO_LARGE, naming the line. */
+/**
+ * Rejects invalid content with OMNIKV_USAGE, OMNIKV_INVALID_KEY or OMNIKV_VALUE_TOO_LARGE, naming
+ * the line if there is one. Errors of the input or the temporary file pass through.
+ */
 export async function stageImport(input: Input, options: StageOptions): Promise<StagedImport> {
   const sorter = new RecordSorter();
   const notes = new Set<string>();
@@ -126,7 +130,8 @@ async function readRecords(
     case 'any-json':
       return await readJson(text, options, sink);
     default: {
-      // `json` also covers a single object that maps keys to values, but never decodes base64.
+      // `json` also covers a single object that maps keys to values, but does not take records for
+      // those of etcd or Consul, whose values are base64.
       const shape = format === 'jsonl' ? 'json' : format;
       const choice = format === 'json' ? { isLiteral: true } : { shape };
       return await readJson(text, { ...options, ...choice }, sink);

@@ -49,18 +49,25 @@ export interface Machine {
    * The number of processes killed for lack of memory, or undefined if the system does not tell.
    */
   oomKillCount(): number | undefined;
-  /** Closes inherited file descriptors. Call it before the program opens any file itself (S10). */
+  /**
+   * Closes inherited file descriptors, on Linux only. Call it before the program opens any file
+   * itself (S10).
+   */
   closeInheritedFiles(): void;
   /**
    * Lowers or restores this process's CPU priority. Returns false if the caller should retry soon.
-   * Does nothing on systems where a lowered priority cannot be restored.
+   * Does nothing except on Linux, where a lowered priority can be restored, and there only if the
+   * process leads its session.
    */
   setLowPriority(isLowPriority: boolean): boolean;
   /**
    * Lowers the priority of all current threads except the event loop, if the system allows that.
    */
   lowerOtherThreads(): void;
-  /** Returns a function that tests whether a path is a mount point. Resolve symlinks first. */
+  /**
+   * Returns a function that tests whether a path is a mount point. Resolve symlinks first. Only the
+   * Linux adapter detects a bind mount within one file system.
+   */
   newMountCheck(): (path: string) => boolean;
   /**
    * Returns the name of the network file system that holds `path`, or undefined if none is

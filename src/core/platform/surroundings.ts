@@ -3,8 +3,9 @@
 import { tmpdir } from 'node:os';
 
 /**
- * Returns the working directory, even if it has been removed. A command with an explicit directory
- * does not need it, and the search for a cluster can start at a parent that still exists.
+ * Returns the working directory. If it has been removed, this returns $PWD or `/` and does not
+ * throw: a command with an explicit directory does not need it, and the search for a cluster can
+ * start at a parent that still exists.
  */
 export function workingDirectory(): string {
   try {

@@ -37,7 +37,8 @@ export function unsupportedSystem(): OmnikvError {
 }
 
 /**
- * Lists the programs that can open a URL in a browser, best first. Empty if there is no display.
+ * Lists the programs that can open a URL in a browser, best first. Empty if there is no display,
+ * except on macOS and in WSL.
  */
 export function browserOpeners(
   environment: Readonly<Record<string, string | undefined>> = process.env,

@@ -61,7 +61,7 @@ export type InspectedItem =
       readonly state: StoredState;
     }
   | {
-      /** Follows the records of a segment, and says how the segment ends. */
+      /** Follows the records of a segment that is not corrupt, and says how the segment ends. */
       readonly kind: 'end';
       readonly file: string;
       readonly offset: number;
@@ -80,8 +80,9 @@ export interface InspectionOptions {
 
 /**
  * Yields the contents of the log, holding one segment in memory at a time. If a running node
- * removes the next segment after a snapshot, this continues with the oldest remaining one. Throws
- * OMNIKV_DATA_MISSING or OMNIKV_UNSUPPORTED_FORMAT.
+ * removes the next segment after a snapshot, this continues with the oldest remaining one. Damage
+ * is yielded as a final `problem` item. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT or an
+ * I/O error.
  */
 export function* inspectLog(options: InspectionOptions): Generator<InspectedItem, void> {
   const { fileSystem } = options;
@@ -142,7 +143,10 @@ function readUnlessGone(
   });
 }
 
-/** Converts an error about damaged data to a finding. Returns undefined for any other error. */
+/**
+ * Converts an error about damaged data, or about a file of another data directory, to a finding.
+ * Returns undefined for any other error.
+ */
 export function problemOf(error: unknown, file: string): LogProblem | undefined {
   const codes: readonly string[] = ['OMNIKV_CORRUPT_DATA', 'OMNIKV_IDENTITY_MISMATCH'];
   if (!(error instanceof OmnikvError) || !codes.includes(error.code)) return undefined;

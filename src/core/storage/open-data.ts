@@ -2,8 +2,8 @@
  * Opens a data directory for writing: takes its lock (the guard), checks its identity, and recovers
  * the log. The lock comes first, so that a running node's files are never touched (D31).
  *
- * If a step fails, the lock is released, and data that was rejected stays unchanged. Only
- * `createData` creates a directory.
+ * If a step fails, a lock that was taken here is released, and data that was rejected stays
+ * unchanged. Only `createData` creates a directory.
  */
 
 import type { StoredState } from '../omnipaxos/model/storage-port.js';

@@ -2,8 +2,9 @@
  * The on-disk log: append-only segments in a data directory that one process has locked.
  *
  * `submit` makes a batch visible to reads without waiting for a flush. A flush writes everything
- * submitted so far as one contiguous, durable write (group commit). The first disk error is final:
- * after `#fail` nothing is written again, because the state of the file is then unknown (D17).
+ * submitted so far as one contiguous write per segment (group commit), which is durable unless
+ * `sync` is `never`. The first disk error is final: after `#fail` nothing is written again, because
+ * the state of the file is then unknown (D17).
  */
 
 import { assert } from '../assert.js';

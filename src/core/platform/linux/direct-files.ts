@@ -1,7 +1,7 @@
 /**
  * Log files that bypass the page cache, using O_DIRECT and O_DSYNC (D32).
  *
- * A single system call makes a batch durable, with no page allocation or copy in the kernel. In
+ * A single system call makes up to 1 MiB durable, with no page allocation or copy in the kernel. In
  * return, writes must be whole blocks from page-aligned memory. The last block, which is usually
  * only partly full, is therefore kept in memory and rewritten with the next batch. A rewrite must
  * repeat the block's existing bytes exactly, and pad the rest with zeros.

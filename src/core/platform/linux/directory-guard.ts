@@ -78,8 +78,8 @@ async function bindBothNames(identity: string, held: HeldGuard[]): Promise<void>
 }
 
 /**
- * Acquires the file-based guard. If the file system is full or does not support sockets, this
- * returns undefined and only the abstract guard is held.
+ * Acquires the file-based guard. If that fails with an I/O error, such as a full disk, this returns
+ * undefined and only the abstract guard is held.
  */
 async function addNamed(identity: string, directory: string): Promise<HeldGuard | undefined> {
   try {

@@ -165,7 +165,7 @@ function wordAfter(words: readonly string[], name: string): string | undefined {
   return at === -1 ? undefined : words[at + 1];
 }
 
-/** Returns the command line, or an empty list if the process has exited. */
+/** Returns the command line, or an empty list if it cannot be read. */
 function readCommand(osPid: number): readonly string[] {
   try {
     return readFileSync(`/proc/${osPid}/cmdline`, 'utf8').split('\0');

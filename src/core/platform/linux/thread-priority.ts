@@ -1,5 +1,6 @@
 /**
- * Gives the event loop priority over V8's compiler and garbage collector threads (S14).
+ * Gives the event loop priority over the other threads, such as those of V8's compiler and garbage
+ * collector (S14).
  *
  * A new role or a membership change makes V8 recompile much of a node, just when clients are
  * waiting for it. On Linux, each thread has its own nice value.

@@ -1,10 +1,10 @@
 /**
  * A `Logger` that appends one JSON object per line to a file (S9).
  *
- * Logging never blocks the event loop: lines are buffered and written asynchronously, one write at
- * a time. Lines that overflow the buffer are dropped and counted, and a full file is renamed to
- * `<path>.1`. Before each write, the logger reopens the path if the file was moved or removed. A
- * failure to write never stops the node.
+ * Writing the file blocks the event loop only in `flushNow`. Otherwise lines are buffered and
+ * written asynchronously, one write at a time. Lines that overflow the buffer are dropped and
+ * counted, and a full file is renamed to `<path>.1`. Before each write, the logger reopens the path
+ * if the file was moved or removed. A failure to write never stops the node.
  */
 
 import * as fs from 'node:fs';

@@ -1,8 +1,9 @@
 /**
  * The real `FileSystem`, built on node:fs.
  *
- * This layer must stay thin. It does not cache, retry, repair or swallow errors, because the
- * storage decides how to handle them (D17). New files get mode 0600 and new directories 0700 (D1).
+ * This layer must stay thin. It caches nothing, and never retries or hides a failed read, write or
+ * sync, because the storage decides how to handle those (D17). New files get mode 0600 and new
+ * directories 0700 (D1).
  */
 
 import * as fs from 'node:fs';

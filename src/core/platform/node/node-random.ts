@@ -8,7 +8,7 @@ import process from 'node:process';
 import type { Random } from '../ports/index.js';
 
 export const nodeRandom: Random = {
-  // node:crypto is loaded lazily, because it costs a megabyte and a server node never needs it.
+  // node:crypto is loaded lazily, because it costs a megabyte and many processes never call this.
   bytes: (count: number): Uint8Array =>
     new Uint8Array(process.getBuiltinModule('node:crypto').randomBytes(count)),
   fraction: () => Math.random(),

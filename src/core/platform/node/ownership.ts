@@ -18,8 +18,8 @@ interface OwnedDirectory {
 }
 
 /**
- * Returns the uid that owns these nodes' data, if files created by this process would belong to a
- * different user. Otherwise returns undefined.
+ * Returns the uid that owns these nodes' data (or the configuration, if there is no data), if files
+ * created by this process would belong to a different user. Otherwise returns undefined.
  */
 export function otherOwnerOf(layout: OwnedDirectory, pids: readonly number[]): number | undefined {
   const paths = [...pids.map((pid) => layout.nodeDataDirectory(pid)), layout.configDirectory];
@@ -29,7 +29,10 @@ export function otherOwnerOf(layout: OwnedDirectory, pids: readonly number[]): n
   return ownerOfNewFileIn(layout.configDirectory) === owner ? undefined : owner;
 }
 
-/** Throws `OMNIKV_WRONG_USER`. Call it before creating any file that outlives the process. */
+/**
+ * Throws `OMNIKV_WRONG_USER` if `otherOwnerOf` finds another owner. Call it before creating any
+ * file that outlives the process.
+ */
 export function requireOwner(layout: OwnedDirectory, pids: readonly number[]): void {
   const owner = otherOwnerOf(layout, pids);
   if (owner === undefined) return;

@@ -4,7 +4,7 @@
  * The process listens on a uniquely named socket in the directory (its guard), and only then probes
  * every other guard socket that it finds. Of two concurrent processes, at least one therefore sees
  * the other. A process that finds a live guard releases its own and retries after a random delay. A
- * file that could belong to a live process is never removed.
+ * finished guard that could belong to a live process is never removed.
  *
  * If the directory does not support sockets, the guard goes in a private temporary directory. Every
  * process checks both locations.

@@ -2,7 +2,7 @@
  * Creates, lists and probes guards. A guard is a Unix socket file on which a process listens for as
  * long as it holds the lock on a data directory (D36).
  *
- * A socket is created as `t-…` and renamed to `g-…` once it listens, so every visible guard can be
+ * A socket is created as `t-…` and renamed to `g-…` once it listens, so every finished guard can be
  * probed. The final name holds the pid and start time of its process, and the socket's inode, which
  * distinguishes the original from a copy.
  */

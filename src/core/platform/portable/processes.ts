@@ -1,9 +1,10 @@
 /**
  * The process table on any Unix, read with `ps`.
  *
- * Running `ps` takes several milliseconds, so all queries of one event loop turn share one call.
- * Start times are Unix seconds, and therefore also distinguish boots. The values that `ps` computes
- * can drift by a second, so two start times within two seconds are considered equal.
+ * Running `ps` takes several milliseconds, so the queries by pid of one event loop turn share one
+ * call, and so do its listings of all nodes. Start times are Unix seconds, and therefore also
+ * distinguish boots. The values that `ps` computes can drift by a second, so two start times within
+ * two seconds are considered equal.
  */
 
 import { execFile } from 'node:child_process';
@@ -144,7 +145,8 @@ export function parseRows(text: string): readonly ProcessRow[] {
 /**
  * Recognises a node by its command line. `ps` joins arguments with spaces and mangles non-ASCII
  * characters, so paths are unreliable. A node therefore identifies its working directory with
- * `--place <dev>:<inode>`, and `--dir` is only a fallback. The directory of `omnikv run` is unknown.
+ * `--place <dev>:<inode>`, and `--dir` is only a fallback. The directory of `omnikv run` is not
+ * known.
  */
 function nodeIn({ osPid, startTime, state, command }: ProcessRow): NodeCommand | undefined {
   if (state === 'Z') return undefined;

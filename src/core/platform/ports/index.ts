@@ -15,7 +15,7 @@ export interface FileHandle {
   read(position: number, length: number): Uint8Array;
   /** Like `read`, but asynchronous (R8). `done` is never called synchronously. */
   startRead(position: number, length: number, done: ReadDone): void;
-  /** Writes all bytes synchronously, or throws. Intended for startup and recovery. */
+  /** Writes all bytes synchronously, or throws. While serving, use it only for small writes. */
   writeSync(bytes: Uint8Array, position: number): void;
   /** Writes all bytes or reports an error. `done` is never called synchronously. */
   write(bytes: Uint8Array, position: number, done: (error: Error | undefined) => void): void;
@@ -108,8 +108,9 @@ export interface FileStatus {
 }
 
 /**
- * Files and directories. Everything throws `FileSystemError` (a Node errno in `code`) on failure.
- * New files are 0600, new directories 0700 (D1).
+ * Files and directories. A failure is a `FileSystemError` (a Node errno in `code`), which is thrown
+ * or passed to `done`. For a missing path, `status` returns undefined instead. New files are 0600,
+ * new directories 0700 (D1).
  */
 export interface FileSystem {
   status(path: string): FileStatus | undefined;
@@ -146,7 +147,8 @@ export interface SocketFiles {
   identityOf(path: string): string | undefined;
   remove(path: string): void;
   /**
-   * Returns the mode of the directory that holds `path`, or 0700 if the file system ignores modes.
+   * Returns the mode of the directory that holds `path`, or 0700 if that mode lets others write but
+   * the file system ignores `chmod`.
    */
   directoryMode(path: string): number;
   /** Runs `action` with umask 0o177, so that what it creates is 0600, then restores the umask. */

@@ -15,7 +15,7 @@ export interface ProcessIdentity {
 export interface LivingProcess {
   /** True if the process is suspended by SIGSTOP or by a debugger. */
   readonly isStopped: boolean;
-  /** True if the process was killed or is exiting. Always false if the system does not report it. */
+  /** True if the process was killed or is exiting. False if the system does not report that. */
   readonly isExiting: boolean;
   /** The process group id, or undefined if the system does not report it. */
   readonly group: number | undefined;
@@ -29,9 +29,9 @@ export interface LivingProcess {
 /** A process whose command line shows that it was started as a node. */
 export interface NodeCommand {
   readonly identity: ProcessIdentity;
-  /** `any` for `omnikv run`, where only the data that the process holds tells the node. */
+  /** The node id, or `any` for `omnikv run`, whose id follows only from the data that it holds. */
   readonly pid: number | 'any';
-  /** A usable path to the process's `--dir`, or undefined if none is known. */
+  /** A usable path to the process's cluster directory, or undefined if none is known. */
   readonly directory: string | undefined;
   /**
    * The `dev:inode` of the process's working directory, and whether that directory holds a cluster.
@@ -45,7 +45,10 @@ export interface ProcessTable {
   current(): ProcessIdentity;
   /** Returns the identity of a child process that was just started. */
   spawned(osPid: number): ProcessIdentity;
-  /** Returns the process's state, or undefined if it has exited, even if its pid was reused. */
+  /**
+   * Returns the process's state, or undefined if it has exited, even if its pid was reused. An
+   * identity that another adapter recorded also counts as exited.
+   */
   inspect(identity: ProcessIdentity): Promise<LivingProcess | undefined>;
   /** Returns undefined if the process has exited or is not a node. */
   nodeOf(osPid: number): Promise<NodeCommand | undefined>;

@@ -167,8 +167,9 @@ function namesIn(fileSystem: FileSystem, path: string): readonly string[] {
 }
 
 /**
- * Checks that `path` is a directory that only its owner can write, and returns its status. Throws
- * OMNIKV_DATA_MISSING or OMNIKV_INSECURE_PERMISSIONS.
+ * Checks that `path` is a directory that only its owner can write, and returns its status. Any mode
+ * is accepted if the file system ignores `chmod`. Throws OMNIKV_DATA_MISSING or
+ * OMNIKV_INSECURE_PERMISSIONS.
  */
 export function checkDirectory(fileSystem: FileSystem, path: string): FileStatus {
   const status = withIo(path, 'looking at', () => fileSystem.status(path));
@@ -243,7 +244,7 @@ export function requireSnapshots(
 export interface FoundFiles {
   /** The paths of all finished snapshots, whether or not the log refers to them. */
   readonly snapshots: readonly string[];
-  /** The paths of files that omnikv did not create. */
+  /** The paths of files whose names omnikv does not use. */
   readonly unknown: readonly string[];
 }
 
@@ -270,7 +271,7 @@ export function cleanDirectory(fileSystem: FileSystem, path: string): FoundFiles
 }
 
 export interface DataContents {
-  /** The files that omnikv wrote. Files that a user added are not listed. */
+  /** The files whose names omnikv uses, including every `.tmp` file. No other file is listed. */
   readonly files: readonly string[];
   /** The directories, children before their parent. */
   readonly directories: readonly string[];

@@ -1,9 +1,11 @@
 /**
- * Tracks whether the disk still has its reserve of free space, by querying it periodically (D19).
+ * Tracks whether the disk still has its reserve of free space, by querying it on demand and caching
+ * the result for up to a second (D19).
  *
- * Below the reserve the server rejects new writes and keeps serving reads. Deletes may use nearly
- * all of the reserve, because they can free space. If the query fails, the last result stays in
- * force: the failure says nothing about free space, and the next write reports a broken disk.
+ * Below the reserve the server rejects new writes and keeps serving reads. Deletes can free space,
+ * so they are accepted down to a smaller reserve, which is kept for the log. If the query fails,
+ * the last result stays in force: the failure says nothing about free space, and the next write
+ * reports a broken disk.
  */
 
 import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../limits.js';
@@ -49,8 +51,8 @@ export class DiskReserve {
   }
 
   /**
-   * Returns which writes the free space allows. Calls `refreshed` if this call queried the disk and
-   * found space for at least deletes.
+   * Returns which writes the free space allows. Calls `refreshed` if the cached result had expired
+   * and the result is not `none`.
    */
   room(refreshed: () => void): DiskRoom {
     if (this.#timer !== undefined || this.#isClosed) return this.#room;
@@ -69,7 +71,10 @@ export class DiskReserve {
     return freeBytes === undefined ? undefined : { freeBytes, reserveBytes: this.#reserveBytes };
   }
 
-  /** Whether `sizeBytes` plus the space kept for the log were free at the last query. */
+  /**
+   * Whether `sizeBytes` plus the space kept for the log were free at the last successful query.
+   * True if no query has succeeded.
+   */
   hasRoomFor(sizeBytes: number): boolean {
     // No query has succeeded yet.
     if (this.#freeBytes === undefined) this.room(() => undefined);

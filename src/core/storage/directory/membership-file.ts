@@ -59,7 +59,8 @@ export class MembershipFile {
   /**
    * Throws `OMNIKV_CONFIG_CHANGED` if the data was written by another server or under another
    * membership. Unused data, which holds no promise yet, accepts any membership unless it belongs
-   * to a joining server, so that a mistake in the first configuration can be corrected.
+   * to a joining server, so that a mistake in the first configuration can be corrected. Data
+   * without `members.json` also accepts any membership.
    */
   hold(holder: Holder, { isUsed }: { readonly isUsed: boolean }): void {
     const stored = readMembershipFile(this.#fileSystem, this.#dataPath);
@@ -119,8 +120,8 @@ function encode({ pid, membership, isJoining }: Holder): Uint8Array {
 }
 
 /**
- * Copies the membership file that older versions kept next to the data directory. The original
- * stays, so that a downgrade still finds it.
+ * Copies the membership file that older versions kept next to the data directory, unless the
+ * directory already has one. The original stays, so that a downgrade still finds it.
  */
 export function adoptMembershipFile(
   fileSystem: FileSystem,

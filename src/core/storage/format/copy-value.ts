@@ -11,7 +11,8 @@ type Copies = Map<object, unknown>;
 /**
  * Copies plain objects, arrays, bytes, dates, maps, sets and instances of classes without methods.
  * Returns any other instance itself, because its methods may depend on private state that no copy
- * would have. Deeply frozen objects keep their identity too.
+ * would have. A frozen object or array also keeps its identity, unless something in it has to be
+ * copied.
  */
 export function copyValue<Value>(value: Value): Value {
   return isObject(value) ? (copyObject(value, undefined) as Value) : value;
@@ -40,7 +41,10 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return Uint8Array.prototype.slice.call(bytes);
 }
 
-/** True for an object whose own properties are all of its state. Works for objects of any realm. */
+/**
+ * True for a plain object or an instance of a class without methods, whose own properties are taken
+ * to be all of its state. Works for objects of any realm.
+ */
 export function isPlainData(value: unknown): value is Record<PropertyKey, unknown> {
   if (!isObject(value)) return false;
   let prototype = Reflect.getPrototypeOf(value);

@@ -121,8 +121,9 @@ function fromTagged(value: Tagged): unknown {
 }
 
 /**
- * A lossless JSON codec for plain values, including bigint, NaN and undefined. Rejects values that
- * it cannot restore exactly, such as class instances.
+ * A lossless JSON codec for plain values, including bigint, NaN and undefined. Rejects class
+ * instances, functions and symbols. An object without a prototype comes back as an ordinary one,
+ * and an array keeps only its elements.
  */
 export function jsonCodec<T>(): EntryCodec<T> {
   const encoder = new TextEncoder();

@@ -133,7 +133,7 @@ export class PersistentStorageConfig<T> implements PersistentStorageSettings<T> 
   }
 }
 
-/** Fills in the defaults and validates the options. Throws OMNIKV_INVALID_CONFIG. */
+/** Fills in the defaults and validates `segmentBytes`. Throws OMNIKV_INVALID_CONFIG. */
 export function resolveLogOptions(fields: LogOptionFields | undefined): LogOptions {
   const options = new LogOptions(fields);
   const { segmentBytes } = options;

@@ -1,6 +1,6 @@
 /**
- * The name and the 80-byte header of a segment file. The header is synced before the first record
- * is written.
+ * The name and the 80-byte header of a segment file. The header is synced before the file becomes
+ * part of the log.
  *
  * Unlike that of a record, the header's checksum is not seeded with the directory's id, so that a
  * segment from another directory is reported as such and not as damage (D2). Reserved bytes are

@@ -1,10 +1,11 @@
 /**
- * Group commit: submitted batches wait here, and one write and one fdatasync flush them together.
+ * Group commit: submitted batches wait here, and one write and one fdatasync flush all that fit the
+ * current segment. The position of a batch is its number in the order of submission.
  *
  * Invariants:
  * - Only one flush is in flight at a time.
  * - A batch is durable only when an fdatasync that began after its last byte was written has
- *   returned.
+ *   returned. With `sync: 'never'`, the write alone counts.
  * - After a failure nothing is written, and every waiter gets the error.
  *
  * A durable batch becomes "proven" once a later record on disk says that it was synced (D10).
@@ -55,7 +56,7 @@ export interface FlushQueueOptions {
   readonly state: StoredState;
   /** Handles a disk error for the whole storage, and must call `fail` on this queue (D17). */
   readonly failed: (error: Error) => void;
-  /** Called after every fdatasync, before the waiters are notified. */
+  /** Called after every successful write or segment switch, before the waiters are notified. */
   readonly synced: () => void;
   /** Called after every switch to a new segment. */
   readonly switched: () => void;
@@ -121,7 +122,10 @@ export class FlushQueue {
     this.#whenIdle();
   }
 
-  /** Writes the Mark of a clean shutdown once the write in flight has finished (D20). */
+  /**
+   * Writes the Mark of a clean shutdown once the write in flight has finished (D20). If the disk
+   * has failed or the Mark does not fit the segment, `done` is called without writing it.
+   */
   sealCleanly(done: () => void): void {
     this.#stopMarkTimer();
     // Write the proof first, so that everything before the clean Mark is known to be synced.

@@ -1,5 +1,6 @@
 /**
- * Opens segment files for writing, with direct I/O if it is enabled and supported (D32).
+ * Opens segment files for writing, with direct I/O if it is enabled and supported, unless `sync` is
+ * `never` (D32).
  *
  * The last segment is opened first. If it supports direct writes, all later segments use them too.
  */

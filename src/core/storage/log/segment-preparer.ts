@@ -57,7 +57,7 @@ export class SegmentPreparer {
     return this.#isStarved;
   }
 
-  /** Starts preparing the spare segment, unless it is ready or in progress. */
+  /** Starts preparing the spare segment, unless there is one or `stop` or `halt` was called. */
   start(): void {
     if (this.#spare !== undefined || this.#stopped !== undefined || this.#isHalted) return;
     this.#targetBytes = Math.max(this.#options.segmentBytes, this.#waiting?.requiredBytes ?? 0);
@@ -71,7 +71,10 @@ export class SegmentPreparer {
     }
   }
 
-  /** Passes the spare to `taken` once it has at least `requiredBytes`. The caller then owns it. */
+  /**
+   * Passes the spare to `taken` once it has at least `requiredBytes`. The caller then owns it. If
+   * the spare cannot be prepared, `taken` gets the error, even that of a full disk.
+   */
   take(requiredBytes: number, taken: Taken): void {
     this.#waiting = { taken, requiredBytes };
     if (this.#spare === undefined) {

@@ -1,9 +1,9 @@
 /**
  * Reads records from segment files, with read-ahead.
  *
- * Damaged data must never reach the protocol, so every read verifies the checksums of the record's
- * header and body again and throws OMNIKV_CORRUPT_DATA on a mismatch. Bytes that are not durable
- * yet are never read.
+ * Damaged data must never reach the protocol, so a read verifies the checksums of the record's
+ * header and body again and throws OMNIKV_CORRUPT_DATA on a mismatch. Only a repeated read of the
+ * last record skips that check. Bytes that are not durable yet are never read.
  */
 
 import type { FileHandle, FileSystem } from '../../platform/ports/index.js';

@@ -1,6 +1,6 @@
 /**
- * The only writer of the log. One write is in flight at a time (D14), and a write completes only
- * when it is durable, unless `sync` is `never` (D15).
+ * The only writer of records once the log is open. One write is in flight at a time (D14), and a
+ * write completes only when it is durable, unless `sync` is `never` (D15).
  *
  * Each segment file begins with a State record, which holds the protocol state. A Batch record
  * holds one atomic batch of operations, and a Mark is a record without data that confirms earlier

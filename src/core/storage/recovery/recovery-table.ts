@@ -4,8 +4,8 @@
  * An invalid record is either torn or corrupt. A torn record comes from a crash during a write that
  * was never acknowledged, so it is safe to truncate. A corrupt record had been synced and may have
  * been acknowledged, so the log is rejected and never repaired. When in doubt, the answer is
- * corrupt. In the table, '-' matches any value. Exactly one row matches each case, which a test
- * checks by enumeration.
+ * corrupt. In the table, '-' matches any value. Exactly one row matches each possible case, which a
+ * test checks by enumeration.
  */
 
 /** What the scan found where the next record should begin. */

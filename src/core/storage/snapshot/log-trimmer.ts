@@ -12,7 +12,10 @@ import type { FileSystem } from '../../platform/ports/index.js';
 import type { BackgroundCalls, DiskCall } from './background-calls.js';
 
 export interface Trim {
-  /** The trim waits until a later record confirms that the batches up to here were synced. */
+  /**
+   * The number of a submitted batch. The trim waits until a later record confirms that all batches
+   * up to this one were synced.
+   */
   readonly position: number;
   /** The number of the oldest segment to keep. */
   readonly firstSeq: number;

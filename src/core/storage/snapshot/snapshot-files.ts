@@ -3,7 +3,7 @@
  *
  * `<S>.snap` is a complete snapshot of all entries below S; a `.tmp` file is never read. The
  * contents are opaque here. A full disk aborts only the snapshot that is being written (D35). Any
- * other error stops the storage (D17).
+ * other error of a read or a write stops the storage (D17).
  */
 
 import { assert } from '../../assert.js';
@@ -34,7 +34,7 @@ export interface SnapshotFilesOptions {
 export class SnapshotFiles {
   readonly #options: SnapshotFilesOptions;
   readonly #directory: string;
-  /** The indices of the complete snapshots on disk. */
+  /** The indices of the complete snapshots on disk. Also holds 0 if the log began without one. */
   readonly #finished: Set<LogIndex>;
   #writer: FileSnapshotWriter | undefined;
   #writerCount = 0;

@@ -1,8 +1,8 @@
 /**
  * Implements `SnapshotStore` for one log, and enforces its ordering rules.
  *
- * The log refers to a snapshot only after the file is durable (D25), and no file is removed until
- * the log durably refers to the snapshot that replaces it (D33).
+ * The log refers to a snapshot only after the file is durable (D25), and no segment or older
+ * snapshot is removed until the log durably refers to the snapshot that replaces it (D33).
  */
 
 import { assert } from '../../assert.js';
@@ -120,7 +120,7 @@ export class SnapshotKeeper implements SnapshotStore {
     this.#isRequired = true;
   }
 
-  /** Reports that later records confirm the sync of all batches up to `position`. */
+  /** Reports that later records confirm the sync of all batches up to number `position`. */
   proven(position: number): void {
     this.#trimmer.proven(position);
   }

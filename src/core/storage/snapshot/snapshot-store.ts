@@ -10,7 +10,7 @@ import type { LogIndex } from '../../omnipaxos/model/ballot.js';
 
 /**
  * Always called asynchronously. OMNIKV_DISK_FULL aborts only this snapshot, and its file is removed
- * (D35). Any other error means that the storage has failed.
+ * (D35). Any other error means that the storage has failed or was closed.
  */
 export type SnapshotDone = (error: Error | undefined) => void;
 
@@ -40,7 +40,10 @@ export interface SnapshotStore {
    */
   reserve(sizeBytes: number): void;
 
-  /** Whether `sizeBytes` plus the space kept for the log were free at the last check. */
+  /**
+   * Whether `sizeBytes` plus the space kept for the log were free at the last successful check.
+   * True if no check has succeeded.
+   */
   hasRoomFor(sizeBytes: number): boolean;
 }
 
@@ -55,7 +58,10 @@ export interface SnapshotWriter {
   /** Makes the file durable under its final name, and verifies it by reading it back (D28). */
   finish(done: SnapshotDone): void;
 
-  /** Discards the snapshot. If a call is in flight, its callback is never called. */
+  /**
+   * Discards the snapshot, unless it has already finished or failed. If a call is in flight, its
+   * callback is never called.
+   */
   abandon(): void;
 }
 

@@ -1,7 +1,8 @@
 /**
  * Writes one snapshot to a temporary file, then syncs it, renames it and reads it back (D25, D28).
  *
- * The snapshot has no effect until the log refers to it, so it can be discarded at any step.
+ * The snapshot has no effect until the log refers to it, so it can be discarded at any step. The
+ * exception is a new copy of the log's current snapshot, which stays once it has been renamed.
  */
 
 import { assert } from '../../assert.js';
