@@ -1,5 +1,5 @@
 /**
- * The library: the replicated log, its storages and its configuration. The key-value client is in
+ * The library: replicated state machines, and the replicated log with its storages and its configuration. The key-value client is in
  * `omnikv/client`.
  *
  * Anything that this file does not export is internal and may change in any version.
@@ -11,6 +11,11 @@ export type { LegacyMessage, Message, MessageBody } from './compat/messages.js';
 export type { OmniPaxosStatus } from './compat/protocol-status.js';
 export type { BuildOptions } from './config/omnipaxos-config.js';
 export type { OmniPaxosConfigOptions } from './config/config-options.js';
+export { issueCredentials } from './embedded/issue-credentials.js';
+export { replicate } from './embedded/replicate.js';
+export type { NodeLogger, ReplicatedNode, ReplicateOptions } from './embedded/replicated-node.js';
+export type { CallOptions } from './client/options.js';
+export { defineMachine, type ApplyContext, type Machine } from './machine/machine.js';
 export { OmniPaxos, OmniPaxosConfig } from './library/omnipaxos.js';
 export {
   describeError,

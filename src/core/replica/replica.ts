@@ -458,7 +458,11 @@ export class Replica {
   /** Answers the pending writes with "unknown" and stops. Later calls have no effect (S1). */
   stop(): void {
     this.refuseNew();
-    if (this.#state === 'stopped') return;
+    if (this.#state === 'stopped') {
+      // A replica that has failed may still have snapshot files open.
+      this.#guard(() => this.#snapshots?.end());
+      return;
+    }
     this.#guard(() => {
       this.#proposer.endPending('the node stopped before the request was decided');
       this.#relay.endAll();

@@ -19,7 +19,6 @@ import type { Operation } from '../kv/operations/index.js';
 import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
-import type { FoundingService } from './access/founding-service.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
@@ -33,8 +32,8 @@ export interface ClientGatewayOptions {
   readonly meter: RequestMeter;
   /** Returns the metrics in the Prometheus text format. */
   readonly metrics: () => string;
-  /** A node that is founding a cluster rejects writes (M14). */
-  readonly founding?: Pick<FoundingService, 'whyWaiting'> | undefined;
+  /** Returns why writes are rejected while the node is founding a cluster (M14). */
+  readonly whyWaiting?: (() => string | undefined) | undefined;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
   /** Returns the `NodeStatus` as JSON. */
@@ -109,7 +108,7 @@ export class ClientGateway {
     request: ReceivedRequest,
   ): void {
     const { body } = request;
-    const message = body.kind === 'execute' ? this.#options.founding?.whyWaiting : undefined;
+    const message = body.kind === 'execute' ? this.#options.whyWaiting?.() : undefined;
     if (message !== undefined) {
       const refusal = { kind: 'refused', code: 'OMNIKV_NO_QUORUM', message, leader: 0 } as const;
       connection.reply({ id: request.id, body: refusal });

@@ -18,6 +18,8 @@ import {
   bytesCodec,
   LogOptions,
   PersistentStorage,
+  type PersistentStorageOptions,
+  type StorageIdentity,
 } from '../storage/index.js';
 
 export interface OpenNodeStorageOptions {
@@ -33,17 +35,32 @@ export interface OpenNodeStorageOptions {
 export async function openNodeStorage(
   options: OpenNodeStorageOptions,
 ): Promise<PersistentStorage<Uint8Array>> {
-  const { layout, config, clusterId, logger } = options;
+  const { layout, config, clusterId, logger, onSync } = options;
   const { pid } = config.omniPaxos;
   const { segmentBytes, sync } = config;
-  const { osPid, startTime, bootId } = machine.processes.current();
   const path = layout.nodeDataDirectory(pid);
   if (!config.isNetworkDiskAllowed) refuseNetworkDisk(path, pid, machine.networkDiskOf(path));
   const storage = await PersistentStorage.open<Uint8Array>({
-    path,
+    ...storageOptionsOf({ path, identity: { clusterId, pid }, logger, onSync }),
     logOptions: new LogOptions({ segmentBytes, sync }),
+  });
+  adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });
+  return storage;
+}
+
+/** The options that put a node's log on the real disk. */
+export function storageOptionsOf(options: {
+  readonly path: string;
+  readonly identity: StorageIdentity;
+  readonly logger: Logger;
+  readonly onSync?: (durationMs: number) => void;
+}): PersistentStorageOptions<Uint8Array> {
+  const { path, identity, logger, onSync } = options;
+  const { osPid, startTime, bootId } = machine.processes.current();
+  return {
+    path,
     codec: bytesCodec,
-    identity: { clusterId, pid },
+    identity,
     lockText: `pid ${osPid}\nstart time ${startTime}\nboot id ${bootId}\n`,
     ports: {
       fileSystem: nodeFileSystem,
@@ -51,13 +68,11 @@ export async function openNodeStorage(
       random: nodeRandom,
       scheduler: nodeScheduler,
       logger,
-      syncPace: new MeasuredSyncPace(nodeClock, options.onSync),
+      syncPace: new MeasuredSyncPace(nodeClock, onSync),
       directFiles: machine.newDirectFiles(),
       largeFiles: machine.largeFiles,
     },
-  });
-  adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });
-  return storage;
+  };
 }
 
 /**

@@ -22,6 +22,7 @@ import { Nemesis } from './nemesis.js';
 import { Prng } from './base/prng.js';
 import { formatSeed } from './base/seed.js';
 import type { Mark } from './base/marks.js';
+import type { Workload } from './base/workload.js';
 import { World } from './world.js';
 
 export interface SimulationOptions {
@@ -30,6 +31,8 @@ export interface SimulationOptions {
   readonly nodeCount?: number | undefined;
   /** The length of the safety phase in simulated milliseconds. Default: 6,000. */
   readonly safetyMs?: number | undefined;
+  /** Default: the key-value store. */
+  readonly workload?: Workload | undefined;
   readonly onTrace?: ((line: string) => void) | undefined;
 }
 
@@ -68,7 +71,7 @@ const MAX_CHECK_STEPS = 5_000_000;
 
 export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
-  const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace } = options;
+  const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
   const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.
@@ -77,6 +80,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
     plan,
     prng,
     onTrace,
+    workload,
     onExit: (pid) => nemesisBox.nemesis?.restartLater(pid),
   });
   const nemesis = new Nemesis({
@@ -91,7 +95,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   for (const client of world.clients.values()) client.start();
   nemesis.start();
   const { coordination } = plan;
-  if (coordination !== undefined) {
+  if (coordination !== undefined && workload === undefined) {
     world.run(Math.min(coordination.startMs, safetyMs / 2) * 1_000);
     for (const id of COORDINATING_CLIENTS) world.addCoordinatingClient(id, coordination).start();
   }

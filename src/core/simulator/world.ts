@@ -16,6 +16,7 @@ import { ClientNetwork, type AnswerListener } from './clients/client-network.js'
 import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
 import { CoordinationMix } from './clients/coordination-mix.js';
 import { Holders, LockUser } from './clients/lock-user.js';
+import { machineMix } from './clients/machine-mix.js';
 import { Watcher } from './clients/watcher.js';
 import { SimulatedClient } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
@@ -46,6 +47,7 @@ import type { LinkWeather } from './network/path.js';
 import { PeerReceiver } from './node/peer-traffic.js';
 import type { CoordinationPlan, RunPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
+import type { Workload } from './base/workload.js';
 import { RecordedHistory } from './recorded-history.js';
 import { copiesOf, SimulatedNode, type NodeState } from './node/simulated-node.js';
 import {
@@ -60,6 +62,8 @@ import type { Reconfiguration } from '../wire/client-messages.js';
 export interface WorldOptions {
   readonly plan: RunPlan;
   readonly prng: Prng;
+  /** Default: the key-value store. */
+  readonly workload?: Workload | undefined;
   readonly onTrace?: ((line: string) => void) | undefined;
   /** Called when a node has exited by itself and may be restarted. */
   readonly onExit: (pid: number) => void;
@@ -101,6 +105,7 @@ export class World {
     this.invariants = new Invariants({
       membership: this.membership,
       nodes: () => this.nodes.values(),
+      newStateMachine: options.workload?.newStateMachine,
       openCopy: copiesOf(plan.cluster),
       nowUs: () => this.queue.nowUs,
       mark: (mark) => this.marks.hit(mark),
@@ -155,6 +160,7 @@ export class World {
    * random if none is given.
    */
   addClient(id: number, plan?: ClientPlan): SimulatedClient {
+    const { workload } = this.#options;
     const client = new SimulatedClient({
       id,
       prng: this.#options.prng.split(`client ${id}`),
@@ -162,6 +168,7 @@ export class World {
       network: this.clientNetwork,
       history: this.history.recorder,
       plan,
+      ...(workload && { mixFor: (_, prng) => machineMix(workload.drawCommand, prng) }),
     });
     this.clients.set(id, client);
     return client;
@@ -389,6 +396,7 @@ export class World {
       isJoining,
       peers: members.filter((peer) => peer !== pid),
       decided: this.invariants.decided,
+      newStateMachine: this.#options.workload?.newStateMachine,
       plan: this.#options.plan,
       prng: this.#options.prng.split(`node ${pid}`),
       queue: this.queue,

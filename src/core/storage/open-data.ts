@@ -129,9 +129,11 @@ export async function createData<T>(options: PersistentStorageOptions<T>): Promi
   const { fileSystem, guard: guards, random } = options.ports;
   const path = pathOf(options);
   resolveLogOptions(options.logOptions);
-  const parent = fileSystem.status(parentOf(path))?.identity ?? 'none';
-  const name = crc32(new TextEncoder().encode(path.slice(path.lastIndexOf('/') + 1)));
-  const guard = await guards.acquire(`create-${parent}-${name}`);
+  const parent = fileSystem.status(parentOf(path))?.identity;
+  // Without a parent, only the whole path tells `a/data` from `b/data`.
+  const name = parent === undefined ? path : path.slice(path.lastIndexOf('/') + 1);
+  const checksum = crc32(new TextEncoder().encode(name));
+  const guard = await guards.acquire(`create-${parent ?? 'none'}-${checksum}`);
   try {
     createDataDirectory({ fileSystem, random, path, identity: options.identity });
   } finally {

@@ -1,8 +1,16 @@
 /**
- * The entry point of `omnikv/testing`: a real cluster for tests, with fault injection.
+ * The entry point of `omnikv/testing`: a real cluster for tests, with fault injection, and a
+ * simulator for replicated state machines.
  *
  * The API uses only plain functions and promises, so it works with any test runner.
  */
 
+export {
+  simulate,
+  type SeededRandom,
+  type SimulateOptions,
+  type SimulationSummary,
+} from './simulate-machine.js';
+export { SimulationError, type SimulationFinding } from './simulation-error.js';
 export { startCluster, type StartClusterOptions } from './start-cluster.js';
 export type { ChaosOptions, FaultOptions, TestCluster, WaitTarget } from './test-cluster.js';

@@ -54,7 +54,7 @@ export interface SocketServerOptions {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   /** Receives the inbound connections of peers. */
-  readonly links: PeerLinks;
+  readonly links: Pick<PeerLinks, 'acceptInbound' | 'lowestVersion' | 'close'>;
   readonly limits: ConnectionLimits;
   /** Default: every authenticated caller is accepted. */
   readonly gate?: AccessGate | undefined;

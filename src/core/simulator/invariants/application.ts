@@ -9,11 +9,12 @@
 
 import type { Command, CommandReply } from '../../kv/operations/command.js';
 import { isClientCommand } from '../../kv/operations/command.js';
-import { KvStateMachine } from '../../kv/kv-state-machine.js';
+import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { nonceKey } from '../../kv/model/nonce.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import { decodeCommand, encodeCommand } from '../../kv/operations/command-codec.js';
 import { AccessCheck } from './access.js';
+import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
 import { CoordinationCheck, type CoordinationOptions, type Execution } from './coordination.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
@@ -36,7 +37,8 @@ interface Progress {
 
 export class Application {
   readonly #decided: readonly Uint8Array[];
-  readonly #machine = new KvStateMachine();
+  readonly #newStateMachine: NewStateMachine;
+  readonly #machine: KvStateMachine;
   readonly #commands: Command[] = [];
   readonly #replies: CommandReply[] = [];
   /** The digests of the reference state, by applied index. */
@@ -52,7 +54,13 @@ export class Application {
   readonly coordination: CoordinationCheck;
   readonly #access: AccessCheck;
 
-  constructor(decided: readonly Uint8Array[], options: CoordinationOptions) {
+  constructor(
+    decided: readonly Uint8Array[],
+    options: CoordinationOptions,
+    newStateMachine = newStore,
+  ) {
+    this.#newStateMachine = newStateMachine;
+    this.#machine = newStateMachine(REPLAYING);
     this.#decided = decided;
     this.#nowUs = options.nowUs;
     this.coordination = new CoordinationCheck(this.#machine, options);
@@ -144,7 +152,7 @@ export class Application {
     // A state machine must not be read while it is loading a snapshot.
     const alive = [...nodes].filter((node) => node.isAlive && !node.stateMachine.isLoading);
     alive.sort((a, b) => a.stateMachine.appliedIdx - b.stateMachine.appliedIdx);
-    const machine = new KvStateMachine();
+    const machine = this.#newStateMachine(REPLAYING);
     let digest: string | undefined;
     for (const node of alive) {
       const { appliedIdx } = node.stateMachine;

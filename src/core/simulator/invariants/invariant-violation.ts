@@ -1,7 +1,7 @@
 /**
  * The numbered invariants, and the error that reports a broken one.
  *
- * A violation is always a bug in omnikv or in the simulator. Disk and network faults never excuse
+ * A violation is a bug in omnikv or in the simulator, except that 30 blames a user's machine. Disk and network faults never excuse
  * one, because omnikv must survive them.
  */
 
@@ -36,6 +36,8 @@ export const INVARIANTS = {
   27: 'transfers between accounts keep their sum',
   28: 'no node id is given out twice',
   29: 'an invitation is redeemed once, and exactly the redeemed and unrevoked names have credentials',
+  30: "all replicas of a user's machine have equal results and states",
+  31: "a command of a user's machine that throws changes nothing",
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

@@ -28,6 +28,7 @@ import type { Command, CommandReply } from '../../kv/operations/command.js';
 import type { Membership } from '../../membership.js';
 import type { Message } from '../../omnipaxos/model/messages.js';
 import type { AnswerTo, RequestOf } from '../../wire/requests.js';
+import { newStore, type NewStateMachine } from '../base/workload.js';
 import { Agreement } from './agreement.js';
 import { Application } from './application.js';
 import type { CoordinationCheck, CoordinationOptions } from './coordination.js';
@@ -52,6 +53,8 @@ export interface InvariantsOptions extends Partial<CoordinationOptions> {
   readonly nodes: () => Iterable<ObservedNode>;
   /** Opens a copy of a node's disk. Without this option, disks are not audited. */
   readonly openCopy?: OpenCopy | undefined;
+  /** Default: the key-value store. */
+  readonly newStateMachine?: NewStateMachine | undefined;
   readonly auditInterval?: number | undefined;
 }
 
@@ -70,10 +73,10 @@ export class Invariants {
   constructor(options: InvariantsOptions) {
     this.#options = options;
     this.#agreement = new Agreement(options);
-    const { nowUs = () => 0, mark = () => undefined } = options;
-    this.#application = new Application(this.#agreement.decided, { nowUs, mark });
+    const { nowUs = () => 0, mark = () => undefined, newStateMachine = newStore } = options;
+    this.#application = new Application(this.#agreement.decided, { nowUs, mark }, newStateMachine);
     this.#membership = new MembershipCheck(this.configurations, this.#agreement.decided);
-    this.#snapshots = new SnapshotFold(this.#agreement.decided);
+    this.#snapshots = new SnapshotFold(this.#agreement.decided, newStateMachine);
     const { openCopy, auditInterval: interval = AUDIT_INTERVAL } = options;
     if (openCopy !== undefined) {
       this.#audit = new DiskAudit({ openCopy, interval, snapshots: this.#snapshots });

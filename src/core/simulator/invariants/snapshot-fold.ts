@@ -4,7 +4,7 @@
  * state.
  */
 
-import { KvStateMachine } from '../../kv/kv-state-machine.js';
+import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { decodeCommand } from '../../kv/operations/command-codec.js';
 import {
@@ -13,18 +13,22 @@ import {
   SnapshotEncoder,
   type SnapshotHead,
 } from '../../wire/snapshot-codec.js';
+import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 
 export class SnapshotFold {
   readonly #decided: readonly Uint8Array[];
-  #machine = new KvStateMachine();
+  readonly #newStateMachine: NewStateMachine;
+  #machine: KvStateMachine;
   #loggedBytes = 0;
   /** Caches the digest of the state at each index that was checked. */
   readonly #digests = new Map<number, string>();
   readonly #files = new Map<number, Uint8Array>();
 
-  constructor(decided: readonly Uint8Array[]) {
+  constructor(decided: readonly Uint8Array[], newStateMachine = newStore) {
+    this.#newStateMachine = newStateMachine;
+    this.#machine = newStateMachine(REPLAYING);
     this.#decided = decided;
   }
 
@@ -39,7 +43,8 @@ export class SnapshotFold {
   checkFile(pid: number, snapshotIdx: number, file: Uint8Array): void {
     const known = this.#files.get(snapshotIdx);
     if (areBytesEqual(known, file)) return;
-    const { machine, head } = read(pid, snapshotIdx, file);
+    const machine = this.#newStateMachine(REPLAYING);
+    const head = load(machine, { pid, snapshotIdx }, file);
     this.checkState(pid, snapshotIdx, machine.digest());
     const expected = known ?? this.#fileAt(snapshotIdx, head.clusterId);
     this.#files.set(snapshotIdx, expected);
@@ -80,7 +85,7 @@ export class SnapshotFold {
       throw new InvariantViolation(15, what);
     }
     if (toIdx < this.#machine.appliedIdx) {
-      this.#machine = new KvStateMachine();
+      this.#machine = this.#newStateMachine(REPLAYING);
       this.#loggedBytes = 0;
     }
     while (this.#machine.appliedIdx < toIdx) {
@@ -95,14 +100,13 @@ export class SnapshotFold {
 }
 
 /** Loads a snapshot file into a new state machine. Throws if the file is damaged or incomplete. */
-function read(
-  pid: number,
-  snapshotIdx: number,
+function load(
+  machine: KvStateMachine,
+  { pid, snapshotIdx }: { readonly pid: number; readonly snapshotIdx: number },
   file: Uint8Array,
-): { readonly machine: KvStateMachine; readonly head: SnapshotHead } {
+): SnapshotHead {
   const broken = (what: string): InvariantViolation =>
     new InvariantViolation(15, `snapshot ${snapshotIdx} of node ${pid}: ${what}`);
-  const machine = new KvStateMachine();
   let head: SnapshotHead | undefined;
   for (let at = 0; at < file.length;) {
     const sizeBytes = readChunkHeader(file, at)?.sizeBytes ?? 0;
@@ -114,7 +118,7 @@ function read(
     if (part.kind !== 'end') machine.load(part);
     else if (head !== undefined && at === file.length) {
       machine.endLoading(snapshotIdx);
-      return { machine, head };
+      return head;
     }
   }
   throw broken('it has no end');

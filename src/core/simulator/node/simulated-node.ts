@@ -8,7 +8,7 @@
  */
 
 import { OmnikvError } from '../../errors.js';
-import { KvStateMachine, type Command, type CommandReply } from '../../kv/index.js';
+import type { Command, CommandReply, KvStateMachine } from '../../kv/index.js';
 import { membershipOf, type FlexibleQuorum, type Membership } from '../../membership.js';
 import type { Message } from '../../omnipaxos/model/messages.js';
 import { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
@@ -34,8 +34,10 @@ import { ObservedStorage, type NamedSnapshot } from '../invariants/observed-stor
 import { Life } from '../base/life.js';
 import type { ClusterPlan, RunPlan } from '../base/plan.js';
 import { seededRandom, type Prng } from '../base/prng.js';
+import { newStore, type NewStateMachine } from '../base/workload.js';
 
 const DATA_PATH = '/data';
+const FIRST_WALL_MS = 1_700_000_000_000;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
 /**
@@ -87,6 +89,8 @@ export interface SimulatedNodeOptions {
   readonly isJoining: boolean;
   /** The global decided log, as far as it is known. */
   readonly decided: readonly Uint8Array[];
+  /** Default: the key-value store. */
+  readonly newStateMachine?: NewStateMachine | undefined;
   readonly plan: RunPlan;
   readonly prng: Prng;
   readonly queue: EventQueue;
@@ -285,7 +289,7 @@ export class SimulatedNode implements ObservedNode {
       storage,
     );
     consensus.failRecovery();
-    const stateMachine = new KvStateMachine();
+    const stateMachine = (this.#options.newStateMachine ?? newStore)(`node ${pid}`);
     observeApplies(stateMachine, {
       onApplied: (index, command, reply) => handlers.onApplied(this, index, command, reply),
       onLoaded: (snapshotIdx) => handlers.onLoaded(this, snapshotIdx),
@@ -298,6 +302,8 @@ export class SimulatedNode implements ObservedNode {
       ports: { clock: life, scheduler: life, logger },
       diskRoom: () => opened.diskRoom(),
       tickMs: cluster.tickMs,
+      // Only a user's machine reads the Unix time. The nodes' clocks drift apart.
+      ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.coordination && { historySizes: plan.coordination.historySizes }),
       ...(plan.coordination?.knowsVersions === true && { versionOf: () => Infinity }),
       firstRelayId: this.life * 2 ** 32,

@@ -1,0 +1,126 @@
+/** Brings a node with a new directory into a cluster, by the rule in admission-rule.ts. */
+
+import type { Connector } from '../client/dispatch/connector.js';
+import { formatEndpoint } from '../endpoint.js';
+import { MAX_INIT_NODES } from '../limits.js';
+import { machine } from '../platform/machine.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { nodeSocketFiles } from '../platform/node/socket-file.js';
+import { connectionLimits } from '../transport/connection-limits.js';
+import { SocketServer } from '../transport/socket-server.js';
+import type { ServerReplyBody } from '../wire/client-messages.js';
+import { NETWORK_VERSION } from '../wire/handshake-codec.js';
+import { decideAdmission } from './admission-rule.js';
+import {
+  acceptNodes,
+  askStatus,
+  clientOf,
+  connectorOf,
+  Listener,
+  socketPathOf,
+  type MachineStatus,
+} from './node-contact.js';
+import { lostData, saveAdmission, type Admission } from './node-directory.js';
+import type { Settings } from './settings.js';
+import type { Startup } from './startup.js';
+
+/** Resolves when the admission is on disk. */
+export async function admit(
+  settings: Settings,
+  dirId: string,
+  startup: Startup,
+): Promise<Admission> {
+  const { pid, machineName, endpoints } = settings;
+  const own: MachineStatus = { machineName, dirId, pids: [...endpoints.keys()] };
+  const others = own.pids.filter((peer) => peer !== pid);
+  const connector = connectorOf(settings, (peer) => endpoints.get(peer));
+  const ask = async (peer: number) =>
+    [peer, await askStatus(connector, peer, startup.signal)] as const;
+  const listener = new Listener(settings, statusServer(settings, own));
+  try {
+    await listener.listen();
+    for (;;) {
+      const verdict = decideAdmission(pid, own, new Map(await Promise.all(others.map(ask))));
+      if (verdict.kind === 'wait') {
+        await startup.pause(verdict.reason);
+        continue;
+      }
+      const { kind, founders } = verdict;
+      if (kind === 'joiner') await enroll(settings, { dirId, connector, others }, startup);
+      const pids = kind === 'joiner' ? others : Object.keys(founders).map(Number);
+      const admission = { founders, peers: pids.filter((peer) => peer !== pid) };
+      saveAdmission(settings, admission);
+      return admission;
+    }
+  } finally {
+    await listener.close();
+  }
+}
+
+/** Claims the node's id in the log, which also tells the members its address (F4). */
+async function enroll(
+  { pid, endpoints, deadlineMs }: Settings,
+  {
+    dirId,
+    connector,
+    others,
+  }: { readonly dirId: string; readonly connector: Connector; readonly others: readonly number[] },
+  startup: Startup,
+): Promise<void> {
+  const client = clientOf(connector, () => others, deadlineMs);
+  const operation = {
+    kind: 'enroll',
+    pid,
+    dirId,
+    address: formatEndpoint(endpoints.get(pid)!),
+  } as const;
+  try {
+    // Enrolling the same directory twice changes nothing, so an unknown outcome is retried too.
+    const reply = await startup.retry((signal) => client.send(operation, { signal }));
+    if (!reply.isAccepted) throw lostData(pid, 'it joined the cluster with another directory');
+  } finally {
+    client.close();
+  }
+}
+
+/** Answers `status` for the other new nodes, and lets no peer in, because this node must not vote. */
+function statusServer(settings: Settings, status: MachineStatus): SocketServer {
+  const { pid, clusterId, logger } = settings;
+  const json = JSON.stringify(status);
+  const notYet: ServerReplyBody = {
+    kind: 'refused',
+    code: 'OMNIKV_NOT_LEADER',
+    message: `node ${pid} is not part of a cluster yet`,
+    leader: 0,
+  };
+  return new SocketServer({
+    path: socketPathOf(settings),
+    pid,
+    membership: undefined,
+    clusterId: Buffer.from(clusterId, 'hex'),
+    socketFiles: nodeSocketFiles,
+    clock: nodeClock,
+    scheduler: nodeScheduler,
+    logger,
+    links: {
+      lowestVersion: NETWORK_VERSION,
+      acceptInbound: (_from, socket) => socket.close({ kind: 'closedHere' }),
+      close: () => undefined,
+    },
+    limits: connectionLimits(machine.openFileLimit(), MAX_INIT_NODES),
+    gate: acceptNodes,
+    describe: () => ({ appliedIdx: 0, leader: 0 }),
+    onClient: (connection) => {
+      connection.setHandlers({
+        onRequest: ({ id, body }) => {
+          connection.reply({
+            id,
+            body: body.kind === 'status' ? { kind: 'status', json } : notYet,
+          });
+        },
+        onClose: () => undefined,
+      });
+    },
+  });
+}

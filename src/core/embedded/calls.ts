@@ -1,0 +1,69 @@
+/** Converts the arguments, results and errors of `submit` and `read` at the user's boundary. */
+
+import { wrongCall } from '../client/kv/program-error.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../errors.js';
+import { decodeData, encodeData, NotData } from '../machine/data-codec.js';
+import { isThenable } from '../machine/machine-state.js';
+import { readOnlyView } from '../machine/read-only-view.js';
+
+const WAIT_FOR_MAJORITY = 'Call again once a majority of the nodes runs.';
+
+/** Replaces the suggestions that the error registry words for the command line. */
+const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
+  OMNIKV_INVALID_VALUE: 'Use primitives, plain objects, arrays, Map, Set, Date and Uint8Array.',
+  OMNIKV_VALUE_TOO_LARGE: 'Split the command into smaller ones.',
+  OMNIKV_NO_QUORUM: WAIT_FOR_MAJORITY,
+  OMNIKV_NOT_LEADER: WAIT_FOR_MAJORITY,
+  OMNIKV_UNREACHABLE: WAIT_FOR_MAJORITY,
+  OMNIKV_TIMEOUT: 'Call again, with a longer deadlineMs if the cluster is busy.',
+  OMNIKV_OVERLOADED: 'Await earlier calls before you make more, then call again.',
+  OMNIKV_SHUTTING_DOWN: 'Use a node that is running.',
+  OMNIKV_UNKNOWN_OUTCOME:
+    'Read the state before you submit the command again, or give commands an id that apply remembers.',
+};
+
+export function encodeCommand(command: unknown): string {
+  return encodeNamed('command', command);
+}
+
+/** Returns a copy of the query's value, which later commands cannot change. */
+export function runQuery<State, Value>(query: (state: State) => Value, state: State): Value {
+  const value = query(readOnlyView(state));
+  if (isThenable(value)) {
+    value.then(undefined, () => undefined);
+    throw wrongCall('the query of a read must be synchronous, because the state changes meanwhile');
+  }
+  if (typeof value !== 'object' && typeof value !== 'function') return value;
+  return decodeData(encodeNamed('query(state)', value)) as Value;
+}
+
+/**
+ * Creates the error again where the caller awaits, so that its stack shows the call. `failure` is
+ * why the node has stopped, if it has.
+ */
+export function forCaller(error: unknown, failure: OmnikvError | undefined): unknown {
+  if (!(error instanceof OmnikvError)) return error;
+  if (error instanceof UnknownOutcomeError) {
+    const message = failure
+      ? `the node stopped before it knew the outcome: ${failure.message}`
+      : error.message;
+    return new UnknownOutcomeError(message, { ...optionsOf(error), cause: failure ?? error.cause });
+  }
+  const source = failure ?? error;
+  return new OmnikvError(source.code, source.message, optionsOf(source));
+}
+
+function optionsOf({ code, suggestions, cause }: OmnikvError) {
+  const step = NEXT_STEPS[code];
+  return { cause, suggestions: step === undefined ? suggestions : [step] };
+}
+
+function encodeNamed(root: string, value: unknown): string {
+  try {
+    return encodeData(value);
+  } catch (error) {
+    if (!(error instanceof NotData)) throw error;
+    const message = `${error.describe(root)}, which cannot be copied as data`;
+    throw forCaller(new OmnikvError('OMNIKV_INVALID_VALUE', message), undefined);
+  }
+}

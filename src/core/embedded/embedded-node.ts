@@ -1,0 +1,369 @@
+/**
+ * A node of a user's machine inside the user's process: the server's host, with a client in front.
+ *
+ * The client is the store's, so sessions, retries and redirects are the same. It reaches this node
+ * directly, and the leader over a socket. A fatal error stops the node and not the process.
+ */
+
+import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import type { Client } from '../client/client.js';
+import type { Connector } from '../client/dispatch/connector.js';
+import { checkOptions, nameOf } from '../client/kv/call-check.js';
+import { wrongCall } from '../client/kv/program-error.js';
+import type { CallOptions } from '../client/options.js';
+import { OmniPaxosConfig } from '../config/omnipaxos-config.js';
+import { formatEndpoint, parseEndpoint, type Endpoint } from '../endpoint.js';
+import { OmnikvError, reasonOf } from '../errors.js';
+import { KvStateMachine } from '../kv/index.js';
+import { MAX_MACHINE_STATE_BYTES, TICK_MS } from '../limits.js';
+import { decodeData } from '../machine/data-codec.js';
+import type { MachineApplication } from '../machine/machine-application.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import type { ClientGatewayOptions } from '../server/client-gateway.js';
+import { RequestMeter } from '../server/monitor/request-meter.js';
+import { NodeHost } from '../server/node-host.js';
+import { SnapshotDownload } from '../server/snapshot-download.js';
+import type { PersistentStorage } from '../storage/index.js';
+import { encodeCommand, forCaller, runQuery } from './calls.js';
+import { changeMembers } from './change-members.js';
+import { LocalConnection } from './local-connection.js';
+import {
+  acceptNodes,
+  clientOf,
+  connectorOf,
+  Listener,
+  socketPathOf,
+  type MachineStatus,
+} from './node-contact.js';
+import { dataPathOf, type Admission } from './node-directory.js';
+import type { ReplicatedNode } from './replicated-node.js';
+import { isNodeId, type Settings } from './settings.js';
+import { Conditions, withDeadline } from './waiting.js';
+import type { Startup } from './startup.js';
+
+export interface EmbeddedNodeParts {
+  readonly settings: Settings;
+  readonly application: MachineApplication;
+  /** The node closes the storage when it stops. */
+  readonly storage: PersistentStorage<Uint8Array>;
+  readonly admission: Admission;
+}
+
+/** A read of no keys returns the leader's applied index, after a quorum has confirmed its ballot. */
+const READ_INDEX = {
+  kind: 'getMany',
+  keys: [],
+  consistency: 'linearizable',
+  omitsValues: true,
+} as const;
+const RECONFIGURE_DEADLINE_MS = 60_000;
+
+export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
+  State,
+  Command,
+  Result
+> {
+  readonly id: number;
+  readonly stopped: Promise<OmnikvError | undefined>;
+  readonly #parts: EmbeddedNodeParts;
+  readonly #stateMachine: KvStateMachine;
+  readonly #host: NodeHost;
+  readonly #listener: Listener;
+  readonly #sockets: Connector;
+  readonly #client: Client;
+  readonly #conditions = new Conditions();
+  /** Aborts when the node begins to stop, with the error that later calls get. */
+  readonly #ending = new AbortController();
+  #onStopped!: (failure: OmnikvError | undefined) => void;
+  #closing: Promise<void> | undefined;
+  #failure: OmnikvError | undefined;
+  #isLeader = false;
+  #isOversized = false;
+
+  constructor(parts: EmbeddedNodeParts) {
+    const { settings, application } = parts;
+    this.id = settings.pid;
+    this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
+    this.#parts = parts;
+    // Every waiting call listens to this signal.
+    setMaxListeners(0, this.#ending.signal);
+    this.#stateMachine = new KvStateMachine(undefined, application);
+    this.#host = this.#buildHost();
+    this.#listener = new Listener(settings, this.#host.socketServer);
+    this.#sockets = connectorOf(settings, (pid) => this.#endpointOf(pid));
+    const connector: Connector = (pid, handlers) =>
+      pid === this.id
+        ? new LocalConnection(this.#host.replica, handlers)
+        : this.#sockets(pid, handlers);
+    this.#client = clientOf(connector, () => this.#knownNodes(), settings.deadlineMs);
+  }
+
+  get members(): readonly number[] {
+    return [...(this.#host.replica.configuration?.members ?? [])];
+  }
+
+  get isLeader(): boolean {
+    return this.#isLeader && this.#closing === undefined;
+  }
+
+  /** Resolves when the node has caught up with a leader. After a rejection, the node is closed. */
+  async start(startup: Startup): Promise<void> {
+    try {
+      await this.#listener.listen();
+      this.#host.replica.start();
+      this.#host.connect();
+      await startup.retry((signal) => this.#catchUp({ signal }));
+    } catch (error) {
+      await this.close().catch(() => undefined);
+      throw this.#failure ?? error;
+    }
+  }
+
+  async submit(command: Command, options?: CallOptions): Promise<Result> {
+    checkOptions('submit', options);
+    const operation = { kind: 'apply', command: encodeCommand(command) } as const;
+    try {
+      this.#requireRunning();
+      const reply = await this.#client.send(operation, options);
+      if (reply.kind === 'threw') throw new OmnikvError('OMNIKV_COMMAND_FAILED', reply.message);
+      return decodeData(reply.result) as Result;
+    } catch (error) {
+      throw forCaller(error, this.#failure);
+    }
+  }
+
+  async read<Value>(query: (state: State) => Value, options?: CallOptions): Promise<Value> {
+    if (typeof query !== 'function')
+      throw wrongCall(`read takes a function of the state, not ${nameOf(query)}`);
+    checkOptions('read', options);
+    try {
+      await this.#catchUp(options ?? {});
+    } catch (error) {
+      throw forCaller(error, this.#failure);
+    }
+    return runQuery(query, this.#parts.application.state.current as State);
+  }
+
+  async reconfigure(members: readonly number[], options?: CallOptions): Promise<void> {
+    const given: unknown = members;
+    if (
+      !Array.isArray(given) ||
+      given.length === 0 ||
+      !given.every(isNodeId) ||
+      new Set(given).size < given.length
+    ) {
+      throw wrongCall('reconfigure takes the ids of all next members, such as [1, 2, 4]');
+    }
+    checkOptions('reconfigure', options);
+    const { deadlineMs = RECONFIGURE_DEADLINE_MS, signal } = options ?? {};
+    const change = {
+      members: members.toSorted((a, b) => a - b),
+      connector: this.#sockets,
+      findNodes: () => [...new Set([...this.#knownNodes(), ...members])],
+    };
+    await withDeadline({ deadlineMs, signal, closing: this.#ending.signal }, async (ending) => {
+      await changeMembers({ ...change, signal: ending });
+      // The change is complete. Waiting only makes `members` show it, which a removed node may never do.
+      const isShown = (): boolean => this.members.join() === change.members.join();
+      if (members.includes(this.id)) await this.#conditions.until(isShown, ending);
+    });
+  }
+
+  async *leadership(options?: {
+    readonly signal?: AbortSignal | undefined;
+  }): AsyncGenerator<{ readonly isLeader: boolean }, void> {
+    const ending = AbortSignal.any([
+      this.#ending.signal,
+      ...(options?.signal ? [options.signal] : []),
+    ]);
+    let isLeader = false;
+    while (!ending.aborted) {
+      const told = (isLeader = this.isLeader);
+      yield { isLeader };
+      await this.#conditions.until(() => this.isLeader !== told, ending);
+    }
+    // A caller that works only while it leads must learn that it has to stop.
+    if (isLeader && this.#ending.signal.aborted) yield { isLeader: false };
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#stop();
+    return this.#closing;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #stop(): Promise<void> {
+    this.#ending.abort(
+      this.#failure ?? new OmnikvError('OMNIKV_SHUTTING_DOWN', `node ${this.id} was closed`),
+    );
+    try {
+      // A fatal error arrives inside one of the replica's turns, which must end first.
+      await sleep(0);
+      await this.#host.stop();
+      // The last replies reach the client in a microtask.
+      await sleep(0);
+      this.#client.close();
+      await this.#listener.close();
+      await this.#parts.storage.close();
+    } catch (error) {
+      if (this.#failure !== undefined) return;
+      this.#failure = asFailure(error);
+      throw error;
+    } finally {
+      this.#onStopped(this.#failure);
+    }
+  }
+
+  #fail(error: unknown): void {
+    const failure = asFailure(error);
+    this.#failure ??= failure;
+    this.#parts.settings.alert('node-failed', `node ${this.id} has stopped: ${failure.message}`);
+    void this.close().catch(() => undefined);
+  }
+
+  #requireRunning(): void {
+    this.#ending.signal.throwIfAborted();
+    const { configuration } = this.#host.replica;
+    if (configuration === undefined || this.id > configuration.lastPid) return;
+    if (configuration.members.includes(this.id)) return;
+    throw new OmnikvError(
+      'OMNIKV_NODE_REMOVED',
+      `node ${this.id} is no longer a member; the members are ${configuration.members.join(', ')}`,
+      {
+        suggestions: [
+          'Close this node once reconfigure() has resolved, and use one of the members.',
+        ],
+      },
+    );
+  }
+
+  /** Waits until this node has applied everything that was decided before the call (F5). */
+  async #catchUp(options: CallOptions): Promise<void> {
+    this.#requireRunning();
+    const untilMs = nodeClock.nowMs() + (options.deadlineMs ?? this.#parts.settings.deadlineMs);
+    const { appliedIdx } = await this.#client.send(READ_INDEX, options);
+    const isApplied = (): boolean => this.#stateMachine.appliedIdx >= appliedIdx;
+    // After a fatal error, the state may show half of a command.
+    if (isApplied() && this.#failure === undefined) return;
+    const limits = { deadlineMs: untilMs - nodeClock.nowMs(), signal: options.signal };
+    await withDeadline({ ...limits, closing: this.#ending.signal }, async (ending) => {
+      await this.#conditions.until(isApplied, ending);
+      ending.throwIfAborted();
+    });
+  }
+
+  /** The `peers` option wins over the address that a node gave when it joined. */
+  #endpointOf(pid: number): Endpoint | undefined {
+    const { settings, application } = this.#parts;
+    const address = application.addressOf(pid);
+    return (
+      settings.endpoints.get(pid) ?? (address === undefined ? undefined : parseEndpoint(address))
+    );
+  }
+
+  /** A node that is not a member may know only old members, so it also tries its `peers`. */
+  #knownNodes(): readonly number[] {
+    if (this.#host.replica.isMember) return this.members;
+    return [...new Set([...this.members, ...this.#parts.settings.endpoints.keys()])];
+  }
+
+  #buildHost(): NodeHost {
+    const { settings, storage, admission } = this.#parts;
+    const { pid, clusterId, credentials, electionTickTimeout, logger } = settings;
+    return new NodeHost({
+      clusterId,
+      protocol: new OmniPaxosConfig({
+        configurationId: 1,
+        pid,
+        peers: admission.peers,
+        electionTickTimeout,
+      }),
+      tickMs: TICK_MS,
+      hasJoined: !(pid in admission.founders),
+      storage,
+      stateMachine: this.#stateMachine,
+      socketPath: socketPathOf(settings),
+      hasPort: credentials !== undefined,
+      endpointOf: (peer) => this.#endpointOf(peer),
+      credentials: () => credentials,
+      gate: acceptNodes,
+      services: this.#services(),
+      handlers: {
+        onEvent: () => (this.#isLeader = this.#host.replica.status().isServing),
+        onTurnEnd: () => {
+          this.#conditions.check();
+          this.#checkSize();
+        },
+        onFatal: (error) => this.#fail(error),
+      },
+      logger,
+    });
+  }
+
+  #services(): Omit<ClientGatewayOptions, 'replica' | 'requestDigest' | 'reconfigure'> {
+    return {
+      meter: new RequestMeter(nodeClock),
+      describeStatus: () => JSON.stringify(this.#status()),
+      members: () => {
+        const { appliedIdx: idx, leaderHint: leader } = this.#host.replica;
+        const members = this.members.map((pid) => {
+          const endpoint = this.#endpointOf(pid);
+          return {
+            pid,
+            address: endpoint?.kind === 'tcp' ? formatEndpoint(endpoint) : undefined,
+            isJoining: false,
+          };
+        });
+        return { kind: 'members', idx, leader, members };
+      },
+      invite: () =>
+        Promise.reject(
+          new OmnikvError('OMNIKV_WRONG_MACHINE', 'only the key-value store has invitations'),
+        ),
+      metrics: () => '',
+      describeEvents: () => '[]',
+      newDownload: () => new SnapshotDownload(dataPathOf(this.#parts.settings), nodeScheduler),
+      exceedsQuota: () => false,
+      reloadFaults: () => undefined,
+    };
+  }
+
+  #status(): MachineStatus {
+    const { settings, storage, admission } = this.#parts;
+    const { replica } = this.#host;
+    return {
+      machineName: settings.machineName,
+      dirId: storage.identity.dirId,
+      pids: [...settings.endpoints.keys()],
+      founders: admission.founders,
+      leads: replica.status().isServing ? replica.configuration : undefined,
+    };
+  }
+
+  /** Warns once each time the state passes the bound. Rejecting commands would prevent shrinking it. */
+  #checkSize(): void {
+    const { settings, application } = this.#parts;
+    const isOversized = application.contentBytes() > MAX_MACHINE_STATE_BYTES;
+    if (isOversized === this.#isOversized) return;
+    this.#isOversized = isOversized;
+    if (!isOversized) return;
+    const [size, bound] = [application.contentBytes(), MAX_MACHINE_STATE_BYTES].map((bytes) =>
+      Math.round(bytes / 2 ** 20),
+    );
+    settings.alert(
+      'state-too-large',
+      `the state of machine ${settings.machineName} has ${size} MiB, and should stay below ${bound} MiB: saving it blocks the event loop`,
+    );
+  }
+}
+
+function asFailure(error: unknown): OmnikvError {
+  if (error instanceof OmnikvError) return error;
+  return new OmnikvError('OMNIKV_INTERNAL', reasonOf(error), { cause: error });
+}

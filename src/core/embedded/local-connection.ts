@@ -1,0 +1,44 @@
+/** A connection from a client to the replica in its own process, without sockets or frames. */
+
+import type { ConnectionHandlers, NodeConnection } from '../client/dispatch/connector.js';
+import type { Replica } from '../replica/replica.js';
+import type { ReplySink } from '../replica/requests/request.js';
+import type { ClientRequest, ServerReply } from '../wire/client-messages.js';
+import { isReplicaRequest } from '../wire/client-request-codec.js';
+
+export class LocalConnection implements NodeConnection, ReplySink {
+  readonly #replica: Replica;
+  #handlers: ConnectionHandlers | undefined;
+  #replies: ServerReply[] = [];
+
+  constructor(replica: Replica, handlers: ConnectionHandlers) {
+    this.#replica = replica;
+    this.#handlers = handlers;
+    queueMicrotask(() => {
+      this.#handlers?.opened({ appliedIdx: replica.appliedIdx, leader: replica.leaderHint });
+    });
+  }
+
+  /** Besides the replica's requests, the client sends only pings. */
+  send({ id, deadlineMs, body, isRelayable = false }: ClientRequest): boolean {
+    const request = { id, deadlineMs, body, isRelayable, commandBytes: undefined };
+    if (isReplicaRequest(request)) this.#replica.submit(this, request);
+    else this.reply(id, { kind: 'pong' });
+    return true;
+  }
+
+  /** Delivers the reply after the replica's turn, because the client may send the next request. */
+  reply(id: number, body: ServerReply['body']): void {
+    if (this.#replies.push({ id, body }) === 1) queueMicrotask(this.#deliver);
+  }
+
+  close(): void {
+    this.#handlers = undefined;
+  }
+
+  readonly #deliver = (): void => {
+    const replies = this.#replies;
+    this.#replies = [];
+    for (const reply of replies) this.#handlers?.replied(reply);
+  };
+}

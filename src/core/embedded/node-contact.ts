@@ -1,0 +1,158 @@
+/** How a node reaches the other nodes as their client, and how it listens for them. */
+
+import { mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+import { CallbackClient } from '../client/callback-client.js';
+import { Client } from '../client/client.js';
+import type { Connector } from '../client/dispatch/connector.js';
+import { socketConnector } from '../client/dispatch/socket-connector.js';
+import { realPorts } from '../client/real-ports.js';
+import type { Endpoint } from '../endpoint.js';
+import { OmnikvError } from '../errors.js';
+import type { Caller } from '../identity.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_SESSIONS } from '../limits.js';
+import type { Configuration } from '../membership.js';
+import { machine } from '../platform/machine.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { withIo } from '../storage/format/storage-errors.js';
+import type { GateDecision } from '../transport/access-gate.js';
+import { tlsHandshakeLimit } from '../transport/connection-limits.js';
+import type { SocketServer } from '../transport/socket-server.js';
+import { TlsListener } from '../transport/port/tls-listener.js';
+import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
+import type { Founders } from './node-directory.js';
+import type { Settings } from './settings.js';
+
+/** What a node of a machine answers to `status`. */
+export interface MachineStatus {
+  /** Undefined if a node of the store has answered. */
+  readonly machineName?: string;
+  readonly dirId: string;
+  /** The ids in the node's `peers` option. */
+  readonly pids: readonly number[];
+  /** Absent until the node has been admitted. */
+  readonly founders?: Founders;
+  /** Present if the node leads, and serves requests. */
+  readonly leads?: Configuration | undefined;
+}
+
+export type EndpointOf = (pid: number) => Endpoint | undefined;
+
+export function connectorOf(settings: Settings, endpointOf: EndpointOf): Connector {
+  const { clusterId, credentials } = settings;
+  const resolve = (pid: number): Endpoint => {
+    const endpoint = endpointOf(pid);
+    if (endpoint !== undefined) return endpoint;
+    throw new OmnikvError('OMNIKV_UNREACHABLE', `peers lacks the address of node ${pid}`);
+  };
+  return socketConnector({
+    clusterId,
+    nodes: { get: (pid) => () => resolve(pid), keys: () => settings.endpoints.keys() },
+    credentials: credentials && (() => credentials),
+    scheduler: nodeScheduler,
+  });
+}
+
+export function clientOf(
+  connector: Connector,
+  findNodes: () => readonly number[],
+  deadlineMs: number,
+): Client {
+  const maxSessions = MAX_CLIENT_SESSIONS;
+  return new Client(
+    new CallbackClient({ findNodes, connector, ports: realPorts, maxSessions, deadlineMs }),
+  );
+}
+
+/**
+ * Sends one request to one node over a connection of its own. Unlike a `Client`, this does not
+ * retry, so the caller learns exactly why a node did not answer.
+ */
+export function askOnce(
+  connector: Connector,
+  pid: number,
+  body: ClientRequestBody,
+  signal: AbortSignal,
+): Promise<ServerReplyBody | OmnikvError> {
+  const deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS;
+  return new Promise((resolve) => {
+    const end = (outcome: ServerReplyBody | OmnikvError): void => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', giveUp);
+      connection.close();
+      resolve(outcome);
+    };
+    const giveUp = (): void =>
+      end(new OmnikvError('OMNIKV_UNREACHABLE', `node ${pid} does not answer`));
+    const timer = setTimeout(giveUp, signal.aborted ? 0 : deadlineMs);
+    signal.addEventListener('abort', giveUp);
+    const connection = connector(pid, {
+      opened: () => connection.send({ id: 1, deadlineMs, body }),
+      replied: (reply) => end(reply.body),
+      closed: end,
+      drained: () => undefined,
+    });
+  });
+}
+
+export async function askStatus(
+  connector: Connector,
+  pid: number,
+  signal: AbortSignal,
+): Promise<MachineStatus | OmnikvError> {
+  const answer = await askOnce(connector, pid, { kind: 'status' }, signal);
+  if (answer instanceof OmnikvError) return answer;
+  if (answer.kind === 'status') return JSON.parse(answer.json) as MachineStatus;
+  return new OmnikvError('OMNIKV_UNREACHABLE', `node ${pid} did not tell its status`);
+}
+
+/** A machine has no clients of its own, so over TLS only the certificate of a node is accepted. */
+export function acceptNodes(caller: Caller): GateDecision {
+  return caller.isLocal || caller.role === 'node' ? 'accept' : 'revoked';
+}
+
+export function socketPathOf({ listen }: Settings): string {
+  return listen.kind === 'unix' ? listen.path : '';
+}
+
+/** Feeds a `SocketServer` from the node's Unix socket or from its TLS port. */
+export class Listener {
+  readonly #settings: Settings;
+  readonly #server: SocketServer;
+  #port: TlsListener | undefined;
+
+  constructor(settings: Settings, server: SocketServer) {
+    this.#settings = settings;
+    this.#server = server;
+  }
+
+  async listen(): Promise<void> {
+    const { listen, credentials, logger } = this.#settings;
+    if (listen.kind === 'unix') {
+      const parent = dirname(listen.path);
+      withIo(parent, 'creating', () => mkdirSync(parent, { recursive: true, mode: 0o700 }));
+      await this.#server.listen();
+      return;
+    }
+    this.#port = new TlsListener({
+      endpoint: listen,
+      node: {
+        credentials: credentials!,
+        onAuthenticated: (socket, identity) => this.#server.acceptAuthenticated(socket, identity),
+      },
+      pskServices: [],
+      handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
+      clock: nodeClock,
+      scheduler: nodeScheduler,
+      logger,
+    });
+    await this.#port.listen();
+  }
+
+  async close(): Promise<void> {
+    this.#port?.close();
+    await this.#server.close();
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * The directory of a node that runs a user's machine.
+ *
+ *     data/          the log and the snapshots, as for a node of the store
+ *     machine.json   the machine's name, and how the node entered the cluster
+ *
+ * `machine.json` is durable before the node first votes. A directory without it has never been part
+ * of a cluster, and may therefore be given any role.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { OmnikvError } from '../errors.js';
+import { wrongMachine } from '../kv/application.js';
+import { machine } from '../platform/machine.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { storageOptionsOf } from '../server/node-storage.js';
+import { IDENTITY_FILE, isDataAbsent, replaceFile } from '../storage/directory/data-directory.js';
+import { corruptData, withIo } from '../storage/format/storage-errors.js';
+import { PersistentStorage } from '../storage/index.js';
+import { isNodeId, type Settings } from './settings.js';
+
+/** The id of each initial member's data directory, by node id. */
+export type Founders = Readonly<Record<number, string>>;
+
+export interface Admission {
+  readonly founders: Founders;
+  /** The other initial members. For a node that joined later, the nodes that it first contacted. */
+  readonly peers: readonly number[];
+}
+
+interface MachineFile extends Admission {
+  readonly format: number;
+  readonly machine: string;
+}
+
+export interface NodeDirectory {
+  readonly storage: PersistentStorage<Uint8Array>;
+  /** Undefined for a new directory. */
+  readonly admission: Admission | undefined;
+}
+
+const FORMAT = 1;
+
+/** Opens the directory or creates it, and holds its lock until the storage is closed. */
+export async function openNodeDirectory(settings: Settings): Promise<NodeDirectory> {
+  const { directory, machineName, clusterId, pid, logger } = settings;
+  const path = dataPathOf(settings);
+  rejectOtherData(settings);
+  const before = readMachineFile(directory);
+  if (before !== undefined && before.machine !== machineName) {
+    throw wrongMachine(directory, before.machine, machineName);
+  }
+  if (before !== undefined && isDataAbsent(nodeFileSystem, path)) {
+    throw lostData(pid, `${path} is gone`);
+  }
+  const options = storageOptionsOf({ path, identity: { clusterId, pid }, logger });
+  const { storage } = await PersistentStorage.openOrCreate<Uint8Array>(options);
+  try {
+    // Another process may have written the file before this one got the lock.
+    const admission = readMachineFile(directory);
+    if (admission !== undefined || !storage.isUsed) return { storage, admission };
+    throw lostData(pid, `${machineFileOf(directory)} is gone`);
+  } catch (error) {
+    await storage.close();
+    throw error;
+  }
+}
+
+export function dataPathOf({ directory }: Settings): string {
+  return join(directory, 'data');
+}
+
+export function saveAdmission({ directory, machineName }: Settings, admission: Admission): void {
+  const file: MachineFile = { format: FORMAT, machine: machineName, ...admission };
+  replaceFile(nodeFileSystem, machineFileOf(directory), Buffer.from(`${JSON.stringify(file)}\n`));
+}
+
+/** The error for a node that may have voted, and no longer knows how (P10). */
+export function lostData(pid: number, evidence: string): OmnikvError {
+  const message = `node ${pid} has lost its data and cannot return under that id: ${evidence}`;
+  return new OmnikvError('OMNIKV_DATA_MISSING', message, {
+    suggestions: [
+      'If the directory was moved or is not mounted, put it back, but never an older copy.',
+      `Otherwise start a node with a new, higher id and an empty directory, and call reconfigure() with that id instead of ${pid}.`,
+    ],
+  });
+}
+
+function rejectOtherData({ directory, machineName }: Settings): void {
+  if (existsSync(join(directory, 'cluster.toml')))
+    throw wrongMachine(directory, undefined, machineName);
+  if (existsSync(join(directory, IDENTITY_FILE))) {
+    const message = `${directory} holds a log of the key-value store or of another program, and is not a directory of machine ${JSON.stringify(machineName)}`;
+    throw new OmnikvError('OMNIKV_WRONG_MACHINE', message);
+  }
+  const networkDisk = machine.networkDiskOf(directory);
+  if (networkDisk === undefined) return;
+  // The directory lock cannot exclude a process on another machine (D37).
+  throw new OmnikvError(
+    'OMNIKV_NETWORK_DISK',
+    `${directory} is on a network disk (${networkDisk})`,
+    {
+      suggestions: ['Use a directory on a local disk.'],
+    },
+  );
+}
+
+function machineFileOf(directory: string): string {
+  return join(directory, 'machine.json');
+}
+
+function readMachineFile(directory: string): MachineFile | undefined {
+  const path = machineFileOf(directory);
+  if (!existsSync(path)) return undefined;
+  const {
+    format,
+    machine: name,
+    founders,
+    peers,
+  } = parseObject(withIo(path, 'reading', () => readFileSync(path, 'utf8')));
+  if (typeof format === 'number' && format > FORMAT) {
+    throw new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', `${path} was written by a later omnikv`);
+  }
+  const arePeers = Array.isArray(peers) && peers.every(isNodeId);
+  if (format === FORMAT && typeof name === 'string' && isFounders(founders) && arePeers) {
+    return { format, machine: name, founders, peers };
+  }
+  throw corruptData(path, 0, 'the file is not valid');
+}
+
+function isFounders(value: unknown): value is Founders {
+  const entries = typeof value === 'object' && value !== null ? Object.entries(value) : [];
+  const isFounder = ([id, dirId]: [string, unknown]): boolean =>
+    isNodeId(Number(id)) && typeof dirId === 'string';
+  return entries.length > 0 && entries.every(isFounder);
+}
+
+/** Returns an empty object for text that is not a JSON object. */
+function parseObject(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    return {};
+  }
+}

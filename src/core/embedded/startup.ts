@@ -1,0 +1,55 @@
+/** The waiting that `replicate` does for other nodes. It has no deadline, but can be aborted. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { OmnikvError, UnknownOutcomeError } from '../errors.js';
+import { EXIT } from '../exit-status.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import type { Settings } from './settings.js';
+
+const POLL_MS = 25;
+/** A longer wait is reported once, so that the program does not seem to hang. */
+const QUIET_MS = 10_000;
+
+export class Startup {
+  readonly signal: AbortSignal;
+  readonly #settings: Settings;
+  #reportAtMs = nodeClock.nowMs() + QUIET_MS;
+
+  constructor(settings: Settings, signal: AbortSignal = new AbortController().signal) {
+    this.#settings = settings;
+    this.signal = signal;
+  }
+
+  /** Waits before the next attempt. Throws `OMNIKV_ABORTED`, with `reason` in its message. */
+  async pause(reason: string): Promise<void> {
+    if (nodeClock.nowMs() >= this.#reportAtMs) {
+      this.#reportAtMs = Infinity;
+      this.#settings.alert('start-delayed', `replicate() is still waiting: ${reason}`);
+    }
+    if (!this.signal.aborted) await sleep(POLL_MS);
+    if (!this.signal.aborted) return;
+    throw new OmnikvError('OMNIKV_ABORTED', `replicate() was aborted while it waited: ${reason}`, {
+      cause: this.signal.reason,
+    });
+  }
+
+  /** Repeats a call for as long as it fails only because the cluster is unavailable. */
+  async retry<Result>(call: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    let reason = 'no leader has answered yet';
+    for (;;) {
+      try {
+        return await call(this.signal);
+      } catch (error) {
+        if (!(error instanceof OmnikvError)) throw error;
+        const isPassing =
+          error instanceof UnknownOutcomeError ||
+          error.exit === EXIT.unavailable ||
+          error.code === 'OMNIKV_TIMEOUT';
+        if (!isPassing && !this.signal.aborted) throw error;
+        if (!this.signal.aborted) reason = error.message;
+        await this.pause(reason);
+      }
+    }
+  }
+}

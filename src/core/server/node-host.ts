@@ -1,0 +1,297 @@
+/**
+ * The composition root, which connects a replica to its peers, its clients and the real clock. The
+ * store's server and `replicate` both run their node through it.
+ *
+ * It touches nothing that belongs to the process as a whole, such as signals or priorities. The
+ * owner opens the storage before building a host, and closes it last, so that a stopping node never
+ * overlaps with its replacement (D20, N3). The owner also decides where `socketServer` listens.
+ */
+
+import type { OmniPaxosConfig } from '../config/omnipaxos-config.js';
+import type { Endpoint } from '../endpoint.js';
+import type { Credentials } from '../identity.js';
+import type { KvStateMachine } from '../kv/index.js';
+import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../limits.js';
+import type { Membership } from '../membership.js';
+import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
+import { machine } from '../platform/machine.js';
+import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeRandom } from '../platform/node/node-random.js';
+import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { nodeSocketFiles } from '../platform/node/socket-file.js';
+import type { Logger } from '../platform/ports/index.js';
+import type { ReplicaOptions } from '../replica/replica-options.js';
+import { Replica } from '../replica/replica.js';
+import type { Refusal } from '../replica/requests/request.js';
+import { TickDriver } from '../replica/tick-driver.js';
+import type { PersistentStorage } from '../storage/index.js';
+import type { AccessGate } from '../transport/access-gate.js';
+import { connectionLimits, tlsHandshakeLimit } from '../transport/connection-limits.js';
+import { PeerLinks, type PeerLinksHandlers } from '../transport/peer-links.js';
+import { SocketServer } from '../transport/socket-server.js';
+import type { Reconfiguration } from '../wire/client-messages.js';
+import { versionOfLevel } from '../wire/handshake-codec.js';
+import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
+import { ClientGateway, type ClientGatewayOptions } from './client-gateway.js';
+import {
+  canRelayTo,
+  canSendChunkTo,
+  receiveFromPeer,
+  receiveRelay,
+  sendRelay,
+  sendToPeers,
+} from './peer-gateway.js';
+
+/** How the host informs its owner. No handler is called during the constructor. */
+export interface NodeHostHandlers extends Pick<PeerLinksHandlers, 'onAnnouncement' | 'onRejected'> {
+  readonly onEvent: (event: ProtocolEvent) => void;
+  /** Called after the last response of each of the replica's turns. */
+  readonly onTurnEnd: () => void;
+  readonly onPeerUp?: (peer: number) => void;
+  /** Called with the delay of each tick that a timer delivered. */
+  readonly onTickDelay?: (lateMs: number) => void;
+  /** Called once, when the replica has stopped because of an error (D17). */
+  readonly onFatal: (error: unknown) => void;
+}
+
+export interface NodeHostOptions {
+  /** The cluster id, as 32 hexadecimal digits. */
+  readonly clusterId: string;
+  readonly protocol: OmniPaxosConfig;
+  readonly tickMs: number;
+  /** Whether the node was added to a running cluster, as opposed to being an initial member. */
+  readonly hasJoined: boolean;
+  readonly storage: PersistentStorage<Uint8Array>;
+  readonly stateMachine: KvStateMachine;
+  readonly memoryBudget?: ReplicaOptions['memoryBudget'];
+  /** Where `socketServer.listen` listens. */
+  readonly socketPath: string;
+  /** Whether the owner opens a TLS port, whose handshakes need file descriptors too. */
+  readonly hasPort: boolean;
+  readonly endpointOf: (peer: number) => Endpoint | undefined;
+  readonly credentials: () => Credentials | undefined;
+  readonly gate: AccessGate;
+  /** The answers to the requests that depend on the owner. */
+  readonly services: Omit<ClientGatewayOptions, 'replica' | 'requestDigest' | 'reconfigure'>;
+  /** May reject a membership change before it is proposed. */
+  readonly checkNextMembers?: (members: readonly number[]) => Refusal | undefined;
+  readonly handlers: NodeHostHandlers;
+  readonly logger: Logger;
+}
+
+export class NodeHost {
+  readonly replica: Replica;
+  readonly links: PeerLinks;
+  readonly socketServer: SocketServer;
+  readonly #options: NodeHostOptions;
+  readonly #gateway: ClientGateway;
+  readonly #ticks: TickDriver;
+  /** The feature level (the version of the log's format) for which the links were last checked. */
+  #level: number;
+  #hasFailed = false;
+  /** Ends the wait for the hand-over in `stop`, which a failed replica would never finish. */
+  #endLeaving: (() => void) | undefined;
+
+  constructor(options: NodeHostOptions) {
+    this.#options = options;
+    this.#level = options.stateMachine.level;
+    this.replica = this.#buildReplica();
+    this.links = this.#buildLinks();
+    this.#gateway = new ClientGateway({
+      ...options.services,
+      replica: this.replica,
+      requestDigest: (atIdx) => this.replica.snapshots?.digests.request(atIdx),
+      reconfigure: (change) => this.#reconfigure(change),
+    });
+    this.socketServer = this.#buildSocketServer();
+    this.#ticks = new TickDriver({
+      tickMs: options.tickMs,
+      clock: nodeClock,
+      scheduler: nodeScheduler,
+      quietTicks: () => this.replica.quietTicks,
+      onTicks: (count, lateMs) => {
+        if (lateMs !== undefined) options.handlers.onTickDelay?.(lateMs);
+        for (let i = 0; i < count; i++) this.replica.tick();
+      },
+    });
+  }
+
+  /** Dials the peers and starts the clock. The replica must be started, and the owner listening. */
+  connect(): void {
+    this.#updateLinks();
+    this.links.start();
+    this.#ticks.start();
+  }
+
+  /** Stops the replica gracefully (S1). The owner then closes `socketServer`. */
+  async stop(): Promise<void> {
+    // Hand over before rejecting requests, so that clients can continue with the new leader (E8).
+    await new Promise<void>((resolve) => {
+      this.#endLeaving = resolve;
+      this.replica.leave(resolve);
+    });
+    this.socketServer.stopAccepting();
+    this.replica.refuseNew();
+    await this.#drained();
+    this.replica.stop();
+    this.#ticks.stop();
+  }
+
+  /** Waits briefly for pending requests to be decided. The rest will be answered as unknown. */
+  #drained(): Promise<void> {
+    const untilMs = nodeClock.nowMs() + SHUTDOWN_DRAIN_MS + this.replica.roundTripMs;
+    return new Promise((resolve) => {
+      const poll = (): void => {
+        const isOver = this.#hasFailed || nodeClock.nowMs() >= untilMs;
+        if (isOver || this.replica.underWayCount === 0) resolve();
+        else nodeScheduler.after(5, poll);
+      };
+      poll();
+    });
+  }
+
+  #buildReplica(): Replica {
+    const { protocol, storage, stateMachine, handlers, memoryBudget, logger } = this.#options;
+    const consensus = protocol.build<Uint8Array>(storage, {
+      areMessagesChecked: true,
+      isJoining: this.#options.hasJoined,
+      stopSigns: commandStopSigns,
+    });
+    consensus.failRecovery();
+    return new Replica({
+      pid: protocol.pid,
+      consensus,
+      storage,
+      stateMachine,
+      ports: { clock: nodeClock, scheduler: nodeScheduler, logger },
+      diskRoom: () => storage.diskRoom(),
+      ...(memoryBudget && { memoryBudget }),
+      snapshots: { store: storage.snapshots, clusterId: this.#options.clusterId },
+      firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),
+      versionOf: (peer) => this.links.versionOf(peer),
+      wallMs: () => Date.now(),
+      tickMs: this.#options.tickMs,
+      canRelayTo: (to) => canRelayTo(this.links, to),
+      canSendChunkTo: (to) => canSendChunkTo(this.links, to),
+      handlers: {
+        onMessages: (messages) => sendToPeers(this.links, messages),
+        onRelay: (to, message) => sendRelay(this.links, to, message),
+        onInput: () => this.#ticks.catchUp(),
+        onTurnEnd: () => {
+          this.#gateway.flush();
+          this.#ticks.review();
+          handlers.onTurnEnd();
+          if (this.#level !== stateMachine.level) this.#closeOlderLinks();
+        },
+        onEvent: (event) => {
+          if (event.kind === 'configurationEntered') this.#updateLinks();
+          handlers.onEvent(event);
+        },
+        onFatal: (error) => {
+          this.#hasFailed = true;
+          this.#endLeaving?.();
+          handlers.onFatal(error);
+        },
+      },
+    });
+  }
+
+  #buildLinks(): PeerLinks {
+    const { protocol, tickMs, clusterId, endpointOf, credentials, handlers } = this.#options;
+    return new PeerLinks({
+      pid: protocol.pid,
+      clusterId: Buffer.from(clusterId, 'hex'),
+      membership: this.#firstMembership,
+      lowestVersion: () => this.#lowestPeerVersion,
+      endpointOf,
+      credentials,
+      probeIntervalMs: protocol.electionTickTimeout * tickMs,
+      clock: nodeClock,
+      scheduler: nodeScheduler,
+      random: nodeRandom,
+      logger: this.#options.logger,
+      handlers: {
+        onFrame: (from, body) => receiveFromPeer(this, from, body),
+        onRelay: (from, kind, body) => receiveRelay(this, from, { kind, body }),
+        onAnnouncement: (from, body) => handlers.onAnnouncement?.(from, body),
+        onRejected: (peer, reason, message) => handlers.onRejected?.(peer, reason, message),
+        onUp: (peer) => {
+          handlers.onPeerUp?.(peer);
+          this.replica.linkUp(peer);
+        },
+        onDown: (peer) => this.replica.linkDown(peer),
+      },
+    });
+  }
+
+  #buildSocketServer(): SocketServer {
+    const { protocol, socketPath, clusterId, hasPort, gate, logger } = this.#options;
+    // Allow for more peers than are configured, because members may be added at run time.
+    const peerCount = Math.max(protocol.peers.length, MAX_INIT_NODES);
+    const fileLimit = machine.openFileLimit();
+    const forPort = hasPort ? tlsHandshakeLimit(fileLimit) : 0;
+    return new SocketServer({
+      path: socketPath,
+      pid: protocol.pid,
+      membership: this.#firstMembership,
+      clusterId: Buffer.from(clusterId, 'hex'),
+      socketFiles: nodeSocketFiles,
+      clock: nodeClock,
+      scheduler: nodeScheduler,
+      logger,
+      links: this.links,
+      limits: connectionLimits(fileLimit - forPort, peerCount),
+      gate,
+      describe: () => ({ appliedIdx: this.replica.appliedIdx, leader: this.replica.leaderHint }),
+      onClient: (connection) => this.#gateway.accept(connection),
+    });
+  }
+
+  /** Rejects the change if a connected peer is too old, as it could never pass a stop sign (M6). */
+  #reconfigure(change: Reconfiguration): Refusal | undefined {
+    const { protocol, checkNextMembers } = this.#options;
+    const { pid } = protocol;
+    const peers = [...change.members, ...(this.replica.configuration?.members ?? [])];
+    const older = peers.find((peer) => {
+      return peer !== pid && this.links.isUp(peer) && this.links.versionOf(peer) < MEMBERS_VERSION;
+    });
+    if (older === undefined) {
+      return checkNextMembers?.(change.members) ?? this.replica.reconfigure(change);
+    }
+    const message = `node ${older} runs an earlier version, which does not support membership changes`;
+    return { code: 'OMNIKV_UNSUPPORTED_FORMAT', message, leader: pid };
+  }
+
+  /**
+   * The lowest protocol version that a peer must have to decode this log: its stop signs (M6) and
+   * the entries of its feature level (O6).
+   */
+  get #lowestPeerVersion(): number {
+    const { sinceIdx = 0 } = this.replica.configuration ?? {};
+    const forMembers = sinceIdx > 0 ? MEMBERS_VERSION : PROTOCOL_VERSIONS.lowest;
+    return Math.max(forMembers, versionOfLevel(this.#options.stateMachine.level));
+  }
+
+  #closeOlderLinks(): void {
+    this.#level = this.#options.stateMachine.level;
+    this.links.resetBelow(this.#lowestPeerVersion);
+  }
+
+  /**
+   * The configured membership, which the initial members compare in their handshake. Undefined for
+   * a node that joined later, because it learned the membership from the log (M12).
+   */
+  get #firstMembership(): Membership | undefined {
+    return this.#options.hasJoined ? undefined : this.#options.protocol.membership;
+  }
+
+  /**
+   * Connects to all members. A learner (a node that is not a member yet) may know only old ones, so
+   * it also dials its configured peers.
+   */
+  #updateLinks(): void {
+    const { pid, peers } = this.#options.protocol;
+    const members = this.replica.configuration?.members ?? [];
+    this.links.keepWith(members.includes(pid) ? members : [...members, ...peers]);
+  }
+}

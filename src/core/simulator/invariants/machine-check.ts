@@ -1,0 +1,139 @@
+/**
+ * Checks that a user's machine is deterministic (invariant 30), and that a command which throws
+ * changes nothing (31).
+ *
+ * The first replica to run a command sets the expected outcome and state, and every other one must
+ * match them. The command is also run on a replica that was just restored from the saved state, so
+ * that data which a snapshot loses is noticed at once and not only after a well-timed crash.
+ */
+
+import { OmnikvError } from '../../errors.js';
+import { KvStateMachine } from '../../kv/kv-state-machine.js';
+import { MachineApplication } from '../../machine/machine-application.js';
+import { MachineState, type Outcome } from '../../machine/machine-state.js';
+import type { AnyMachine, ApplyContext } from '../../machine/machine.js';
+import { InvariantViolation } from './invariant-violation.js';
+
+/** What one replica did. The state and the outcome are encoded. */
+export interface Observation {
+  readonly replica: string;
+  readonly state: string;
+  /** Undefined for the initial state, and for a state that was only restored. */
+  readonly outcome?: Outcome;
+}
+
+/** `command` is undefined before the first command. */
+export interface Position {
+  readonly index: number;
+  readonly command: string | undefined;
+}
+
+export type MachineFault = Position &
+  (
+    | { readonly kind: 'diverged'; readonly seen: readonly [Observation, Observation] }
+    /** The machine broke its contract, or the user's own check threw. */
+    | { readonly kind: 'rejected'; readonly error: unknown; readonly state: string | undefined }
+  );
+
+const RESTORED = 'a replica restored from a snapshot';
+
+export class MachineCheck {
+  /** The first fault of the machine. The run then ends with a violation. */
+  fault: MachineFault | undefined;
+  appliedCount = 0;
+  threwCount = 0;
+  readonly #machine: AnyMachine;
+  readonly #checkState: ((state: object) => void) | undefined;
+  readonly #expected = new Map<number, Observation>();
+  #initial: Observation | undefined;
+  /** The state after the latest command, and a replica that was restored from it. */
+  #latest: { readonly state: string; readonly restored: MachineState } | undefined;
+
+  /** `checkState` is called with a copy of every state, and throws if it is wrong. */
+  constructor(machine: AnyMachine, checkState?: (state: object) => void) {
+    this.#machine = machine;
+    this.#checkState = checkState;
+  }
+
+  /** Returns a state machine that reports each command to this check. */
+  newStateMachine(replica: string): KvStateMachine {
+    const start = { index: 0, command: undefined };
+    const application = this.#guard(start, () => {
+      const created = new MachineApplication(this.#machine);
+      const seen = { replica, state: created.state.encode() };
+      if (this.#initial === undefined) this.#advance(start, (this.#initial = seen));
+      else this.#compare(start, this.#initial, seen);
+      return created;
+    });
+    const execute = application.execute.bind(application);
+    application.execute = (operation, index) => {
+      if (operation.kind !== 'apply') return execute(operation, index);
+      const position = { index, command: operation.command };
+      return this.#guard(position, () => {
+        const outcome = execute(operation, index) as Outcome;
+        const seen = { replica, state: application.state.encode(), outcome };
+        const expected = this.#expected.get(index);
+        if (expected !== undefined) this.#compare(position, expected, seen);
+        else this.#firstRun(position, { index, ...application.time }, seen);
+        return outcome;
+      });
+    };
+    return new KvStateMachine(undefined, application);
+  }
+
+  #firstRun(
+    position: Position & { readonly command: string },
+    context: ApplyContext,
+    seen: Required<Observation>,
+  ): void {
+    const { state: before, restored } = this.#latest!;
+    const outcome = restored.run(position.command, context);
+    this.#compare(position, seen, { replica: RESTORED, state: restored.encode(), outcome });
+    if (outcome.kind === 'applied') this.appliedCount += 1;
+    else this.threwCount += 1;
+    if (outcome.kind === 'threw' && seen.state !== before) {
+      throw new InvariantViolation(
+        31,
+        `entry ${position.index} changed the state on ${seen.replica}`,
+      );
+    }
+    this.#expected.set(position.index, seen);
+    this.#advance(position, seen);
+  }
+
+  #advance(position: Position, { replica, state }: Observation): void {
+    const restored = new MachineState(this.#machine, state);
+    this.#compare(position, { replica, state }, { replica: RESTORED, state: restored.encode() });
+    this.#latest = { state, restored };
+    if (this.#checkState === undefined) return;
+    const copy = new MachineState(this.#machine, state).current;
+    try {
+      this.#checkState(copy);
+    } catch (error) {
+      this.#fail({ ...position, kind: 'rejected', error, state });
+    }
+  }
+
+  #compare(position: Position, a: Observation, b: Observation): void {
+    if (a.state === b.state && JSON.stringify(a.outcome) === JSON.stringify(b.outcome)) return;
+    this.#fail({ ...position, kind: 'diverged', seen: [a, b] });
+  }
+
+  /** Blames the machine for an error that would stop a real node. */
+  #guard<Result>(position: Position, run: () => Result): Result {
+    try {
+      return run();
+    } catch (error) {
+      if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_INVALID_MACHINE') throw error;
+      return this.#fail({ ...position, kind: 'rejected', error, state: undefined });
+    }
+  }
+
+  #fail(fault: MachineFault): never {
+    this.fault ??= fault;
+    throw new InvariantViolation(
+      30,
+      `the machine ${fault.kind === 'diverged' ? 'diverged' : 'failed'} at entry ${fault.index}`,
+    );
+  }
+}

@@ -1,0 +1,170 @@
+/** Runs a user's machine in simulated clusters, one for each seed. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { nameOf } from '../client/kv/call-check.js';
+import { wrongCall } from '../client/kv/program-error.js';
+import { encodeCommand } from '../embedded/calls.js';
+import { OmnikvError } from '../errors.js';
+import { checkMachineData } from '../kv/operations/machine.js';
+import { isThenable } from '../machine/machine-state.js';
+import { defineMachine, type AnyMachine, type Machine } from '../machine/machine.js';
+import { Prng, simulate as simulateSeed, type SimulationReport } from '../simulator/index.js';
+import { MachineCheck } from '../simulator/invariants/machine-check.js';
+import { AmbientSources } from './ambient-sources.js';
+import { errorOfFault } from './describe-fault.js';
+import { SimulationError } from './simulation-error.js';
+
+/** Random choices that depend only on the seed. */
+export interface SeededRandom {
+  /** An integer from `min` to `max`, inclusive. */
+  int(min: number, max: number): number;
+  /** A number from 0 up to, but not including, 1. */
+  fraction(): number;
+  chance(probability: number): boolean;
+  pick<Item>(items: readonly Item[]): Item;
+}
+
+/** The options of `simulate`. */
+export interface SimulateOptions<State, Command> {
+  /** Returns the next command of a simulated client. A seed repeats only if it uses `random` alone. */
+  readonly command: (random: SeededRandom) => Command;
+  /** Called with a copy of every state. It throws if the state is wrong. */
+  readonly check?: ((state: State) => void) | undefined;
+  /** How many seeds to run. Default: 1 if `seed` is given, and otherwise 10. */
+  readonly seeds?: number | undefined;
+  /** The first seed. Default: 1. */
+  readonly seed?: number | undefined;
+}
+
+/** The totals of a simulation that passed. */
+export interface SimulationSummary {
+  readonly seeds: number;
+  /** The commands that returned a result. */
+  readonly applied: number;
+  /** The commands for which `apply` threw. */
+  readonly threw: number;
+  /** The kinds of faults that were injected, such as `power cut`. */
+  readonly faults: readonly string[];
+}
+
+const DEFAULT_SEED_COUNT = 10;
+/** Half of the store's default. More seeds reach more kinds of faults than longer runs do. */
+const SAFETY_MS = 3_000;
+
+/**
+ * Runs the machine on whole clusters in virtual time, under crashes, power cuts, partitions, disk
+ * faults and membership changes. Rejects with a `SimulationError` if two replicas differ after a
+ * command, or if `check` throws.
+ */
+export async function simulate<State extends object, Command, Result, Saved>(
+  machine: Machine<State, Command, Result, Saved>,
+  options: SimulateOptions<State, NoInfer<Command>>,
+): Promise<SimulationSummary> {
+  defineMachine(machine);
+  checkOptions(options);
+  const { seed: first = 1, seeds = options.seed === undefined ? DEFAULT_SEED_COUNT : 1 } = options;
+  const faults = new Set<string>();
+  let [applied, threw] = [0, 0];
+  for (let seed = first; seed < first + seeds; seed++) {
+    const { check, report } = runSeed(
+      machine as AnyMachine,
+      options as SimulateOptions<object, unknown>,
+      seed,
+    );
+    applied += check.appliedCount;
+    threw += check.threwCount;
+    for (const fault of report.faults) faults.add(fault);
+    // A seed is synchronous, so the test runner needs this turn for its timeouts and its output.
+    await nextTurn();
+  }
+  return { seeds, applied, threw, faults: [...faults].sort() };
+}
+
+function runSeed(machine: AnyMachine, options: SimulateOptions<object, unknown>, seed: number) {
+  const sources = new AmbientSources(new Prng(`ambient ${seed}`));
+  const check = new MachineCheck(watched(machine, sources), synchronous(options.check));
+  // The simulator would report an exception of the user's generator as a bug in a client.
+  let generatorError: { readonly error: unknown } | undefined;
+  const drawCommand = (prng: Prng): string => {
+    try {
+      const command = encodeCommand(options.command(prng));
+      const violation = checkMachineData('command', command);
+      if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+      return command;
+    } catch (error) {
+      generatorError ??= { error };
+      throw error;
+    }
+  };
+  const workload = {
+    newStateMachine: (replica: string) => check.newStateMachine(replica),
+    drawCommand,
+  };
+  let report: SimulationReport | undefined;
+  try {
+    report = sources.during(() =>
+      simulateSeed({ seed: BigInt(seed), safetyMs: SAFETY_MS, workload }),
+    );
+  } catch (error) {
+    // A fault in the initial state is thrown before the simulator catches violations.
+    if (check.fault === undefined) throw error;
+  }
+  if (generatorError !== undefined) throw generatorError.error;
+  if (check.fault !== undefined) throw errorOfFault(seed, check.fault, sources.firstUse);
+  if (sources.firstUse !== undefined) {
+    const message = `the machine called ${sources.firstUse}, but it may depend only on its arguments`;
+    throw new SimulationError('OMNIKV_INVALID_MACHINE', message, { seed });
+  }
+  const { verdict } = report!;
+  if (verdict.kind === 'passed') return { check, report: report! };
+  const message = `omnikv broke its guarantee "${verdict.name}": ${verdict.message}`;
+  throw new SimulationError('OMNIKV_INVARIANT_VIOLATED', message, { seed });
+}
+
+function watched(machine: AnyMachine, sources: AmbientSources): AnyMachine {
+  const conversions = machine.save && {
+    save: (state: object) => sources.watch(() => machine.save!(state)),
+    restore: (saved: unknown) => sources.watch(() => machine.restore!(saved)),
+  };
+  return {
+    name: machine.name,
+    initial: () => sources.watch(() => machine.initial()),
+    apply: (state, command, context) => sources.watch(() => machine.apply(state, command, context)),
+    ...conversions,
+  };
+}
+
+/** An async check would pass whatever it finds. */
+function synchronous(
+  check: ((state: object) => unknown) | undefined,
+): ((state: object) => void) | undefined {
+  if (check === undefined) return undefined;
+  return (state) => {
+    const result = check(state);
+    if (result === false) throw new Error('it returned false');
+    if (!isThenable(result)) return;
+    result.then(undefined, () => undefined);
+    throw new Error('it returned a promise, but it must be synchronous');
+  };
+}
+
+function checkOptions(options: object | undefined): void {
+  const { command, check, seeds, seed, ...others } = (options ?? {}) as Record<string, unknown>;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) {
+    throw wrongCall(
+      `simulate has no option ${nameOf(unknown)}: it takes command, check, seeds, seed`,
+    );
+  }
+  if (typeof command !== 'function') {
+    throw wrongCall('simulate needs the option command, a function that returns a random command');
+  }
+  if (check !== undefined && typeof check !== 'function') {
+    throw wrongCall(`check is a function of the state, not ${nameOf(check)}`);
+  }
+  for (const [name, value] of Object.entries({ seeds, seed })) {
+    if (value === undefined || (Number.isSafeInteger(value) && (value as number) >= 1)) continue;
+    throw wrongCall(`${name} is an integer from 1, not ${nameOf(value)}`);
+  }
+}
