@@ -35,6 +35,8 @@ const MAX_UNAUTHENTICATED_ARRAY_LENGTH = 10;
 const MAX_UNAUTHENTICATED_BULK_LENGTH = 16 * 1024;
 /** The memory that an argument, or a piece of one, occupies in addition to its bytes. */
 const PIECE_OVERHEAD_BYTES = 64;
+/** A command of at most this size is within all limits for an authenticated client. */
+const MAX_SHORTCUT_BYTES = Math.min(MAX_REDIS_ARGUMENTS, MAX_REDIS_COMMAND_BYTES);
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -92,7 +94,7 @@ export class RequestParser {
   /** Returns the next command or error, or undefined if the chunk is used up. */
   next(): Request | RequestError | undefined {
     while (this.#at < this.#chunk.length) {
-      const result = this.#step();
+      const result = (this.#state === 'start' ? this.#readWhole() : undefined) ?? this.#step();
       if (result !== undefined) return result;
     }
     this.feed('');
@@ -130,6 +132,39 @@ export class RequestParser {
         this.#at = this.#chunk.length;
         return undefined;
     }
+  }
+
+  /**
+   * A shortcut for the usual case: a well-formed command that ends within this chunk. For anything
+   * else it consumes nothing and returns undefined, and the slower states decide.
+   */
+  #readWhole(): Request | undefined {
+    if (!this.isAuthenticated) return undefined;
+    const chunk = this.#chunk;
+    const end = Math.min(chunk.length, this.#at + MAX_SHORTCUT_BYTES);
+    const request: Request = [];
+    let at = this.#at;
+    let count = 0;
+    do {
+      if (at >= end || chunk.charCodeAt(at++) !== (count === 0 ? STAR : DOLLAR)) return undefined;
+      let length = 0;
+      let digit: number;
+      while (at < end && (digit = chunk.charCodeAt(at) - ZERO) >= 0 && digit <= 9) {
+        length = length * 10 + digit;
+        if (length === 0 || length > MAX_SHORTCUT_BYTES) return undefined;
+        at++;
+      }
+      if (length === 0 || !isLineEnd(chunk, at, end)) return undefined;
+      at += 2;
+      if (count === 0) count = length;
+      else {
+        if (!isLineEnd(chunk, at + length, end)) return undefined;
+        request.push(chunk.slice(at, at + length));
+        at += length + 2;
+      }
+    } while (request.length < count);
+    this.#at = at;
+    return request;
   }
 
   #readInline(): Request | RequestError | undefined {
@@ -278,4 +313,8 @@ export class RequestParser {
     this.#partial = '';
     this.#pieceCount = 0;
   }
+}
+
+function isLineEnd(chunk: ByteString, at: number, end: number): boolean {
+  return at + 1 < end && chunk.charCodeAt(at) === CR && chunk.charCodeAt(at + 1) === LF;
 }
