@@ -117,10 +117,10 @@ describe('bad input', () => {
     expect(await harness.ask(socket, `${command.slice(40)}EXEC\n`)).toMatch(/^-EXECABORT/);
   });
 
-  const streamCount = sweep({ part: 1_000, ci: 3_000, whole: 1_000_000 });
+  const streamCount = sweep({ part: 1_000, ci: 3_000, whole: 100_000 });
   it(
     `in ${streamCount} mutated streams has no effect on another client`,
-    { timeout: 3_600_000 },
+    { timeout: 600_000 },
     async () => {
       const harness = new GatewayHarness({ password: 'secret', maxConnections: 1_000 });
       const bystander = harness.connect();

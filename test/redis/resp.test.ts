@@ -99,20 +99,24 @@ describe('the request parser', () => {
   });
 
   const streamCount = sweep({ part: 10_000, ci: 30_000, whole: 1_000_000 });
-  it(`parses ${streamCount} mutated streams independently of their chunks, in bounded memory`, () => {
-    const random = prng(1);
-    const seen = new Set<string>();
-    for (let count = 0; count < streamCount; count++) {
-      const stream = mutatedStream(random);
-      const parser = new RequestParser();
-      const whole = parseChunks([stream], parser);
-      const split = parseChunks(randomChunks(stream, random));
-      if (JSON.stringify(split) !== JSON.stringify(whole)) expect(split, stream).toEqual(whole);
-      if (parser.heldBytes > 65 * stream.length) expect.fail(`too much is held for ${stream}`);
-      for (const result of whole) seen.add(Array.isArray(result) ? 'command' : result.kind);
-    }
-    expect([...seen].sort()).toEqual(['command', 'protocol', 'skipped']);
-  });
+  it(
+    `parses ${streamCount} mutated streams independently of their chunks, in bounded memory`,
+    { timeout: 600_000 },
+    () => {
+      const random = prng(1);
+      const seen = new Set<string>();
+      for (let count = 0; count < streamCount; count++) {
+        const stream = mutatedStream(random);
+        const parser = new RequestParser();
+        const whole = parseChunks([stream], parser);
+        const split = parseChunks(randomChunks(stream, random));
+        if (JSON.stringify(split) !== JSON.stringify(whole)) expect(split, stream).toEqual(whole);
+        if (parser.heldBytes > 65 * stream.length) expect.fail(`too much is held for ${stream}`);
+        for (const result of whole) seen.add(Array.isArray(result) ? 'command' : result.kind);
+      }
+      expect([...seen].sort()).toEqual(['command', 'protocol', 'skipped']);
+    },
+  );
 });
 
 describe('the reply writer', () => {

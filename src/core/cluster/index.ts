@@ -48,6 +48,5 @@ export {
   isGatewayConfigured,
   type GatewayAddress,
 } from './redis/gateway-record.js';
-export { gatewaySettings } from './redis/gateway-settings.js';
 export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './reach-cluster.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';
