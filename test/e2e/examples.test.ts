@@ -64,6 +64,7 @@ beforeAll(() => {
   bin = cluster.path('bin');
   mkdirSync(bin);
   symlinkSync(RUN_JS, `${bin}/omnikv`);
+  writeFileSync(cluster.path('redis.password'), 'secret\n');
   writeFileSync(cluster.path('operations.txt'), 'put batched 1\nincr batched\nget batched\n');
   writeFileSync(cluster.path('operations.ndjson'), '{"op":"put","key":"batched","value":5}\n');
   writeFileSync(cluster.path('data.ndjson'), '{"op":"put","key":"exported","value":5}\n');
@@ -110,9 +111,9 @@ async function prepare(): Promise<void> {
 }
 
 /** A line that no shell needs to read: words and quotes, one command that ends by itself. */
-const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo|run )[^|&;<>$"]*$/;
+const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo|redis|run )[^|&;<>$"]*$/;
 /** What a command says that goes on until Ctrl-C, once it is up. */
-const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the dashboard/;
+const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the (?:dashboard|gateway)/;
 
 /** The port that an example names may be in use on this machine. */
 async function withFreePort(line: string): Promise<string> {
@@ -132,7 +133,7 @@ async function runExample(line: string): Promise<{ status: number | null; output
 }
 
 async function runShell(line: string): Promise<{ status: number | null; output: string }> {
-  const isEndless = /--foreground|dashboard|demo|omnikv run /.test(line);
+  const isEndless = /--foreground|dashboard|demo|omnikv (?:redis|run )/.test(line);
   const child = spawn('sh', ['-c', isEndless ? `exec ${line}` : line], {
     cwd: cluster.directory,
     // No browser is opened where there is no display.

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import KeyvRedis from '@keyv/redis';
 import { RedisStore as SessionStore } from 'connect-redis';
+import { Redlock as SesameRedlock } from '@sesamecare-oss/redlock';
 import { execa, execaSync } from 'execa';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
@@ -16,8 +17,10 @@ import Redis from 'ioredis';
 import Redis5 from 'ioredis5';
 import Keyv from 'keyv';
 import { RedisStore as RateLimitStore } from 'rate-limit-redis';
+import { RedisStore as RateLimitStore4 } from 'rate-limit-redis4';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import { createClient, WatchError } from 'redis';
+import { Mutex } from 'redis-semaphore';
 import Redlock4 from 'redlock';
 import Redlock5 from 'redlock5';
 import { expect } from 'vitest';
@@ -205,13 +208,27 @@ const redlock = (Class, Client) => (clients) => {
   };
 };
 
-async function rateLimitRedis(clients) {
+function mutex(clients) {
+  const redis = clients.ioredis();
+  return async (key) => {
+    const [first, second] = [0, 1].map(() => {
+      return new Mutex(redis, key, { lockTimeout: TTL_MS, acquireAttemptsLimit: 1 });
+    });
+    await first.acquire();
+    expect(await second.tryAcquire()).toBe(false);
+    await first.release();
+    await second.acquire();
+    await second.release();
+  };
+}
+
+async function rateLimitRedis(clients, Store = RateLimitStore) {
   const redis = await clients.nodeRedis();
   const limiter = rateLimit({
     windowMs: TTL_MS,
     limit: 3,
     keyGenerator: (request) => request.get('user'),
-    store: new RateLimitStore({ sendCommand: (...args) => redis.sendCommand(args) }),
+    store: new Store({ sendCommand: (...args) => redis.sendCommand(args) }),
   });
   const get = await clients.serve(express().use(limiter, (_request, response) => response.end()));
   return async (user) => {
@@ -255,6 +272,9 @@ export const FLOWS = [
   { name: '@keyv/redis', open: keyv },
   { name: 'redlock 4', open: redlock(Redlock4, Redis5) },
   { name: 'redlock 5', open: redlock(Redlock5, Redis) },
-  { name: 'rate-limit-redis', open: rateLimitRedis },
+  { name: '@sesamecare-oss/redlock', open: redlock(SesameRedlock, Redis) },
+  { name: 'redis-semaphore', open: mutex },
+  { name: 'rate-limit-redis 4', open: (clients) => rateLimitRedis(clients, RateLimitStore4) },
+  { name: 'rate-limit-redis 6', open: rateLimitRedis },
   { name: 'rate-limiter-flexible', open: rateLimiterFlexible },
 ];

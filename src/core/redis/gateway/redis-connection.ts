@@ -3,7 +3,7 @@
  * connection stops reading while the pipeline is full, and the pipeline stops executing while the
  * client has too many unread replies.
  *
- * Some clients send their unanswered commands again after a reconnect. A connection therefore
+ * Some clients send their unanswered commands again after a reconnect (G6). A connection therefore
  * answers every command that it has started before it closes, unless the client is gone or does not
  * read its replies.
  */
