@@ -24,14 +24,21 @@ export class EntryIndex {
   /** The length of the log. */
   #acceptedIdx = 0;
   /** The live extents are [#first, #next). */
-  #first = 0;
-  #next = 0;
+  #first: number;
+  #next: number;
   /** The number of the extent that is stored at position 0 of the arrays. */
-  #base = 0;
+  #base: number;
   #firstIdx = new Float64Array(FIRST_CAPACITY);
   #seq = new Float64Array(FIRST_CAPACITY);
   /** Three values per extent: offset, sizeBytes and entriesOffset. */
   #places = new Uint32Array(3 * FIRST_CAPACITY);
+
+  /** Extent numbers begin at `firstExtent`, and grow with every append until the process exits. */
+  constructor(firstExtent = 0) {
+    this.#first = firstExtent;
+    this.#next = firstExtent;
+    this.#base = firstExtent;
+  }
 
   /** The number of the oldest live extent. */
   get firstExtent(): number {
@@ -106,7 +113,8 @@ export class EntryIndex {
     let low = this.#first;
     let high = this.#next - 1;
     while (low < high) {
-      const middle = (low + high + 1) >>> 1;
+      // Extent numbers outgrow 32 bits, so a shift would wrap.
+      const middle = Math.ceil((low + high) / 2);
       if (this.firstIdx(middle) <= idx) low = middle;
       else high = middle - 1;
     }
