@@ -34,7 +34,8 @@ export class LogOptions implements LogOptionFields {
   /** Omitted fields get their defaults. */
   constructor(fields: LogOptionFields = {}) {
     this.segmentBytes = fields.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
-    this.sync = fields.sync ?? 'always';
+    // A JavaScript program may pass any value, such as `true`. Only `never` gives up durability.
+    this.sync = fields.sync === 'never' ? 'never' : 'always';
   }
 }
 
@@ -91,6 +92,8 @@ export class PersistentStorageConfig<T> implements PersistentStorageSettings<T> 
   logOptions: LogOptionFields | undefined;
   codec: EntryCodec<T> | undefined;
   identity: StorageIdentity | undefined;
+  tailCacheBytes?: number | undefined;
+  lockText?: string | undefined;
   #path: string | undefined;
 
   /** The path may be omitted here and set later with `setPath`. */
@@ -99,6 +102,8 @@ export class PersistentStorageConfig<T> implements PersistentStorageSettings<T> 
     this.logOptions = settings.logOptions;
     this.codec = settings.codec;
     this.identity = settings.identity;
+    this.tailCacheBytes = settings.tailCacheBytes;
+    this.lockText = settings.lockText;
   }
 
   get path(): string {
