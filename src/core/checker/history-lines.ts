@@ -2,8 +2,9 @@
  * The history file format (docs/internals/formats.md): lines of JSON, with a header followed by
  * events or whole operations.
  *
- * A recorder writes the beginning of each operation before it sends anything, so a truncated file
- * is still a valid history. The form with one line per operation is easier to write by hand.
+ * A recorder writes the beginning of each operation before it sends anything, so a file that ends
+ * after any whole line is still a valid history. The form with one line per operation is easier to
+ * write by hand.
  */
 
 import type { HistoryEntry, HistoryEvent } from './data/history.js';
@@ -71,7 +72,10 @@ export function formatHistoryEntry(entry: HistoryEntry): string {
   });
 }
 
-/** Returns the entries in the order in which they begin in the file. Empty lines are skipped. */
+/**
+ * Returns the entries in the order in which they begin in the file, or the first error. Empty lines
+ * are skipped.
+ */
 export function parseHistory(text: string): ParsedHistory {
   const parser = new HistoryParser();
   for (const line of text.split('\n')) {

@@ -1,4 +1,7 @@
-/** The linearizability checker. It shares types with the store, but none of the store's logic. */
+/**
+ * The linearizability checker. Its models of the operations share types with the store, but no
+ * logic.
+ */
 
 export type {
   BasicEntry,

@@ -235,7 +235,10 @@ class OrderSearch {
     this.#isTentative = isTentative;
   }
 
-  /** Backtracks to the last placement that had an alternative, and returns its choice. */
+  /**
+   * Backtracks to the last placement that had an alternative, and returns its choice. Returns
+   * undefined if there is no such placement.
+   */
   #goBack(): Choice | undefined {
     for (;;) {
       const placement = this.#placements.pop();

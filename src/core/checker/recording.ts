@@ -2,8 +2,9 @@
  * Wraps a client so that it records its requests and responses (docs/internals/formats.md).
  *
  * The beginning of an operation is written before anything is sent, and an operation with an
- * unknown outcome gets no end. Scans, watches, locks and local reads (Q6) are not recorded. Neither
- * are retries by request id, because they may have taken effect before their call.
+ * unknown outcome gets no end. Only linearizable gets that return values, valid writes of keys and
+ * transactions are recorded; scans, watches, locks and local reads (Q6) are not. Neither are
+ * retries by request id, because they may have taken effect before their call.
  */
 
 import { Client, type Request, type ResponseTo, type Sender } from '../client/client.js';
@@ -18,15 +19,19 @@ import { recordCall } from './store-history.js';
 
 export interface RecordHistoryOptions {
   /**
-   * Receives each line of JSON without its line break, starting with the header. If it throws, the
-   * call being recorded fails with OMNIKV_IO, although a write may have taken effect.
+   * Receives each line of JSON without its line break, starting with the header. If it throws for a
+   * later line, the call being recorded fails with OMNIKV_IO or OMNIKV_PROCESS_LIMIT, although a
+   * write may have taken effect.
    */
   readonly writeLine: (line: string) => void;
   /** A monotonic clock. Default: the real clock. */
   readonly clock?: Clock;
 }
 
-/** Errors that leave it unknown whether the write was executed. */
+/**
+ * Errors that leave it unknown whether the write was executed, besides those whose exit code says
+ * so.
+ */
 const INDEFINITE_ERRORS: readonly string[] = ['OMNIKV_PROTOCOL', 'OMNIKV_INTERNAL'];
 
 /**
@@ -69,7 +74,10 @@ class Callers {
     this.#recorder = recorder;
   }
 
-  /** Records the call, and returns a `Settle` that records the outcome before passing it on. */
+  /**
+   * Records the call, and returns a `Settle` that records the outcome before passing it on. Returns
+   * `settle` itself for a request that histories leave out.
+   */
   begin<R extends Request>(request: R, settle: Settle<ResponseTo<R>>): Settle<ResponseTo<R>> {
     const free = this.#busy.indexOf(false);
     const caller = free >= 0 ? free : this.#busy.length;
@@ -99,8 +107,9 @@ class Callers {
 }
 
 /**
- * Turns a failed write into a rejection. This runs in a socket callback, where an exception would
- * crash the process.
+ * Calls `write`, which appends to the history, and then `pass`. If `write` throws an `OmnikvError`,
+ * the call is rejected instead. This runs in a socket callback, where an exception would crash the
+ * process.
  */
 function settleOnceWritten(
   write: () => void,

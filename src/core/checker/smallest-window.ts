@@ -1,5 +1,6 @@
 /**
- * Reduces a non-linearizable history to a minimal counterexample, the "window".
+ * Reduces a non-linearizable history to a counterexample, the "window", which is minimal unless a
+ * search runs out of steps.
  *
  * An operation is dropped if the rest still cannot be ordered when its outcome is treated as
  * unknown, so that it may take effect at any time after its call, or never. The reduction uses

@@ -214,7 +214,10 @@ function endingOfTransaction(
   }
 }
 
-/** Undefined for a delete of several keys, whose reply says nothing about any one of them. */
+/**
+ * Returns undefined for a successful delete of several keys, whose reply says nothing about any one
+ * of them.
+ */
 function resultOf(statement: Statement, reply: StatementReply): StatementResult | undefined {
   switch (reply.kind) {
     case 'deleted':

@@ -3,7 +3,7 @@
  *
  * Only acknowledged calls contribute a latency. Definite failures and unknown outcomes are counted
  * separately (C4). Each caller makes one call before the measurement starts, so that connecting and
- * registering sessions are not measured.
+ * registering sessions are not measured. If that call fails, its error is still counted.
  */
 
 import type { ClientPorts } from '../client/index.js';
@@ -57,7 +57,10 @@ export async function runClosedLoop(
   return await new ClosedLoop(call, options, ports).run();
 }
 
-/** Runs a load whose history can be checked, then reads every key. `client` records the history. */
+/**
+ * Runs a load whose history can be checked, then reads every key. A key that cannot be read counts
+ * as an error. `client` records the history.
+ */
 export async function runRecordedLoop(
   client: RecordedLoadClient,
   options: RecordedLoopOptions,

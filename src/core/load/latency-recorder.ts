@@ -2,7 +2,8 @@
  * A latency histogram, whose size is a few kilobytes regardless of the number of samples.
  *
  * Up to 128 µs there is one bucket per microsecond. Above that, each power of two has 64 buckets,
- * so a percentile is at most 1/64 too high and never too low. Every sample is counted.
+ * so a percentile is at most 1/64 too high and never too low. Every sample is counted, after being
+ * rounded to a microsecond and capped at about 36 minutes.
  */
 
 import { assert } from '../assert.js';

@@ -2,8 +2,8 @@
  * A workload for the linearizability checker. It uses few keys, so that callers conflict. It never
  * writes a value twice, so that a read identifies the write that it saw.
  *
- * Each run has its own keys, because a history must begin with keys that have no value. The caller
- * counts rejections and unknown outcomes. A failed condition is a normal response.
+ * Each run has its own keys, because a history must begin with keys that have no value. The loop in
+ * closed-loop.ts counts rejections and unknown outcomes. A failed condition is a normal response.
  */
 
 import type { Client, Value } from '../client/index.js';
@@ -17,7 +17,10 @@ export interface RecordedWorkloadOptions {
   /** `mixed` uses put, get, incr, cas and delete. The other modes mix reads with one write type. */
   readonly operation: LoadOperation;
   readonly keyCount: number;
-  /** The size of written values. A size of 8 writes numbers. */
+  /**
+   * The size of written values. A size of 8 writes numbers. Any other size writes strings, which
+   * exceed it if they need more digits to be unique.
+   */
   readonly valueSizeBytes: number;
 }
 

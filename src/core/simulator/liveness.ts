@@ -60,7 +60,10 @@ const PROBE_PLAN: ClientPlan = {
   isConfined: false,
 };
 
-/** Ends all injected faults. Disks that were corrupted stay corrupted. */
+/**
+ * Stops the random faults of disks and networks, heals all cuts, and restores the quorum sizes.
+ * Disks that were corrupted stay corrupted, and nodes that are down or stopped stay so.
+ */
 export function repairMachines(world: World): void {
   world.network.mend();
   world.clientNetwork.mend();
@@ -68,7 +71,8 @@ export function repairMachines(world: World): void {
   for (const node of world.nodes.values()) {
     node.disk.mend();
     world.editQuorum(node.pid);
-    // A node that has promised nothing yet may be running with edited quorum sizes, so restart it.
+    // A node that has promised nothing yet may be running with edited quorum sizes. Kill it, so
+    // that its next start reads the original ones.
     const membership = node.isAlive ? node.membership : undefined;
     if (membership !== undefined && differenceOf(membership, world.membership) !== undefined) {
       world.kill(node.pid);
@@ -253,7 +257,8 @@ function bringUp(world: World, pid: number): void {
 }
 
 /**
- * Returns the highest decided index of any live node. What others decided is in a quorum's logs.
+ * Returns the highest decided index of any live node. Entries that only dead nodes knew to be
+ * decided are in a quorum's logs, and will be decided again.
  */
 function mostDecided(world: World): number {
   let most = 0;

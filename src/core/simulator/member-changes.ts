@@ -13,8 +13,8 @@ import type { World } from './world.js';
 export interface MemberChangesOptions {
   readonly world: World;
   /**
-   * Called right after a change was requested, so that the nemesis (the fault injector) can inject
-   * a fault.
+   * Called right after a node was picked and, usually, asked for a change, so that the nemesis (the
+   * fault injector) can inject a fault.
    */
   readonly onProposed: (prng: Prng, pid: number) => void;
 }

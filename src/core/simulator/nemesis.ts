@@ -3,9 +3,9 @@
  * clogged (stalled) and flapping links, and disk corruption. It also triggers leader hand-overs and
  * membership changes.
  *
- * Each class of faults has its own timer and random stream, and is undone after a while. After
- * `end`, the caller must repair whatever is still broken. Data is corrupted on so few nodes that
- * the others can always form a quorum.
+ * Each class of faults has its own timer and random stream, and all but corruption, hand-overs and
+ * membership changes are undone after a while. After `end`, the caller must repair whatever is
+ * still broken. Data is corrupted on so few nodes that the others can always form a quorum.
  */
 
 import type { FlexibleQuorum } from '../membership.js';
@@ -77,7 +77,8 @@ export class Nemesis {
   }
 
   /**
-   * Gives one node wrong quorum sizes from the start, when it has no data to contradict them (M12).
+   * In half of the runs that edit quorum sizes, gives one node random sizes from the start, when it
+   * has no data to contradict them (M12).
    */
   editBeforeFirstStart(): void {
     const { plan, victim } = this.#options;

@@ -83,7 +83,9 @@ export class World {
   readonly clientNetwork: ClientNetwork;
   readonly invariants: Invariants;
   readonly needed: NeededMembers;
-  /** How often each node has begun to fetch a snapshot. */
+  /**
+   * How often each node has begun to fetch a snapshot. liveness.ts resets and checks the counts.
+   */
   readonly fetchCounts = new Map<number, number>();
   /** When a leader last became ready, which means that an accept quorum had accepted its log. */
   leaderReadyUs = 0;
@@ -352,6 +354,7 @@ export class World {
 
   /**
    * Sets a node's quorum sizes for its next start. By default it restores the original ones (M12).
+   * A node that joined later has no configured sizes, and is left unchanged.
    */
   editQuorum(pid: number, flexibleQuorum = this.#options.plan.cluster.flexibleQuorum): void {
     const node = this.node(pid);

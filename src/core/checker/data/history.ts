@@ -76,8 +76,9 @@ export type HistoryStatement = { readonly key: string } & (
   /** Writes a value and a TTL that come from another key, and that the checker does not follow. */
   | { readonly kind: 'copy' }
   /**
-   * Tests that the key exists, and that it has these bytes or a TTL. If the guard is not met, the
-   * next `skips` statements do not run.
+   * Tests that the key exists and, optionally, its bytes (`ifBytes`) or its remaining TTL
+   * (`testsTtl`). `isNegated` inverts the test. If the guard is not met, the next `skips`
+   * statements do not run.
    */
   | {
       readonly kind: 'guard';
@@ -161,8 +162,14 @@ export type Verdict =
   | { readonly kind: 'undecided'; readonly reason: string };
 
 export interface CheckLimits {
-  /** The maximum number of attempts to put an operation next in the order, summed over all keys. */
+  /**
+   * The maximum number of attempts to put an operation next in the order, summed over all keys. The
+   * replay in log order has a separate budget of the same size.
+   */
   readonly maxSteps?: number;
-  /** Polled every few thousand steps. Returning true ends the check as `undecided`. */
+  /**
+   * Polled every few thousand steps. Returning true ends the check as `undecided`, unless it has
+   * already found a violation.
+   */
   readonly shouldStop?: () => boolean;
 }

@@ -35,7 +35,8 @@ export class ValueTable {
   }
 
   /**
-   * Returns the number that an increment would start from, or undefined if the value is no number.
+   * Returns the number that an increment would start from: 0 if the key has no value, and undefined
+   * if its value is not a number.
    */
   numberOf(state: State): bigint | undefined {
     if (state === ABSENT) return 0n;

@@ -45,7 +45,10 @@ export function hasEffect({ kind }: BasicOperation, result: Result): boolean {
   return result.kind === 'stored' || result.kind === 'number' || result.kind === 'swapped';
 }
 
-/** Returns the states in which the operation can have this result. */
+/**
+ * Returns the states in which the operation can have this result. The list is empty if every state
+ * allows the result, and undefined if the states cannot be listed.
+ */
 export function neededBy(
   operation: BasicOperation,
   result: Result,

@@ -37,8 +37,8 @@ export interface Model<O extends BasicOperation> {
   /** Returns the states in which the operation would change the key. */
   wants(operation: O, values: ValueTable): NeededStates;
   /**
-   * Returns the state that the operation writes, or undefined if that depends on the previous
-   * state.
+   * Returns the state that the operation writes, or undefined if it is a read or if that depends on
+   * the previous state.
    */
   writes(operation: O, values: ValueTable): State | undefined;
   /** Returns the parameters that, together with `writes`, identify the operation's effect. */

@@ -1,6 +1,7 @@
 /**
  * The checker's model of put. The search for a linearizable order does not track versions, so it
- * trusts the reported outcome of `ifVersion`.
+ * trusts the reported outcome of `ifVersion`, except that a success requires the key to have a
+ * value.
  */
 
 import { ABSENT } from '../data/value-table.js';

@@ -18,7 +18,7 @@ const MIN_LIFE_PER_TTL_MS = 950;
 
 /** What is known about a key that exists. */
 export interface Content {
-  /** Undefined after a write of unknown outcome. */
+  /** Undefined if the value is not known, as after a copy or a write of unknown outcome. */
   readonly value: Value | undefined;
   /**
    * The log index of the write, or undefined if no response named it. It is then at least
@@ -138,7 +138,7 @@ function conditionsOf(statement: HistoryStatement): Conditions {
     : {};
 }
 
-/** Undefined if too little is known about the key. */
+/** Whether the conditions hold, or undefined if too little is known about the key. */
 function isMet(conditions: Conditions, state: KeyState): boolean | undefined {
   const { ifAbsent = false, ifPresent = false, ifVersion, ifEqual } = conditions;
   if (state === 'absent') return !ifPresent && ifVersion === undefined && ifEqual === undefined;
@@ -179,7 +179,10 @@ function count(
   return sum > max ? 'overflow' : sum;
 }
 
-/** The integer that a value of any kind spells in canonical decimal digits. */
+/**
+ * The integer that a value of any kind spells in canonical decimal digits, or undefined if it
+ * spells none in at most 20 characters.
+ */
 export function spelledNumber(value: Value): bigint | undefined {
   if (value.kind === 'u64') return value.value;
   if (value.value.length > 20) return undefined;

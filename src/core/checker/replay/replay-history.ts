@@ -93,7 +93,11 @@ export function replayHistory(
   return undecided ?? { kind: 'valid' };
 }
 
-/** Finds the writer of each version that a response shows but no write claims. */
+/**
+ * Looks for the writer of each version that a response shows but no write claims. If exactly one
+ * operation fits, and it cannot have run in part, its index is added to `writes` and `inferred`.
+ * Returns an `invalid` verdict if none fits, and otherwise undefined.
+ */
 function inferIndices(
   entries: readonly HistoryEntry[],
   writes: Map<number, HistoryEntry>,
@@ -142,7 +146,10 @@ function inferIndices(
   return undefined;
 }
 
-/** Whether one write of the operation says nothing about its other statements. */
+/**
+ * Whether the operation is a transaction in which some statements may take effect while others fail
+ * or are skipped.
+ */
 function mayRunInPart({ operation }: HistoryEntry): boolean {
   if (operation.kind !== 'transaction') return false;
   return operation.onError === 'continue' || operation.statements.some((each) => 'skips' in each);

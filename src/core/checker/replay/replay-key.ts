@@ -35,7 +35,9 @@ export interface Access {
   readonly entry: HistoryEntry;
   readonly steps: readonly Step[];
   readonly index: number | undefined;
-  /** False if the outcome is unknown. */
+  /**
+   * False if the operation may have had no effect: its outcome is unknown, and so is its log index.
+   */
   readonly isCertain: boolean;
   readonly from: number;
   readonly until: number;

@@ -2,8 +2,8 @@
  * The trace of a simulation run. Every event is mixed into one hash and, on request, printed as a
  * line.
  *
- * The hash covers times, kinds and contents, so two runs of one seed have the same hash (A1).
- * Descriptions are built only if there is an `onLine` listener.
+ * The hash covers the time, the kind and a numeric summary of each event, so two runs of one seed
+ * have the same hash (A1). Descriptions are built only if there is an `onLine` listener.
  */
 
 import type { EventQueue } from './event-queue.js';

@@ -20,7 +20,10 @@ export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
-/** The limit includes nodes that join later. A run starts with at most seven. */
+/**
+ * A run starts with at most seven nodes, and random joins stop at this total. The final check that
+ * a node can join (liveness.ts) may add one more.
+ */
 export const MAX_NODES = 14;
 
 /** No clock runs faster or slower than true time by more than this fraction. */
@@ -50,9 +53,11 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     network,
     nemesis,
     clients: {
-      /** The number of level-1 clients. One is dropped if the run also has level-2 clients. */
+      /**
+       * The number of level-1 clients. A run with level-2 clients has one fewer, but at least one.
+       */
       count: isCoordinating ? Math.max(1, clientCount - 1) : clientCount,
-      /** The one-way latency between a client and a node. */
+      /** The mean of the random part of the one-way latency between a client and a node. */
       meanLatencyUs: network.meanLatencyUs,
       /** The probability that a frame breaks its connection, losing everything in flight. */
       breakProbability: faults.draw('broken client connections', 0.5, 0, () => {
@@ -104,7 +109,9 @@ export function drawCoordination(prng: Prng) {
     maxTtlMs: prng.pick([30, 200, 1_000]),
     bankShare: prng.pick([0, 0.3, 0.8]),
     quotaShare: prng.pick([0, 0, 0.05]),
-    /** The share of access changes, which need feature level 3. */
+    /**
+     * The share of changes to invitations, credentials and node ids, which need feature level 3.
+     */
     accessShare: prng.split('access').pick([0, 0, 0, 0.6]),
     lockTtlMs: prng.pick([200, 500, 1_000]),
     /** `lockUserCount` and `watcherCount` are per client. */
@@ -170,7 +177,9 @@ function drawDisk(prng: Prng, faults: FaultClasses) {
     spikeUs: logUniform(prng.split('spike'), 20_000, 800_000),
     /** The probability that any one call fails with EIO. */
     errorProbability: rate('disk errors', 0.3, 0.000_05, 0.001),
-    /** If true, every call after the first EIO fails until the process restarts. */
+    /**
+     * If true, every call after an EIO from `errorProbability` fails until the process restarts.
+     */
     isErrorForEver: prng.split('for ever').chance(0.3),
     /**
      * The probability that an fdatasync fails and marks its pages clean, so no later sync writes
@@ -254,9 +263,12 @@ function drawNemesis(prng: Prng, faults: FaultClasses) {
     flapEveryMs: every('flapping', 0.3, 500, 3_000),
     /** A lossy link drops 30 % of its frames. */
     lossyEveryMs: every('lossy link', 0.2, 500, 3_000),
-    /** All traffic to and from a slow node takes an extra half second. */
+    /** All traffic between a slow node and its peers takes an extra half second. */
     slowEveryMs: every('slow node', 0.2, 500, 3_000),
-    /** Corrupts the data of a node that is down, but never of so many that a quorum is lost. */
+    /**
+     * Corrupts the data of a node that is down, but never of so many that a quorum is lost.
+     * Corrupting the snapshot of a running node is attempted 20 times as often.
+     */
     damageEveryMs: every('damage at rest', 0.3, 1_000, 5_000),
     /** Nodes join, are removed or replaced, and lose their disks permanently. */
     changeEveryMs,

@@ -1,6 +1,7 @@
 /**
- * Chooses changes of the access state. All clients draw from the same few invitations, keys and
- * names, so that they race for them, and repeat what another has already done.
+ * Chooses changes of the access state: the cluster's invitations, credentials, node ids and
+ * addresses. All clients draw from the same few invitations, keys and names, so that they race for
+ * them, and repeat what another has already done.
  */
 
 import type { Offer } from '../../kv/model/access.js';

@@ -68,7 +68,10 @@ export class Caller {
   #isTakingNew = false;
   readonly #finalReads: string[] = [];
   #call: Call | undefined;
-  /** A call that ended with an unknown outcome and will be retried next. */
+  /**
+   * A call that ended with an unknown outcome and will be retried next, unless the caller stops
+   * making new calls.
+   */
   #doubtful: Call | undefined;
 
   constructor(options: CallerOptions) {

@@ -1,7 +1,8 @@
 /**
  * Chooses a simulated client's operations from feature level 2, the set beyond basic reads and
  * writes: conditions, TTLs, transactions and the quota on a few keys, and transfers between
- * accounts, whose sum must never change. Some runs add changes of the access state.
+ * accounts, whose sum must never change. Some runs add operations of level 3: changes of
+ * invitations and credentials, or the statements of the Redis gateway.
  */
 
 import type { Value, VersionedValue } from '../../kv/model/value.js';

@@ -26,7 +26,7 @@ const DIED = new OmnikvError('OMNIKV_ABORTED', 'the simulated holder has died');
 
 /**
  * Tracks which clients believe that they hold each lock, and checks the limit on holders and the
- * fences (fencing tokens, which must grow with each holder).
+ * fences (fencing tokens, which must grow with each holder of an exclusive lock).
  */
 export class Holders {
   readonly #holding = new Map<LockUser, string>();

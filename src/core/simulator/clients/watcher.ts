@@ -1,6 +1,7 @@
 /**
  * Watches keys with the real client, reads slowly, and now and then reopens its watch at its
- * cursor, the log index after the last event. Every event is compared with the decided log.
+ * cursor, the log index after the last event. Every change is compared with the decided log, and an
+ * initial listing of the keys with the state at its index.
  */
 
 import type { WatchEvent, WatchStream } from '../../client/coordination/watch-stream.js';

@@ -1,11 +1,13 @@
 /**
  * Simulates a power cut by deciding the fate of all unsynced data.
  *
- * Each sector and directory entry is drawn independently, as on a disk that reorders and tears
- * writes. Bytes of a sector that were not being written stay intact. No log survives a disk that
+ * The fate of each sector and directory entry is drawn independently, as on a disk that reorders
+ * and tears writes, except that changes to one name, and the two halves of a rename, persist in
+ * order. Bytes of a sector that were not being written stay intact. No log survives a disk that
  * destroys neighbouring bytes, so that counts as corruption (damage.ts), not as a power cut.
  *
- * Pages that a failed sync marked clean were never written, and are always lost.
+ * Pages that a failed sync marked clean without writing them are always lost, unless they have been
+ * modified again since.
  */
 
 import type { CrashWeights, DiskPlan } from '../base/plan.js';

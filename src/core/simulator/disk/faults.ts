@@ -35,7 +35,8 @@ export class Faults {
   #isMended = false;
   #isPaused = false;
   /**
-   * Set after an EIO if the plan has `isErrorForEver`. All calls then fail until the next start.
+   * Set when `isCallFailing` draws an EIO and the plan has `isErrorForEver`. All calls then fail
+   * until the next start, unless faults are turned off.
    */
   #isBroken = false;
 

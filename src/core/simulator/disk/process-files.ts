@@ -40,7 +40,10 @@ export interface ProcessFilesOptions {
 export interface ProcessEvents {
   readonly tell: (news: () => void) => void;
   readonly onRenamed: (path: string) => void;
-  /** Called once a removal is durable, that is, after its directory has been synced. */
+  /**
+   * Called once a removal by `startRemove` is durable, that is, after a later `startDirectorySync`
+   * has succeeded. The synchronous `remove` is not reported.
+   */
   readonly onRemoved: (path: string) => void;
 }
 
@@ -50,7 +53,7 @@ export class ProcessFiles implements FileSystem {
   readonly #after: ProcessFilesOptions['after'];
   readonly #process: ProcessEvents;
   readonly #inFlight = new Set<Operation>();
-  /** The removed files that a power cut could still bring back. */
+  /** The files that `startRemove` has removed and that `onRemoved` has not reported yet. */
   readonly #removed = new Set<string>();
   #isDead = false;
 

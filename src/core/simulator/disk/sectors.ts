@@ -109,7 +109,10 @@ export class SectorFile {
     return { upTo: this.#lastNumber, sizeBytes: this.#sizeBytes };
   }
 
-  /** Makes everything that was written before the sync began durable. */
+  /**
+   * Makes everything that was written before the sync began durable, except the sectors that an
+   * earlier failed sync has lost.
+   */
   endSync({ upTo, sizeBytes }: SyncTicket): void {
     while (this.#generations[0] !== undefined && this.#generations[0].number <= upTo) {
       this.#generations.shift();
@@ -147,7 +150,10 @@ export class SectorFile {
     return copy.slice(0, this.#durableSizeBytes);
   }
 
-  /** Returns each unsynced sector of the generations up to `upTo`, with its earlier contents. */
+  /**
+   * Returns each unsynced sector of the generations up to `upTo`, with its earlier contents.
+   * Without `upTo`, the sectors that a failed sync has lost are included.
+   */
   unsynced(upTo = Infinity): UnsyncedSector[] {
     const found = new Map<number, UnsyncedSector>(upTo === Infinity ? this.#lost : []);
     for (const generation of this.#generations) {

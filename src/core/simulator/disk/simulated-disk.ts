@@ -1,9 +1,9 @@
 /**
  * The disk of one node, which persists across restarts of its process.
  *
- * Unsynced writes are visible to the next process until a power cut; synced writes are permanent.
- * Faults and latencies depend only on the plan (the run's fault settings) and the seed. Nothing
- * here blocks: completions are events in the queue.
+ * Unsynced writes are visible to the next process until a power cut; synced writes are permanent,
+ * unless they are corrupted on purpose. Faults and latencies depend only on the plan (the run's
+ * fault settings) and the seed. Nothing here blocks: completions are events in the queue.
  */
 
 import { assert } from '../../assert.js';

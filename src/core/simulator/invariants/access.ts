@@ -20,7 +20,7 @@ interface Use {
 export class AccessCheck {
   readonly #machine: Pick<KvStateMachine, 'access'>;
   readonly #mark: (mark: Mark) => void;
-  /** Every id that the counter has given out. */
+  /** Every node id that a reservation or a redeemed invitation has given out. */
   readonly #givenPids = new Set<number>();
   /** Every id that an effective stop sign has named. */
   readonly #memberPids = new Set<number>();

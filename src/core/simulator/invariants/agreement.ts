@@ -191,7 +191,11 @@ export class Agreement {
     );
   }
 
-  /** Checks that a leader of the same or a later round sends the entries that were chosen. */
+  /**
+   * Checks that a message carries the decided entries at decided positions. A leader whose `round`
+   * precedes the one that decided an entry is exempt. `round` is undefined if the message claims
+   * that its entries are decided.
+   */
   #checkSlice(
     node: ObservedNode,
     slice: { readonly firstIdx: number; readonly entries: readonly Uint8Array[] },

@@ -77,7 +77,7 @@ export class Application {
     return this.#acknowledgedIdx;
   }
 
-  /** The session limit that entry 0 of the log has set. */
+  /** The session limit that entry 0 of the log has set, or Infinity until that entry is applied. */
   get sessionLimit(): number {
     const first = this.#commands[0];
     return first?.kind === 'configure' ? first.sessionLimit : Infinity;
@@ -291,7 +291,10 @@ function isSameRequest(a: Command, b: Command): boolean {
   return a.kind === b.kind && areBytesEqual(a.nonce, b.nonce);
 }
 
-/** Returns a key that identifies a request across retries and relays. */
+/**
+ * Returns a key that identifies a request across retries and relays, or undefined for a command
+ * that no client sent.
+ */
 function requestKey(command: Command): string | undefined {
   switch (command.kind) {
     case 'configure':

@@ -246,7 +246,10 @@ export class CoordinationCheck {
     else this.#leases.set(key, leaseOf(ttlMs));
   }
 
-  /** The rest of a TTL starts anew, so the key may outlive the original by the entry's delay. */
+  /**
+   * Gives `key` the TTL of `from` plus `extraMs`, or no TTL if `from` has none. The remaining time
+   * starts again when this entry is applied, so the deadline for an overdue expiry counts from now.
+   */
   #passOnLease(from: string, key: string, extraMs: number): void {
     const lease = this.#leases.get(from);
     if (lease === undefined) this.#leases.delete(key);

@@ -3,8 +3,8 @@
  * recovery on a copy of the disk without its unsynced data.
  *
  * Opening a log costs more than all other checks. It is therefore done only periodically, at every
- * other crash, when a process exits by itself, and at the end. The copy is discarded, and the audit
- * neither changes the run nor draws random numbers.
+ * other crash, after a file is removed, when a process exits by itself, and at the end. The copy is
+ * discarded, and the audit neither changes the run nor draws random numbers.
  */
 
 import { reasonOf } from '../../errors.js';

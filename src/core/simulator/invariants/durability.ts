@@ -67,7 +67,10 @@ function mustBePromised({ pid, durable }: NodeShadow, ballot: Ballot, what: stri
   );
 }
 
-/** A configuration's first ballot need not be durable, as no node can lead with it twice (M13). */
+/**
+ * Checks that the node's own ballot is durably promised. A ballot with n = 0 is exempt. So is the
+ * first ballot after a membership change, as no node can lead with it twice (M13).
+ */
 function mustBeOwn(shadow: NodeShadow, ballot: Ballot, what: string): void {
   const isFirst = ballot.n === FIRST_N && ballot.configurationId > 1;
   if (ballot.n > 0 && !isFirst) mustBePromised(shadow, ballot, what);
@@ -85,7 +88,10 @@ function mustBeAccepted(shadow: NodeShadow, n: Ballot, acceptedIdx: number): voi
   );
 }
 
-/** Checks that the log suffix in a Promise is durable (P1, P3). */
+/**
+ * Checks that the log suffix in a Promise is durable (P1, P3). The entries are not compared if the
+ * disk has moved on to a later round, which may have replaced them.
+ */
 function mustHoldShownLog(shadow: NodeShadow, body: PromiseMessage<Uint8Array>): void {
   mustBeAccepted(shadow, body.acceptedRound, body.acceptedIdx);
   const { acceptedRound, entries } = shadow.durable;

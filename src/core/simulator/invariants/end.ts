@@ -21,7 +21,8 @@ export function checkExit(pid: number, error: unknown, isExpected: boolean): voi
 }
 
 /**
- * Describes the first error in the chain of causes that is neither an OmnikvError nor a disk error.
+ * Describes the first error in the chain of causes that is not an OmnikvError. Returns undefined if
+ * there is none, or if it is a disk error.
  */
 function bugIn(error: unknown): string | undefined {
   for (let cause: unknown = error; cause !== undefined;) {

@@ -6,7 +6,7 @@
  * |------------------|--------------------------------------------------|-------------------|
  * | `afterEvent`     | after every event that a live node handled       | 1 2 4 5 6 8* 12 17 18 |
  * | `onSend`         | a message leaves its node                        | 1 4 5 8 12 17     |
- * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 |
+ * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 28 29 |
  * | `onChanges`      | a node answers a watch                           | 24                |
  * | `onLoaded`       | the state machine has loaded a snapshot          | 7 15              |
  * | `onRemoved`      | the removal of a file has become durable         | 8 15 16           |
@@ -148,7 +148,7 @@ export class Invariants {
     });
   }
 
-  /** Checks that the disk still holds the whole state after a segment was durably removed (16). */
+  /** Checks that the disk still holds the whole state after a file was durably removed (16). */
   onRemoved(node: ObservedNode): void {
     this.#check(() => {
       try {
@@ -161,8 +161,9 @@ export class Invariants {
   }
 
   /**
-   * Checks the response to a write, unless it guarantees nothing. With `isPassedOn`, the request
-   * may have been relayed, so that only another node has applied it (X7).
+   * Checks a response that reports a write as executed or a session as registered, and ignores all
+   * others. With `isPassedOn`, the request may have been relayed, so that only another node has
+   * applied it (X7).
    */
   onAcknowledged(
     node: ObservedNode,

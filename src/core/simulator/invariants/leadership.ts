@@ -2,9 +2,10 @@
  * Checks that a ballot is led only by the node that it names, and by only one run of that node's
  * process (invariant 4).
  *
- * A process claims a ballot permanently by sending as its leader or by reporting that it leads, so
- * a restarted process must not reuse it. A ballot that was never exposed may be reused, because its
- * promise was lost with the process (P2).
+ * A process claims a ballot permanently by sending as its leader, by naming it as its own in a
+ * heartbeat, or by reporting that it leads once the promise is durable, so a restarted process must
+ * not reuse it. A ballot that was never exposed may be reused, because its promise was lost with
+ * the process (P2).
  */
 
 import {

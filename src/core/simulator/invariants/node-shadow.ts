@@ -155,7 +155,7 @@ export class NodeShadow {
   /**
    * Returns and resets the changes since the last call: the lowest index whose entry or round
    * changed, and the lowest index at which the log was truncated. Each is Infinity if there is
-   * none.
+   * none. Returns undefined if there has been no batch and no start since the last call.
    */
   takeChange(): { readonly fromIdx: number; readonly cutAtIdx: number } | undefined {
     if (!this.#hasChanged) return undefined;

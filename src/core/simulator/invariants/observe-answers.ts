@@ -4,7 +4,10 @@ import type { ClientRequest, ServerReplyBody } from '../../wire/index.js';
 import type { Invariants } from './invariants.js';
 import type { ObservedNode } from './observed-node.js';
 
-/** Call this when a node receives the request. A read must reflect everything decided by then. */
+/**
+ * Call this when a node receives the request. A linearizable read must reflect everything decided
+ * by then.
+ */
 export function observeAnswer(
   invariants: Invariants,
   node: ObservedNode,
