@@ -9,7 +9,7 @@ export {
   revokeAccess,
   stateOfInvitation,
   type CreatedInvitation,
-} from './access.js';
+} from './members/access.js';
 export { refusedWrites } from './diagnosis/describe-diagnosis.js';
 export {
   collectOverview,

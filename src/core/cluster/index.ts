@@ -17,7 +17,6 @@ export {
   type ClusterEnvironment,
   type ClusterLocation,
 } from './directory/find-cluster.js';
-export { requireNoClusterIn, writeGuestDirectory } from './directory/guest-directory.js';
 export { removeGroupAccess } from './directory/group-access.js';
 export { loopbackWarning } from './loopback-name.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';

@@ -143,15 +143,7 @@ export class Replica {
       snapshots: this.#snapshots,
     });
     this.#handOver = new HandOver({ pid, consensus, connected: this.#connected, roundTripMs });
-    this.#relay = new Relay({
-      pid,
-      consensus,
-      firstId: options.firstRelayId,
-      roundTripMs,
-      canSendTo: (to) => this.#connected.has(to) && (options.canRelayTo?.(to) ?? true),
-      send: (to, message) => options.handlers.onRelay(to, message),
-      serve: (sink, request) => this.submit(sink, request),
-    });
+    this.#relay = this.#buildRelay();
     this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#messageGate = new MessageGate({
       consensus,
@@ -490,6 +482,19 @@ export class Replica {
     const refusal = this.#longPollRefusal();
     if (refusal === undefined) this.#longPolls.onTick(nowMs);
     else this.#longPolls.rejectAll(refusal);
+  }
+
+  #buildRelay(): Relay {
+    const { pid, consensus, firstRelayId, canRelayTo, handlers } = this.#options;
+    return new Relay({
+      pid,
+      consensus,
+      firstId: firstRelayId,
+      roundTripMs: () => this.roundTripMs,
+      canSendTo: (to) => this.#connected.has(to) && (canRelayTo?.(to) ?? true),
+      send: (to, message) => handlers.onRelay(to, message),
+      serve: (sink, request) => this.submit(sink, request),
+    });
   }
 
   #buildLogClock(): LogClock {

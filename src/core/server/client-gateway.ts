@@ -116,7 +116,18 @@ export class ClientGateway {
       connection.reply({ id: request.id, body: OVER_QUOTA });
     } else if (isReplicaRequest(request))
       this.#options.replica.submit(this.#metered(sink, request), request);
-    else if (isHandledBy(body, 'gateway')) this.#serve(connection, sink, { ...request, body });
+    else if (isHandledBy(body, 'gateway') && this.#allows(connection, request)) {
+      this.#serve(connection, sink, { ...request, body });
+    }
+  }
+
+  /** Rejects the request unless its credential allows it. The replica checks its own requests. */
+  #allows(connection: ClientGatewayConnection, request: ReceivedRequest): boolean {
+    const denial = this.#options.replica.checkRights(request);
+    if (denial === undefined) return true;
+    this.#options.meter.countRejection(denial.code);
+    connection.reply({ id: request.id, body: { kind: 'refused', ...denial } });
+    return false;
   }
 
   /** Watches and lock waiters are not timed, because they wait on purpose. */
@@ -135,17 +146,10 @@ export class ClientGateway {
   #serve(
     connection: ClientGatewayConnection,
     sink: ReplySink,
-    request: ReceivedRequest<RequestFor<'gateway'>>,
+    { id, body, deadlineMs }: ReceivedRequest<RequestFor<'gateway'>>,
   ): void {
-    const { id, body, deadlineMs } = request;
     const reply = (answer: ServerReplyBody): void => connection.reply({ id, body: answer });
     const options = this.#options;
-    const denial = options.replica.checkRights(request);
-    if (denial !== undefined) {
-      options.meter.countRejection(denial.code);
-      reply({ kind: 'refused', ...denial });
-      return;
-    }
     switch (body.kind) {
       case 'members':
         reply(options.members());

@@ -18,7 +18,7 @@ import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from '../nodes/current-members.js';
 import type { Client } from '../../client/index.js';
 import { NETWORK_LEVEL } from '../../kv/model/format-constants.js';
-import { abandonJoiningNodes, reserveNodeIds } from '../access.js';
+import { abandonJoiningNodes, reserveNodeIds } from './access.js';
 import {
   allPids,
   type ManagedCluster,

@@ -40,8 +40,7 @@ export function writeGuestDirectory(options: GuestDirectoryOptions): readonly st
   return files.map(([path]) => path);
 }
 
-/** Throws `OMNIKV_CLUSTER_EXISTS`. Call this before a single-use invitation is redeemed. */
-export function requireNoClusterIn(directory: string): void {
+function requireNoClusterIn(directory: string): void {
   const { clusterFile } = new ClusterLayout({ directory, fileSystem });
   if (reading(clusterFile, () => fileSystem.status(clusterFile)) === undefined) return;
   throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${directory} already belongs to a cluster`, {

@@ -1,19 +1,19 @@
 /** Invites nodes and clients, lists who has access, and revokes it. All need the role admin. */
 
-import { assert } from '../assert.js';
-import { hexOf } from '../bytes.js';
-import type { Client, SendOptions } from '../client/index.js';
-import { OmnikvError } from '../errors.js';
+import { assert } from '../../assert.js';
+import { hexOf } from '../../bytes.js';
+import type { Client, SendOptions } from '../../client/index.js';
+import { OmnikvError } from '../../errors.js';
 import {
   checkOffer,
   INVITATION_ID_BYTES,
   invitationOf,
   type Invitation,
   type Offer,
-} from '../kv/model/access.js';
-import { denialError } from '../kv/model/denials.js';
-import type { AccessChange } from '../kv/operations/access.js';
-import { nodeRandom } from '../platform/node/node-random.js';
+} from '../../kv/model/access.js';
+import { denialError } from '../../kv/model/denials.js';
+import type { AccessChange } from '../../kv/operations/access.js';
+import { nodeRandom } from '../../platform/node/node-random.js';
 
 export interface CreatedInvitation {
   readonly id: string;
