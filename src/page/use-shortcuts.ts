@@ -57,7 +57,7 @@ function press(key: string, props: ShortcutsProps): void {
   }
 }
 
-/** Shortcuts are disabled in form fields and dialogs. */
+/** Shortcuts are disabled in dialogs and in form fields, except for the timeline's slider. */
 function isTyping(target: EventTarget | null): boolean {
   if (!(target instanceof Element)) return false;
   if (target.closest('dialog, select, textarea') !== null) return true;

@@ -72,7 +72,8 @@ export abstract class ClusterCommand extends BaseCommand {
 
   /**
    * Opens the cluster for a command that needs the processes or files of its nodes. Throws
-   * `OMNIKV_NOT_HERE` if they are on other hosts; that error calls the command `name`.
+   * `OMNIKV_NOT_HERE` if no node is on this host, or if the command injects link faults and any
+   * node is on another host. That error calls the command `name`.
    */
   protected findCluster(flags: DirectoryFlags, name = this.commandName): LocalCluster {
     const cluster = this.reachCluster(flags);
@@ -102,7 +103,7 @@ export abstract class ClusterCommand extends BaseCommand {
     return gatewayDirectoryOf(this.reachCluster(flags)) ?? this.findCluster(flags);
   }
 
-  /** A flag takes precedence over both variables. */
+  /** --dir and --url take precedence over both OMNIKV_DIR and OMNIKV_URL. */
   protected clusterName({ dir, url }: DirectoryFlags): ReturnType<typeof chooseCluster> {
     const directory = givenDirectory(this.argv) === undefined ? undefined : dir;
     return chooseCluster({ directory, url });

@@ -21,8 +21,9 @@ const UNAVAILABLE: readonly ErrorId[] = [
 ];
 
 /**
- * Adds the commands that bring back nodes that are down or paused to an availability error. Returns
- * any other error unchanged.
+ * Adds the commands that bring back nodes that are down or paused to an availability error. If the
+ * missing nodes are on other hosts, the advice is to check those instead. Returns any other error
+ * unchanged.
  */
 export async function withNextStep(cluster: ClusterLocation, thrown: Error): Promise<Error> {
   if (!(thrown instanceof OmnikvError) || !UNAVAILABLE.includes(thrown.code)) return thrown;

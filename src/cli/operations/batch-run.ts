@@ -4,8 +4,9 @@
  * Operations on the same key are sent one at a time, in line order. If one has an unknown outcome,
  * the later ones are not sent, because they might overtake it. A transaction is ordered on each of
  * its keys. An operation without a key (scan, quota) waits for all earlier operations, and all
- * later ones wait for it. Operations in flight, waiting operations and unwritten results are all
- * bounded (R1), which applies backpressure to the input.
+ * later ones wait for it. It is not sent after any unknown outcome, but its own unknown outcome
+ * does not hold back operations on keys. Operations in flight, waiting operations and unwritten
+ * results are all bounded (R1), which applies backpressure to the input.
  */
 
 import { EXIT, OmnikvError } from '../../core/errors.js';

@@ -2,7 +2,8 @@
  * A buffered writer for a file of lines.
  *
  * Only whole lines are written, and the buffer is flushed when the process exits. A reader
- * therefore finds a prefix of the lines, without a torn line.
+ * therefore finds a prefix of the lines, without a torn line, unless a write itself failed or was
+ * killed halfway.
  */
 
 import { closeSync, openSync, writeSync } from 'node:fs';

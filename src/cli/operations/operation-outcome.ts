@@ -2,9 +2,9 @@
  * Runs one operation of a batch or a shell, and returns its outcome: ok, failed or unknown (C4).
  *
  * An interactive write is sent with a request id (an idempotency key), so that an unknown outcome
- * comes with a line that retries it at most once (C5). Bulk writes are instead numbered within
- * client sessions, so that they do not evict the stored replies of other clients' request ids (K6).
- * Only errors that are not an operation's outcome are thrown.
+ * comes with a line that retries it without a second effect (C5). Bulk writes are instead numbered
+ * within client sessions, so that they do not evict the stored replies of other clients' request
+ * ids (K6). Only errors that are not an operation's outcome are thrown.
  */
 
 import type { Client } from '../../core/client/index.js';

@@ -3,7 +3,8 @@
  *
  * The status is 0 if all operations succeeded, and 75 if any outcome is unknown. Otherwise it is
  * the status that all failed operations share, or 1 if they differ. Operations that were not sent
- * do not affect it, because another failure caused them.
+ * are ignored, because they are only a consequence; if there is no other failure, they make the
+ * status 1.
  */
 
 import { OmnikvError } from '../../core/errors.js';

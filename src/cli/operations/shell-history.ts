@@ -1,8 +1,8 @@
 /**
  * The history of `omnikv shell`, stored in a file that only its owner can read (mode 600).
  *
- * A line that begins with a space is not stored. If the file cannot be read or written, the shell
- * continues without a history.
+ * A line that is empty or begins with whitespace is not stored. If the file cannot be read or
+ * written, the shell continues without a history.
  */
 
 import { appendFileSync, chmodSync, mkdirSync, readFileSync, renameSync } from 'node:fs';

@@ -3,7 +3,8 @@
  * succeeded, failed or has an unknown outcome (C4).
  *
  * If a write's outcome is unknown, including after Ctrl-C, the error has its request id and the
- * exact command that retries it at most once (C5).
+ * exact command that retries it so that it takes effect at most once (C5). There is no such command
+ * for a write without a request id, or with an expired one.
  */
 
 import type { Client } from '../../core/client/index.js';

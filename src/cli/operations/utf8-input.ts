@@ -1,5 +1,6 @@
 /**
- * Converts text input to UTF-8 without a byte-order mark.
+ * Converts text input to UTF-8 without a byte-order mark. Input that begins with a UTF-16 mark is
+ * transcoded; any other input is passed on without validation.
  *
  * Only bytes that may be part of a mark are buffered, so a typed line is passed on immediately.
  */

@@ -1,8 +1,9 @@
 /**
  * Runs simulations in parallel on worker threads. Each run is determined by one random seed.
  *
- * Seeds are handed out in order. After a failure no new seed starts, but running seeds finish so
- * that their results are not lost. A run that exceeds the time limit is terminated.
+ * Seeds are handed out in order. Once `onResult` returns false, no new seed starts, but running
+ * seeds finish so that their results are not lost. Aborting `signal` terminates them. A run that
+ * exceeds the time limit is terminated.
  */
 
 import { Worker } from 'node:worker_threads';

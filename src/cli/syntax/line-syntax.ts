@@ -14,7 +14,10 @@ export interface Word {
   readonly text: string;
   /** The offset of the word in the line, in UTF-16 code units. */
   readonly at: number;
-  /** True if the word contains a quote or a backslash, which keeps it from being read as a flag. */
+  /**
+   * True if the word contains a quote or a backslash, which keeps it from being read as a flag,
+   * unless it has the form `--name=value`.
+   */
   readonly isQuoted: boolean;
   /** The text before the word's first quote or backslash. */
   readonly plain?: string;

@@ -1,5 +1,5 @@
 /**
- * All output of commands goes through this module.
+ * Commands print their results, notes and errors through this module.
  *
  * Standard output carries only the result; notes, progress and errors go to standard error. Under
  * --json, the result is one object, the envelope, which includes the notes: {"ok":true,…} or
@@ -205,8 +205,8 @@ export class Output {
   }
 
   /**
-   * Adds --dir or --url to the commands in `text`. Without it, a copied command could act on another
-   * cluster.
+   * Adds --dir or --url to the commands in `text`. Without it, a copied command could act on
+   * another cluster. Text that already has one of these flags is unchanged.
    */
   #advise(text: string): string {
     const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);

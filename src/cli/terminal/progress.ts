@@ -2,7 +2,8 @@
  * Shows the progress of a step once it has taken half a second.
  *
  * On a terminal, the line has a spinner and ends with ✓ or ✗. Otherwise one plain line is printed
- * at the start and one at the end. Progress goes to standard error only, and is off under --json.
+ * at the start, one for each new detail, and one at the end. Progress goes to standard error only,
+ * and is off under --json.
  */
 
 import { formatDuration } from '../../core/text.js';

@@ -1,8 +1,9 @@
 /**
  * Renders values as text and as JSON.
  *
- * A pipe or a file receives bytes unchanged. A terminal receives neither raw bytes nor control
- * characters, which could rewrite the screen. In JSON, a u64 is a string and bytes are base64.
+ * `writeValue` sends bytes unchanged to a pipe or a file. A terminal receives neither raw bytes nor
+ * control characters, which could rewrite the screen. In JSON, a u64 is a string and bytes are
+ * base64.
  */
 
 import type { VersionedValue, Value } from '../../core/kv/model/value.js';

@@ -1,4 +1,7 @@
-/** How `omnikv entries` prints a change of the access state. Users cannot type one as a line. */
+/**
+ * How `omnikv entries` prints a change of the access state: the cluster's invitations, credentials
+ * and node addresses. Users cannot type one as a line.
+ */
 
 import type { Access, AccessChange } from '../../core/kv/operations/access.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';

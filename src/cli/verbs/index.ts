@@ -58,7 +58,10 @@ export function verbOf(request: KeyOperation): Verb {
   return row;
 }
 
-/** A request as a line. `batch` and `shell` read it back, unless it is an operation on locks. */
+/**
+ * A request as a line. `batch` and `shell` read it back, unless users cannot type the operation, as
+ * with those on locks, on access rights and of a custom state machine.
+ */
 export function formatOperation(request: KeyOperation): string {
   return formatRequest(rowOf(request), request);
 }

@@ -1,4 +1,7 @@
-/** How `omnikv entries` prints the operations of a user's machine. Users cannot type them. */
+/**
+ * How `omnikv entries` prints the operations of a custom state machine, which a program defines
+ * with `defineMachine`. Users cannot type them.
+ */
 
 import type { Apply, Enroll } from '../../core/kv/operations/machine.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';

@@ -1,7 +1,8 @@
 /**
  * Renders a line of a node's JSON log (S9) for reading.
  *
- * A line that is not a JSON object is shown unchanged, because a dying process may print anything.
+ * A line that is not a JSON object is shown as it is, with control characters escaped, because a
+ * dying process may print anything.
  */
 
 import { printable } from '../../core/text.js';

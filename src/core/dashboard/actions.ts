@@ -1,6 +1,6 @@
 /**
- * Runs the actions that the dashboard's web page requests, as CLI commands in the cluster's
- * directory.
+ * Runs the actions that the dashboard's web page requests, as CLI commands on the dashboard's
+ * cluster.
  *
  * An action therefore has the locking, validation and errors of its command, and the user can type
  * the line that the page shows. Only the commands and flags in `ALLOWED` can run. None of them
@@ -43,7 +43,7 @@ export interface CommandResult {
 }
 
 export interface ActionRunnerOptions {
-  /** Runs `omnikv` with these arguments in the cluster's directory. Never rejects. */
+  /** Runs `omnikv` with these arguments on the dashboard's cluster. Never rejects. */
   readonly run: (words: readonly string[]) => Promise<CommandResult>;
   /** Unix time in milliseconds. */
   readonly nowMs: () => number;

@@ -40,7 +40,10 @@ import { testFileOf, TEST_FILE_NAME } from './test-file.js';
 import { Timeline } from './timeline.js';
 import { Writers } from './writers.js';
 
-/** The poll interval while the cluster is changing, and for a short time afterwards. */
+/**
+ * The poll interval while the cluster changes or does not serve, or while writers or commands run,
+ * and for `IDLE_AFTER_MS` afterwards.
+ */
 const POLL_MS = 200;
 /** The poll interval of a quiet cluster. Every poll costs the nodes a little CPU time. */
 const IDLE_POLL_MS = 1_000;

@@ -1,5 +1,6 @@
 /**
- * Access control: only a page that has the dashboard's token may read or change anything.
+ * Access control: only a page that has the dashboard's token may read or change the cluster. The
+ * page's static files, `TOKEN_PATH` and `RUN_PATH` need no token.
  *
  * Any website in the user's browser, and any other user of the machine, can send requests to the
  * port. The headers of every request are therefore checked before its body is read:

@@ -28,7 +28,10 @@ interface Stored extends LastRun, ProcessIdentity {
   readonly place: string;
 }
 
-/** Returns undefined if no dashboard has run in this directory, or if the file is invalid. */
+/**
+ * Returns undefined if no dashboard has run in this directory, if the file is invalid or was copied
+ * from another directory, or if a URL names the cluster.
+ */
 export async function readLastRun(
   cluster: ReachedCluster,
 ): Promise<(LastRun & { readonly osPid: number; readonly isRunning: boolean }) | undefined> {
@@ -39,7 +42,10 @@ export async function readLastRun(
   return { ...stored, isRunning: (await machine.processes.inspect(stored)) !== undefined };
 }
 
-/** Does nothing if the cluster has been destroyed, or if a URL names it. */
+/**
+ * Does nothing if the cluster has been destroyed, if a URL names it, or if it belongs to another
+ * user.
+ */
 export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
   const { layout } = cluster;
   if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;

@@ -2,7 +2,8 @@
  * Runs a CLI command in a child process.
  *
  * The child has its own process group, so that Ctrl-C in the dashboard's terminal does not
- * interrupt it halfway. OMNIKV_DIR and OMNIKV_URL are overridden, so that it cannot act on another cluster.
+ * interrupt it halfway. OMNIKV_DIR and OMNIKV_URL are overridden, so that it cannot act on another
+ * cluster.
  */
 
 import { execa } from 'execa';

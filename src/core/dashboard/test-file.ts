@@ -2,7 +2,8 @@
  * "Save as test": generates a Vitest file that replays the dashboard's actions, with their original
  * timing, against a new cluster from `omnikv/testing` under a write load.
  *
- * An action without a `TestCluster` method runs as a CLI command. Failed actions are omitted.
+ * An action without a `TestCluster` method runs as a CLI command. Actions that failed or are still
+ * running are omitted.
  */
 
 import { parseU64 } from '../client/index.js';
@@ -89,8 +90,9 @@ function stepOf(words: readonly string[]): string {
 }
 
 /**
- * Drops `--node`, because a linearizable result does not depend on the node that is asked. Returns
- * undefined for a TTL that is not in whole seconds, which the page never sends.
+ * Drops `--node` and `--consistency`: the call is linearizable, so its result does not depend on
+ * the node that is asked. Returns undefined for a TTL that is not in whole seconds, which the page
+ * never sends.
  */
 function keyStepOf(command: 'get' | 'put', words: readonly string[]): string | undefined {
   const dashes = words.indexOf('--');

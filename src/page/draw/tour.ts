@@ -20,7 +20,10 @@ export interface TourStep {
 
 export const STEP_COUNT = 4;
 
-/** `number` counts from 1. `before` is the cluster's state when the step began. */
+/**
+ * `number` counts from 1. `before` is the cluster's state when the step began, and `scene` holds
+ * its state at the latest poll.
+ */
 export function tourStep(number: number, before: ClusterOverview, scene: Scene): TourStep {
   return [crash, cut, loseQuorum, heal][number - 1]!(before, scene);
 }

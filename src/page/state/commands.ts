@@ -70,7 +70,7 @@ const SCENARIOS = [
 /** Replaces the buttons for scenarios (predefined partitions) while all nodes are down. */
 const START: Action = { key: undefined, label: 'Start', words: ['start'], tone: 'primary' };
 
-/** A partial partition needs at least three nodes. */
+/** The scenarios cut only some of the links, so they need at least three nodes. */
 export function scenarios(overview: ClusterOverview): readonly Action[] {
   if (overview.nodes.every(({ state }) => state === 'down')) return [START];
   const isPossible = overview.nodes.length >= 3;
