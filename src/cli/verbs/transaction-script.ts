@@ -13,14 +13,17 @@ import {
   type Check,
   type KeyOperation,
   type BasicStatement,
+  type Statement,
   type Transaction,
 } from '../../core/kv/operations/index.js';
+import type { Guard } from '../../core/kv/operations/guard.js';
 import type { Read } from '../../core/kv/operations/statements.js';
 import { quoteForMessage } from '../terminal/output.js';
+import { valueToLine } from '../terminal/render-value.js';
 import { EXPIRE } from './expire.js';
 import { formatRequest } from '../syntax/format-request.js';
 import { LineError } from '../syntax/line-error.js';
-import { splitLine, type Word } from '../syntax/line-syntax.js';
+import { quoteWord, splitLine, type Word } from '../syntax/line-syntax.js';
 import { isObjectLine, readObject } from '../syntax/read-object.js';
 import { backslashWarning, readStatement } from '../syntax/read-statement.js';
 import { KEY, usageOf, type Syntax } from '../syntax/verb.js';
@@ -166,17 +169,32 @@ function failingIfMissing(statement: BasicStatement): BasicStatement {
   return { ...statement, condition: { kind: 'present' } };
 }
 
-/** The inverse of `parseScript`. It also prints what only the client library can send. */
-export function formatScript({ checks, statements, onError }: BasicTransaction): string {
+/** The inverse of `parseScript`. It also prints what only the client library or the Redis gateway can send. */
+export function formatScript({ checks, statements, onError }: Transaction): string {
   const parts = [...checks, ...statements].map(formatPart);
   if (onError === 'continue') parts.push('# failed statements are skipped');
   return parts.join(parts.some(isObjectLine) ? '\n' : '; ');
 }
 
-export function formatPart(part: Check | BasicStatement): string {
+export function formatPart(part: Check | Statement): string {
   if (part.kind === 'held') return `check --ticket ${part.ticket}`;
   if (part.kind === 'key') return formatRequest(CHECK, part);
+  if (part.kind === 'guard') return formatGuard(part);
+  if (part.kind === 'copy') return `copy ${quoteWord(part.from)} ${quoteWord(part.key)}`;
+  if (part.kind === 'prolong') return `prolong ${quoteWord(part.key)} ${part.byMs}ms`;
+  if (part.kind === 'add') return `add ${quoteWord(part.key)} ${part.by}${formatSkips(part.skips)}`;
   return part.kind === 'read'
     ? formatRequest(READ, part)
     : formatRequest(WRITE_OF[part.kind], part);
+}
+
+function formatGuard({ key, test, isNegated, skips }: Guard): string {
+  let words = '--present';
+  if (test.kind === 'sameBytes') words = `--bytes ${quoteWord(valueToLine(test.value))}`;
+  else if (test.kind === 'expiresWithin') words = `--expires-within ${test.ms}ms`;
+  return `guard ${quoteWord(key)} ${isNegated ? '--not ' : ''}${words}${formatSkips(skips)}`;
+}
+
+function formatSkips(skips: number): string {
+  return skips === 0 ? '' : ` --else-skip ${skips}`;
 }

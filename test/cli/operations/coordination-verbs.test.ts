@@ -227,6 +227,20 @@ describe('omnikv entries', () => {
     ['release 3', { kind: 'release', tickets: [3] }],
     ['quota 512MiB', { kind: 'setQuota', quotaBytes: 2 ** 29 }],
     [
+      `transaction 'guard a --not --present --else-skip 1; add a -5; copy a b; prolong b 20ms'`,
+      {
+        kind: 'transaction',
+        checks: [],
+        statements: [
+          { kind: 'guard', key: 'a', test: { kind: 'present' }, isNegated: true, skips: 1 },
+          { kind: 'add', key: 'a', by: -5n, skips: 0 },
+          { kind: 'copy', from: 'a', key: 'b' },
+          { kind: 'prolong', key: 'b', byMs: 20 },
+        ],
+        onError: 'abort',
+      },
+    ],
+    [
       `transaction 'check --ticket 7; del a --base64 --if-value AQ==; # failed statements are skipped'`,
       transaction,
     ],
