@@ -117,6 +117,11 @@ export class KvApplication implements Application {
     this.#store.readAhead(keys);
   }
 
+  /** Like `readAhead`, for keys that `get` is about to be called with, in this order. */
+  readKeysAhead(keys: readonly string[]): void {
+    if (this.#store.isLarge) this.#store.readAhead(keys);
+  }
+
   /** The key's current value and version. */
   get(key: string): VersionedValue | undefined {
     return this.#store.get(key);

@@ -30,6 +30,7 @@ export function refuse(violation: Violation | undefined): void {
 
 export function checkKey(key: string): Violation | undefined {
   if (key.length === 0) return invalidKey('a key has at least 1 byte');
+  if (isSurelyValid(key, MAX_KEY_BYTES)) return undefined;
   const sizeBytes = utf8SizeBytes(key);
   if (sizeBytes === undefined) return invalidKey('the key has a lone surrogate: no UTF-8 form');
   if (sizeBytes > MAX_KEY_BYTES) {
@@ -40,6 +41,7 @@ export function checkKey(key: string): Violation | undefined {
 
 export function checkValue(value: Value): Violation | undefined {
   if (value.kind === 'u64') return checkU64(value.value);
+  if (value.kind === 'text' && isSurelyValid(value.value, MAX_VALUE_BYTES)) return undefined;
   const sizeBytes = valueSizeBytes(value);
   if (sizeBytes === Infinity) return invalidValue('the text has a lone surrogate: no UTF-8 form');
   if (sizeBytes <= MAX_VALUE_BYTES) return undefined;
@@ -87,6 +89,11 @@ export function checkScanBounds(bounds: ScanBounds): Violation | undefined {
     code: 'OMNIKV_USAGE',
     message: `the limit of a scan is at least 1, not ${bounds.limit}`,
   };
+}
+
+/** Accepts most strings without reading them: a UTF-16 unit takes at most three bytes of UTF-8. */
+function isSurelyValid(text: string, maxBytes: number): boolean {
+  return 3 * text.length <= maxBytes && text.isWellFormed();
 }
 
 function invalidKey(message: string): Violation {

@@ -9,6 +9,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { oneOf } from '../../codec/fields.js';
 import { utf8SizeBytes } from '../../codec/utf8.js';
+import { MAX_KEY_BYTES } from '../../limits.js';
 import {
   checkCondition,
   conditionSizeBytes,
@@ -65,10 +66,14 @@ export const transaction: Declaration<Transaction> = {
 };
 
 function keysOf({ checks, statements }: Transaction): readonly string[] {
-  return [
-    ...checks.flatMap((check) => (check.kind === 'key' ? [check.key] : [])),
-    ...statements.flatMap(keysOfStatement),
-  ];
+  const keys: string[] = [];
+  for (const check of checks) if (check.kind === 'key') keys.push(check.key);
+  for (const statement of statements) {
+    if (statement.kind === 'delete') for (const key of statement.keys) keys.push(key);
+    else if (statement.kind === 'copy') keys.push(statement.from, statement.key);
+    else keys.push(statement.key);
+  }
+  return keys;
 }
 
 function write(writer: ByteWriter, operation: Transaction): void {
@@ -130,12 +135,17 @@ function checkSize(operation: Transaction): Violation | undefined {
     return tooLarge(`has ${checks.length} checks; the limit is ${MAX_TRANSACTION_CHECKS}`);
   }
   let keyCount = 0;
+  let valueBytes = 0;
   for (const statement of statements) {
     keyCount += keyCountOf(statement);
     if (keyCount > MAX_TRANSACTION_KEYS) {
       return tooLarge(`has statements that name more than ${MAX_TRANSACTION_KEYS} keys together`);
     }
+    valueBytes += valueBytesOf(statement);
   }
+  // Measuring every key is slow, and pointless if even the longest valid keys would fit.
+  if (checks.length === 0 && valueBytes + keyCount * MAX_KEY_BYTES <= MAX_TRANSACTION_BYTES)
+    return undefined;
   const sizeBytes = transactionSizeBytes(operation);
   // A string without a UTF-8 form has an infinite size. `checkParts` reports that error.
   if (sizeBytes <= MAX_TRANSACTION_BYTES || sizeBytes === Infinity) return undefined;
@@ -151,25 +161,14 @@ export function keyCountOf(statement: Statement): number {
 }
 
 /** The bytes of the keys and values in the transaction. */
-export function transactionSizeBytes({ checks, statements }: Transaction): number {
+export function transactionSizeBytes(operation: Transaction): number {
   let sizeBytes = 0;
-  for (const check of checks) {
-    if (check.kind === 'key')
-      sizeBytes += keyBytes(check.key) + conditionSizeBytes(check.condition);
+  for (const key of keysOf(operation)) sizeBytes += utf8SizeBytes(key) ?? Infinity;
+  for (const check of operation.checks) {
+    if (check.kind === 'key') sizeBytes += conditionSizeBytes(check.condition);
   }
-  for (const statement of statements) {
-    for (const key of keysOfStatement(statement)) sizeBytes += keyBytes(key);
-    sizeBytes += valueBytesOf(statement);
-  }
+  for (const statement of operation.statements) sizeBytes += valueBytesOf(statement);
   return sizeBytes;
-}
-
-function keysOfStatement(statement: Statement): readonly string[] {
-  return STATEMENTS.declarationOf(statement).keysOf(statement);
-}
-
-function keyBytes(key: string): number {
-  return utf8SizeBytes(key) ?? Infinity;
 }
 
 function valueBytesOf(statement: Statement): number {

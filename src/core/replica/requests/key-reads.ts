@@ -23,6 +23,7 @@ export function readMany(
 ): ServerReplyBody {
   const found: (ValueWithTtl | undefined)[] = [];
   let sizeBytes = 0;
+  stateMachine.store.readKeysAhead(keys);
   for (const key of keys) {
     const stored = stateMachine.store.get(key);
     const value = omitsValues || stored === undefined ? NO_VALUE : stored.value;
@@ -31,7 +32,7 @@ export function readMany(
       const message = `the values of one read have more than ${MAX_READ_BYTES} bytes together; read fewer keys at a time`;
       return { kind: 'refused', code: 'OMNIKV_TRANSACTION_TOO_LARGE', message, leader: 0 };
     }
-    const ttlMs = logClock.timeLeftMs(stateMachine.store.expiryOf(key));
+    const ttlMs = stored && logClock.timeLeftMs(stateMachine.store.expiryOf(key));
     found.push(stored && { version: stored.version, value, ttlMs });
   }
   return { kind: 'values', found, appliedIdx: stateMachine.appliedIdx };
