@@ -16,7 +16,8 @@ import {
   type HistoryStatement,
 } from '../../src/core/checker/index.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { Condition, KeyOperation } from '../../src/core/kv/operations/index.js';
+import type { GuardTest } from '../../src/core/kv/operations/guard.js';
+import type { Condition, KeyOperation, Statement } from '../../src/core/kv/operations/index.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import type {
   ClientOperation,
@@ -151,6 +152,41 @@ describe('a history file', () => {
   });
 });
 
+describe('a transaction with guards', () => {
+  const guard = {
+    kind: 'guard',
+    key: 'a',
+    ifBytes: text('1'),
+    isNegated: false,
+    skips: 1,
+  } as const;
+  const add = { kind: 'add', key: 'a', by: -3n, skips: 0 } as const;
+  const guarded = (isMet: boolean) => ({ kind: 'guarded', wasPresent: true, isMet }) as const;
+
+  it.each([
+    ['accepts a guard that compares a number with its digits', 1, guarded(true), -2n, 'valid'],
+    ['accepts a skipped statement', 2, guarded(false), undefined, 'valid'],
+    ['rejects a guard that is met by another value', 2, guarded(true), -1n, 'invalid'],
+    ['rejects a statement that ran after an unmet guard', 2, guarded(false), -1n, 'invalid'],
+    ['rejects a wrong sum', 1, guarded(true), -1n, 'invalid'],
+  ])('%s', (_, value, first, sum, verdict) => {
+    const second =
+      sum === undefined
+        ? ({ kind: 'skipped' } as const)
+        : ({ kind: 'number', value: sum } as const);
+    const operation = {
+      kind: 'transaction',
+      statements: [guard, add],
+      onError: 'continue',
+    } as const;
+    const entries = [
+      call(0, put('a', value), STORED, 5),
+      call(20, operation, { kind: 'results', results: [first, second] }, 6),
+    ];
+    expect(checkHistory(entries).kind).toBe(verdict);
+  });
+});
+
 /** Calls begin, are executed and return in random order, and a tenth of the responses is lost. */
 function recordRandomCalls(prng: Prng, count: number): string {
   const lines = [HISTORY_HEADER];
@@ -237,6 +273,21 @@ function randomRequest(prng: Prng, machine: KvStateMachine): ClientOperation {
       { kind: 'compareAndSet', key, expected: anyValue(), replacement: anyValue() },
     ]);
   };
+  const redisStatement = (): Statement => {
+    const key = anyKey();
+    const skips = prng.int(0, 2);
+    const test = prng.pick<GuardTest>([
+      { kind: 'present' },
+      { kind: 'sameBytes', value: prng.pick([anyValue(), text('1')]) },
+      { kind: 'expiresWithin', ms: 5 },
+    ]);
+    return prng.pick<Statement>([
+      { kind: 'guard', key, test, isNegated: prng.chance(0.5), skips },
+      { kind: 'add', key, by: BigInt(prng.int(0, 4) - 2), skips },
+      { kind: 'copy', from: anyKey(), key },
+      { kind: 'prolong', key, byMs: prng.int(0, 3) },
+    ]);
+  };
   const key = anyKey();
   const consistency = 'linearizable';
   return prng.pick<ClientOperation>([
@@ -248,6 +299,12 @@ function randomRequest(prng: Prng, machine: KvStateMachine): ClientOperation {
       kind: 'transaction',
       checks: prng.chance(0.3) ? [{ kind: 'key', key, condition: conditionOn(key) }] : [],
       statements: [write(), { kind: 'read', key }, write()],
+      onError: prng.pick(['abort', 'continue'] as const),
+    },
+    {
+      kind: 'transaction',
+      checks: [],
+      statements: [redisStatement(), write(), redisStatement()],
       onError: prng.pick(['abort', 'continue'] as const),
     },
   ]);

@@ -53,7 +53,7 @@ class Machine extends KvStateMachine {
   static started(hashSeed?: number): Machine {
     const machine = new Machine(hashSeed);
     machine.next({ kind: 'configure', sessionLimit: 1_024, oneShotLimit: 8 });
-    machine.next({ kind: 'level', level: 2 });
+    machine.next({ kind: 'level', level: 3 });
     return machine;
   }
 

@@ -2,43 +2,81 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+
 import type { Arguments } from '../../src/core/redis/model/connection.js';
 import type { ProtocolVersion } from '../../src/core/redis/resp/reply-writer.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
+import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 import { libraryScripts } from './library-scripts.js';
 import { RandomCommands, TIME_SLOT_MS } from './random-commands.js';
 
 /** A reply as it was on the wire: its type byte and text, or a header followed by the elements. */
-export type WireReply = string | WireReply[];
+type WireReply = string | WireReply[];
 
 /** Pipelines the commands on one connection, and returns their replies. */
-export type Exchange = (commands: readonly Arguments[]) => Promise<WireReply[]>;
+type Exchange = (commands: readonly Arguments[]) => Promise<WireReply[]>;
+
+/** Declares the tests, which send this many commands in all. */
+export function differentialTests(commandCount: number): void {
+  describe.skipIf(!hasRedis7())('random commands', () => {
+    let cluster: TempCluster;
+    beforeAll(async () => {
+      cluster = new TempCluster();
+      await cluster.ok('init', '--redis');
+      await cluster.ok('start');
+    });
+    afterAll(() => cluster.dispose());
+
+    test.each([2, 3] as const)(
+      'get the same replies as from Redis in RESP%i',
+      { timeout: 900_000 },
+      async (protocol) => {
+        const omnikv = await SocketExchange.open(
+          realpathSync(cluster.path('run', 'redis.sock')),
+          protocol,
+        );
+        try {
+          await omnikv.exchange([['FLUSHALL'], ['SCRIPT', 'FLUSH']]);
+          const options = {
+            seed: `differential ${protocol}`,
+            commandCount: commandCount / 2,
+            protocol,
+          };
+          expect(await compareWithRedis(omnikv.exchange, options)).toEqual([]);
+        } finally {
+          omnikv.close();
+        }
+      },
+    );
+  });
+}
 
 /** Later versions of Redis word a few errors differently. */
-export function hasRedis7(): boolean {
+function hasRedis7(): boolean {
   const isFound = /v=7\.0\./.test(String(spawnSync('redis-server', ['--version']).stdout));
   if (!isFound)
     console.warn('redis-server 7.0 is not installed, so the comparison with it is skipped');
   return isFound;
 }
 
-/** Returns the commands whose replies differ, with those that preceded them. Both stores must be empty. */
-export async function compareWithRedis(
+/** Describes the first command whose replies differ, after those that preceded it. Both stores must be empty. */
+async function compareWithRedis(
   omnikv: Exchange,
   options: {
     readonly seed: string;
     readonly commandCount: number;
     readonly protocol: ProtocolVersion;
   },
-): Promise<unknown[]> {
+): Promise<string[]> {
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-redis-'));
   const path = join(directory, 'redis.sock');
   const settings = [
@@ -74,7 +112,7 @@ async function compare(
   redis: Exchange,
   prng: Prng,
   commandCount: number,
-): Promise<unknown[]> {
+): Promise<string[]> {
   const [[, seconds]] = (await redis([['TIME']])) as [string[]];
   const startMs = Number(seconds!.slice(1)) * 1_000;
   const random = new RandomCommands(prng.split('commands'), startMs, libraryScripts());
@@ -88,8 +126,14 @@ async function compare(
     ];
     const at = actual.findIndex((reply, i) => !isDeepStrictEqual(reply, expected[i]));
     if (at < 0) continue;
-    const before = commands.slice(Math.max(0, at - 10), at);
-    return [{ before, command: commands[at], omnikv: ours[at], redis: theirs[at] }];
+    const lines = commands
+      .slice(Math.max(0, at - 20), at + 1)
+      .map((command) => JSON.stringify(command));
+    return [
+      ...lines,
+      `omnikv: ${JSON.stringify(ours[at])}`,
+      `Redis: ${JSON.stringify(theirs[at])}`,
+    ];
   }
   return [];
 }
@@ -147,7 +191,7 @@ function normalize(name: string, reply: WireReply, startMs: number): WireReply {
 }
 
 /** Parses as many whole replies as the bytes contain, and returns them with the rest. */
-export function parseReplies(bytes: string): [WireReply[], string] {
+function parseReplies(bytes: string): [WireReply[], string] {
   let at = 0;
   const parse = (): WireReply | undefined => {
     const end = bytes.indexOf('\r\n', at);
@@ -178,7 +222,7 @@ export function parseReplies(bytes: string): [WireReply[], string] {
   }
 }
 
-export class SocketExchange {
+class SocketExchange {
   readonly #socket: Socket;
   readonly #chunks: AsyncIterator<string>;
 

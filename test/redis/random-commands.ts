@@ -157,7 +157,8 @@ export class RandomCommands {
   next(): Command[] {
     const prng = this.#prng;
     if (prng.chance(0.04)) return this.#transaction();
-    if (prng.chance(0.04)) return [this.#spoil(this.#wholeStore())];
+    // Redis counts an expired key until a command looks it up.
+    if (prng.chance(0.04)) return [['EXISTS', ...KEYS], this.#spoil(this.#wholeStore())];
     if (prng.chance(0.01))
       return [prng.pick([['EXEC'], ['DISCARD'], ['UNWATCH'], ['EXEC', 'x'], ['WATCH']])];
     return [this.#command()];

@@ -14,6 +14,7 @@ import type {
   Connection,
   ConnectionCommand,
 } from '../../src/core/redis/model/connection.js';
+import type { ClusterPorts } from '../../src/core/redis/pipeline/cluster.js';
 import { Engine } from '../../src/core/redis/pipeline/engine.js';
 import type { Pipeline } from '../../src/core/redis/pipeline/pipeline.js';
 import { Life } from '../../src/core/simulator/base/life.js';
@@ -98,7 +99,7 @@ export class SimulatedCluster {
       ports,
       maxSessions: 256,
     });
-    return new SimulatedGateway(this, sender, ports);
+    return new SimulatedGateway(this, life, sender, ports);
   }
 
   /** Lets virtual time pass until the promise has settled. */
@@ -137,8 +138,10 @@ export class SimulatedGateway {
 
   constructor(
     readonly cluster: SimulatedCluster,
+    /** The gateway's process, which a test can stop and resume. */
+    readonly life: Life,
     sender: Sender,
-    ports: NonNullable<ConstructorParameters<typeof Engine>[0]['ports']>,
+    ports: ClusterPorts,
   ) {
     this.client = new Client({
       send: (request, options, settle) => {

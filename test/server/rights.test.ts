@@ -152,6 +152,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   ],
   scan: ['reader', 'data', ({ name }) => [scan(name)]],
   locks: ['reader', 'data', ({ name }) => [{ kind: 'locks', prefix: name, consistency }]],
+  rows: ['reader', 'data', ({ name }) => [{ kind: 'rows', fromRow: 0, limit: 10, prefix: name }]],
   watch: [
     'reader',
     'data',

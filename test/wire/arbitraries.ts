@@ -160,6 +160,12 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     consistency,
     omitsValues: fc.boolean(),
   }),
+  fc.record({
+    kind: fc.constant('rows' as const),
+    fromRow: uint,
+    limit: fc.nat(10_000),
+    prefix: key,
+  }),
   fc.record({ kind: fc.constant('locks' as const), prefix: key, consistency }),
   fc.record({
     kind: fc.constant('watch' as const),
@@ -206,6 +212,13 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
       { maxLength: 4 },
     ),
     appliedIdx: uint,
+  }),
+  fc.record({
+    kind: fc.constant('rows' as const),
+    keys: fc.array(key, { maxLength: 4 }),
+    nextRow: uint,
+    rowCount: uint,
+    keyCount: uint,
   }),
   fc.record({ kind: fc.constant('changes' as const), changes: fc.uint8Array(), next: uint }),
   fc.record({

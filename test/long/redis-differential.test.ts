@@ -1,0 +1,3 @@
+import { differentialTests } from '../redis/differential.js';
+
+differentialTests(100_000);
