@@ -40,9 +40,16 @@ export default class Destroy extends ClusterCommand {
         { suggestions: ['omnikv destroy --yes'] },
       );
     }
+    const { network, pids } = cluster;
+    const listed = pids.filter((pid) => network.addressOf(pid) !== undefined);
+    const stillMembers = network.remotePids.length > 0 ? listed : [];
     const report = await this.step('destroying the cluster', async (onStep) => {
       return await destroyCluster(cluster, { onStep });
     });
+    if (stillMembers.length > 0) {
+      const remove = `member remove ${stillMembers.join(',')}`;
+      this.output.note(`the nodes on other hosts keep running; if they still count this one, run ${remove} there`);
+    }
     this.#render(directory, report);
   }
 

@@ -21,7 +21,7 @@ import { describeFailures, findDeadNodes, whoRuns } from '../../core/admin/index
 import { OmnikvError } from '../../core/errors.js';
 import { givenDirectory } from './arguments.js';
 import { COMMAND_PLACES } from './command-places.js';
-import { withoutLocalAdvice } from './unavailable-error.js';
+import { withHostAdvice } from './unavailable-error.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
@@ -60,14 +60,13 @@ export abstract class ClusterCommand extends BaseCommand {
     }),
   };
 
-  #isRemote = false;
+  #cluster: ReachedCluster | undefined;
 
   /** Opens the cluster for a command that needs only a connection to it. */
   protected reachCluster(flags: DirectoryFlags): ReachedCluster {
     checkDirectoryFlag(flags);
-    const cluster = reach(locateCluster(this.clusterName(flags)));
-    this.#isRemote = isRemote(cluster);
-    return cluster;
+    this.#cluster = reach(locateCluster(this.clusterName(flags)));
+    return this.#cluster;
   }
 
   /**
@@ -93,9 +92,8 @@ export abstract class ClusterCommand extends BaseCommand {
     });
   }
 
-  /** The usual advice for an unreachable cluster is to start it, which needs a node here. */
   override async catch(thrown: Error): Promise<void> {
-    await super.catch(this.#isRemote ? withoutLocalAdvice(thrown) : thrown);
+    await super.catch(this.#cluster === undefined ? thrown : withHostAdvice(this.#cluster, thrown));
   }
 
   /** Finds the directory of the Redis gateway, which may be a guest directory. */

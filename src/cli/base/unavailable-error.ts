@@ -3,6 +3,8 @@
  * inspect the nodes' processes.
  */
 
+import { existsSync } from 'node:fs';
+
 import { isRemote, manage, type ClusterLocation } from '../../core/cluster/index.js';
 import {
   describeFailures,
@@ -11,6 +13,7 @@ import {
   withFailureRemedies,
 } from '../../core/admin/index.js';
 import { OmnikvError, type ErrorId } from '../../core/errors.js';
+import { AnsweredError } from '../terminal/answered-error.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
 
 const UNAVAILABLE: readonly ErrorId[] = [
@@ -56,8 +59,27 @@ export async function withNextStep(cluster: ClusterLocation, thrown: Error): Pro
   return new OmnikvError(code, message, { suggestions, cause: thrown });
 }
 
+/**
+ * Corrects advice that assumes that all nodes are on this host. A host that has lost its data has
+ * also lost its certificate and the other nodes' addresses, so it looks like a lost cluster.
+ */
+export function withHostAdvice(cluster: ClusterLocation, thrown: Error): Error {
+  if (isRemote(cluster)) return withoutLocalAdvice(thrown);
+  const error = thrown instanceof AnsweredError ? thrown.error : thrown;
+  if (!(error instanceof OmnikvError)) return thrown;
+  const codes = [...UNAVAILABLE, 'OMNIKV_DATA_MISSING', 'OMNIKV_INVALID_CONFIG'];
+  if (!codes.includes(error.code)) return thrown;
+  const { layout, pids } = cluster;
+  const hasData = pids.some((pid) => existsSync(`${layout.nodeDataDirectory(pid)}/IDENTITY`));
+  if (hasData || !existsSync(layout.authorityKeyFile)) return thrown;
+  const replace = `If the cluster has nodes on other hosts, run invite node --replace ${pids[0]} there, and join --force here.`;
+  const suggestions = [replace, ...error.suggestions];
+  const advised = new OmnikvError(error.code, error.message, { suggestions, cause: error });
+  return thrown instanceof AnsweredError ? new AnsweredError(advised, thrown.answer) : advised;
+}
+
 /** The usual advice for these errors is to start nodes, which is not possible from here. */
-export function withoutLocalAdvice(error: Error): Error {
+function withoutLocalAdvice(error: Error): Error {
   if (!(error instanceof OmnikvError) || !UNAVAILABLE.includes(error.code)) return error;
   const suggestions = ['Check the network, and that the nodes run on their hosts.'];
   return new OmnikvError(error.code, error.message, { suggestions, cause: error });

@@ -211,7 +211,9 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
       },
     );
   }
-  if (suggestions.length === 0) suggestions.push('omnikv logs');
+  if (suggestions.length === 0) {
+    suggestions.push(members.some(({ isRemote }) => isRemote === true) ? 'omnikv why' : 'omnikv logs');
+  }
   const causes = [
     ...(full.length > 0 ? [`disk nearly full: node ${full.join(', ')}`] : []),
     ...(missing.length > 0 ? [`not running: ${missing.join(', ')}`] : []),

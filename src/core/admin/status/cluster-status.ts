@@ -100,7 +100,8 @@ export async function describeAnswers(
   const claimant = servingLeader(answers)?.pid ?? leaderByHearsay(cluster, answers);
   const leader = hasEnoughNodes ? claimant : undefined;
   const { differing } = new DigestBook().note(memberAnswers.flatMap(({ status }) => status ?? []));
-  const isWell = areAllHealthy(memberAnswers) && differing === undefined;
+  const isCut = cluster.network.isEnabled && hasSilentLink(memberAnswers);
+  const isWell = areAllHealthy(memberAnswers) && !isCut && differing === undefined;
   return {
     clusterId: cluster.clusterId,
     health: leader === undefined ? 'noQuorum' : isWell ? 'healthy' : 'degraded',
@@ -147,6 +148,15 @@ function areAllHealthy(answers: readonly NodeAnswer[]): boolean {
     const others = answers.filter((other) => other.pid !== pid);
     return others.every((other) => isFine(status.links[String(other.pid)]));
   });
+}
+
+/**
+ * A network that drops all packets leaves its connections open. Both ends must miss the heartbeats,
+ * because a single late round on a busy node is no fault.
+ */
+function hasSilentLink(answers: readonly NodeAnswer[]): boolean {
+  const misses = (from: NodeAnswer, to: NodeAnswer) => from.status?.links[String(to.pid)]?.isHeard === false;
+  return answers.some((a) => answers.some((b) => misses(a, b) && misses(b, a)));
 }
 
 /** An injected cut keeps the connection open, so the link's state alone does not reveal it. */

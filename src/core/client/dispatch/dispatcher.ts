@@ -263,6 +263,7 @@ export class Dispatcher implements LinkOwner {
       this.#pause(call, link.pid);
     }
     this.#sendElsewhere(link, ended.unsent);
+    if (!wasOpen && this.isRemote(link.pid)) this.#failHopelessCalls();
     if (wasOpen) this.#follower?.disconnected();
   }
 
@@ -272,6 +273,16 @@ export class Dispatcher implements LinkOwner {
     const forMs = this.isRemote(link.pid) ? REMOTE_CONNECT_TIMEOUT_MS : undefined;
     this.#routing.suspect(link.pid, this.nowMs(), forMs);
     this.#sendElsewhere(link, unsent);
+  }
+
+  /**
+   * A slow link has returned its calls before its attempt fails. They could wake only after each
+   * backoff has ended, and would then start attempts until their deadline.
+   */
+  #failHopelessCalls(): void {
+    for (const call of this.#allCalls()) {
+      if (!call.isEnded && call.wakeAtMs !== undefined && this.#isHopeless(call)) this.#fail(call);
+    }
   }
 
   /** `linkAnswered` takes the list from the response. After a failure, the old list stays. */
@@ -452,9 +463,11 @@ export class Dispatcher implements LinkOwner {
 
   /**
    * Whether the call should fail early: none of its attempts is in doubt, and two connections in a
-   * row have failed to each node that could serve it.
+   * row have failed to each node that could serve it. A rejected certificate ends any call,
+   * because a watch would otherwise wait silently for ever.
    */
   #isHopeless(call: Call): boolean {
+    if (this.#routing.isRejectedSince(call.startedAtMs)) return true;
     if (call.isPersistent) return false;
     if (call.exchange.isInDoubt) return false;
     return this.#routing.isHopelessSince(call.startedAtMs, this.#pidsOf(call));

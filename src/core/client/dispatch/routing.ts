@@ -177,6 +177,17 @@ export class Routing {
     });
   }
 
+  /** Whether a majority of the nodes has rejected this client's certificate since `sinceMs`. */
+  isRejectedSince(sinceMs: number): boolean {
+    const rejecting = this.#counted.filter((pid) => {
+      const { lastError, lastFailureMs } = this.#health.get(pid)!;
+      const code = lastError?.code;
+      const isRejection = code === 'OMNIKV_CERTIFICATE' || code === 'OMNIKV_NOT_ALLOWED';
+      return isRejection && lastFailureMs >= sinceMs;
+    });
+    return 2 * rejecting.length > this.nodeCount;
+  }
+
   /** Whether so many nodes refuse connections that the rest are not a majority. */
   isMajorityDown(): boolean {
     const up = this.#counted.filter((pid) => (this.#health.get(pid)?.failureCount ?? 0) < 2);
