@@ -61,8 +61,8 @@ export async function connectTo(
 
 /** Runs a load in its own process: by default, 8-byte puts in a closed loop. */
 export async function loadPuts(
-  { driver }: MeasuredSystem,
-  { address }: RunningSystem,
+  { driver }: Pick<MeasuredSystem, 'driver'>,
+  { address }: Pick<RunningSystem, 'address'>,
   load: {
     readonly concurrency: number;
     readonly keyCount: number;

@@ -14,6 +14,7 @@ const BENCHMARKS = new Map([
   ['gate', 'gate/main'],
   ['growth', 'growth'],
   ['handle', 'handle'],
+  ['hosts', 'hosts/main'],
   ['members', 'members'],
   ['memory', 'memory'],
   ['partitions', 'partitions/main'],

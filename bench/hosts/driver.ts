@@ -1,0 +1,18 @@
+/** The client of this checkout, for a cluster directory or an `omnikv://` URL. */
+
+import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.js';
+import { locateCluster } from '../../src/core/cluster/directory/find-cluster.js';
+import type { Connect } from '../system.js';
+
+export const connect: Connect = async ({ address, concurrency }) => {
+  const name = address.startsWith('omnikv://') ? { url: address } : { directory: address };
+  const client = await connectToCluster(locateCluster(name), { maxSessions: concurrency });
+  return {
+    put: (key, sequence) => {
+      const value = { kind: 'u64', value: BigInt(sequence) } as const;
+      return client.send({ kind: 'put', key, value, condition: undefined });
+    },
+    get: (key) => client.send({ kind: 'get', key, consistency: 'linearizable' }),
+    close: () => Promise.resolve(client.close()),
+  };
+};
