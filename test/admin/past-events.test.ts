@@ -40,6 +40,15 @@ const cut = (...links: string[]): object => ({
 });
 
 describe('the logs of the nodes', () => {
+  it('show a crash across a network only if the node started again', () => {
+    const kinds = (more: readonly Logged[]) => {
+      const logged = lines([...STARTED, [5_000, 2, 'peer-down', { peer: 1 }], ...more]);
+      return pastEventsOf(logged, START_MS + 10_000, true).map(({ kind }) => kind);
+    };
+    expect(kinds([])).not.toContain('crashed');
+    expect(kinds([[9_000, 1, 'starting']])).toContain('crashed');
+  });
+
   it('tell that the leader crashed, and how long nobody could write', () => {
     const crashed: readonly Logged[] = [
       ...STARTED,

@@ -9,6 +9,8 @@ import type { ClientGatewayConnection } from '../../src/core/transport/client-ga
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
+import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
+import { VirtualTime } from './virtual-time.js';
 import { World } from '../transport/fixtures.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { openHandle, type Client } from '../support/handle.js';
@@ -151,6 +153,8 @@ it('R4: gets a hundred large values at once', async () => {
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,
     describeStatus: () => JSON.stringify(STATUS),
+    describeEvents: () => '[]',
+    newDownload: () => new SnapshotDownload('/nowhere', new VirtualTime()),
     reloadFaults: () => undefined,
     requestDigest: () => undefined,
     reconfigure: () => undefined,

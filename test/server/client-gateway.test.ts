@@ -6,6 +6,8 @@ import { describe, expect, it } from 'vitest';
 
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
+import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
+import { VirtualTime } from '../client/virtual-time.js';
 import type { HandOverOutcome } from '../../src/core/replica/requests/hand-over.js';
 import type { ReplySink } from '../../src/core/replica/requests/request.js';
 import type {
@@ -64,6 +66,8 @@ function setUp() {
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,
     describeStatus: () => '{"pid":1}',
+    describeEvents: () => '[]',
+    newDownload: () => new SnapshotDownload('/nowhere', new VirtualTime()),
     reloadFaults: () => reloads.push('reload'),
     requestDigest: () => undefined,
     reconfigure: () => undefined,

@@ -12,6 +12,8 @@ import { ROLES, type Role } from '../../src/core/kv/model/rights.js';
 import type { AccessChange } from '../../src/core/kv/operations/access.js';
 import { DECLARATIONS, type Operation } from '../../src/core/kv/operations/index.js';
 import { ClientGateway } from '../../src/core/server/client-gateway.js';
+import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
+import { VirtualTime } from '../client/virtual-time.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import type {
   ClientGatewayConnection,
@@ -82,8 +84,9 @@ class Cluster {
       isRelayable: true,
       commandBytes: undefined,
     });
-    // The gateway answers an accepted invitation in a later microtask.
-    if (body.kind !== 'invite') this.world.until(() => replies.length > 0);
+    // The gateway answers these kinds asynchronously, unless it rejects them.
+    const isAsynchronous = body.kind === 'invite' || body.kind === 'snapshotBytes';
+    if (!isAsynchronous) this.world.until(() => replies.length > 0);
     return replies[0]?.body;
   }
 
@@ -102,6 +105,8 @@ function gatewayOf({ replica }: ReplicaNode): ClientGateway {
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
     exceedsQuota: () => false,
     describeStatus: () => '{}',
+    describeEvents: () => '[]',
+    newDownload: () => new SnapshotDownload('/nowhere', new VirtualTime()),
     reloadFaults: () => undefined,
     requestDigest: () => undefined,
     reconfigure: () => undefined,
@@ -171,6 +176,8 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   handOver: ['admin', 'no data', () => [{ kind: 'handOver', to: 99 }]],
   reloadFaults: ['admin', 'no data', () => [{ kind: 'reloadFaults' }]],
   snapshot: ['admin', 'data', () => [{ kind: 'snapshot' }]],
+  snapshotBytes: ['admin', 'data', () => [{ kind: 'snapshotBytes', snapshotIdx: 1, position: 0 }]],
+  events: ['reader', 'no data', () => [{ kind: 'events' }]],
   digest: ['admin', 'data', () => [{ kind: 'digest', atIdx: 0 }]],
   reconfigure: [
     'admin',

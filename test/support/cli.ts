@@ -75,14 +75,19 @@ export async function resultOf(
   child: ChildProcess,
   options: Pick<CliOptions, 'input' | 'timeoutMs'>,
 ): Promise<CliResult> {
-  const timer = setTimeout(() => child.kill('SIGKILL'), options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  // A command may end without reading what it is given.
+  child.stdin?.on('error', () => undefined);
+  child.stdin?.end(options.input);
+  return await outputOf(child, options.timeoutMs);
+}
+
+/** Collects the output of a child process until it exits, and kills it after `timeoutMs`. */
+export async function outputOf(child: ChildProcess, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<CliResult> {
+  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];
   child.stdout?.on('data', (chunk: Buffer) => stdout.push(chunk));
   child.stderr?.on('data', (chunk: Buffer) => stderr.push(chunk));
-  // A command may end without reading what it is given.
-  child.stdin?.on('error', () => undefined);
-  child.stdin?.end(options.input);
   return await new Promise((resolve, reject) => {
     child.on('error', reject);
     child.on('close', (status, signal) => {

@@ -49,6 +49,8 @@ const change: fc.Arbitrary<AccessChange> = fc.oneof(
 
 export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: fc.constantFrom('members' as const, 'accessState' as const) }),
+  fc.record({ kind: kind('events') }),
+  fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),
   fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),
   fc.record({
     kind: kind('execute'),
@@ -78,6 +80,8 @@ export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     leader: pid,
     members: few(fc.record({ pid, address: maybe(address), isJoining: fc.boolean() })),
   }),
+  fc.record({ kind: kind('events'), json: address }),
+  fc.record({ kind: kind('snapshotBytes'), sizeBytes: uint, bytes: fc.uint8Array() }),
   fc.record({ kind: kind('invited'), invitation: address, expiresAtMs: uint }),
   fc.record({
     kind: kind('accessState'),

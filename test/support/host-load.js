@@ -1,0 +1,61 @@
+/**
+ * A program that loads a cluster from a test host until its standard input ends.
+ *
+ * node host-load.js HISTORY
+ *
+ * It finds the cluster as any program does, and records its mixed workload in HISTORY. It also
+ * writes keys that nothing overwrites, and prints a line for each one that is acknowledged. At the
+ * end it reads them back, and prints one line of JSON with those that are missing.
+ */
+
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { startRecording } from '../../build/src/core/checker/recording.js';
+import { scanAll } from '../../build/src/core/client/index.js';
+import { connectToCluster } from '../../build/src/core/cluster/directory/connect-to-cluster.js';
+import { chooseCluster, locateCluster } from '../../build/src/core/cluster/directory/find-cluster.js';
+import { OmnikvError } from '../../build/src/core/errors.js';
+import { RecordedWorkload } from '../../build/src/core/load/recorded-workload.js';
+import { nodeRandom } from '../../build/src/core/platform/node/node-random.js';
+
+const CALLERS = 4;
+/** The load must leave the nodes enough CPU time on a small machine. */
+const PAUSE_MS = 10;
+
+const client = await connectToCluster(locateCluster(chooseCluster({})), { deadlineMs: 3_000 });
+const lines = [];
+const recorded = startRecording({ writeLine: (line) => lines.push(line) })(client);
+const workload = new RecordedWorkload({ operation: 'mixed', keyCount: 4, valueSizeBytes: 8 }, nodeRandom);
+const prefix = `${randomUUID()}/`;
+const acknowledged = [];
+let attemptCount = 0;
+let isRunning = true;
+process.stdin.on('end', () => (isRunning = false)).resume();
+
+async function repeat(call) {
+  while (isRunning) {
+    await call().catch((error) => {
+      if (!(error instanceof OmnikvError)) throw error;
+    });
+    await sleep(PAUSE_MS);
+  }
+}
+
+async function putNewKey() {
+  const key = `${prefix}${attemptCount++}`;
+  await client.send({ kind: 'put', key, value: { kind: 'text', value: key }, condition: undefined });
+  acknowledged.push(key);
+  process.stdout.write('acknowledged\n');
+}
+
+const callers = Array.from({ length: CALLERS }, () => repeat(() => workload.call(recorded)));
+await Promise.all([...callers, repeat(putNewKey)]);
+await workload.readAll(recorded);
+const { items } = await scanAll(client, { prefix, deadlineMs: 60_000 });
+const stored = new Set(items.map(({ key }) => key));
+writeFileSync(process.argv[2], `${lines.join('\n')}\n`);
+const missing = acknowledged.filter((key) => !stored.has(key));
+process.stdout.write(`${JSON.stringify({ missing })}\n`);
+client.close();
