@@ -19,7 +19,9 @@ export interface LoadedCluster {
 }
 
 /** omnikv over Unix sockets, with the URLs of its nodes' metrics. */
-export async function startOverUnix(directory: string): Promise<LoadedCluster & { readonly metricsUrls: readonly string[] }> {
+export async function startOverUnix(
+  directory: string,
+): Promise<LoadedCluster & { readonly metricsUrls: readonly string[] }> {
   const ports = await freePorts(NODES.length);
   await runOmnikv(directory, 'init', '--nodes', String(NODES.length));
   for (const pid of NODES) {
@@ -55,7 +57,12 @@ export async function startOverTls(directory: string): Promise<LoadedCluster> {
       created.push(host);
       await runOmnikv(host, 'start');
     }
-    const joined = await runOmnikv(join(directory, 'app'), 'join', await invite('writer', 'app'), '--json');
+    const joined = await runOmnikv(
+      join(directory, 'app'),
+      'join',
+      await invite('writer', 'app'),
+      '--json',
+    );
     return { driver: './hosts/driver.js', address: fieldOf(joined, 'url'), stop };
   } catch (error) {
     await stop();
@@ -111,6 +118,13 @@ async function createCertificate(directory: string) {
   const [certificate, key] = [join(directory, 'etcd.pem'), join(directory, 'etcd.key')];
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=etcd';
   const names = ['-addext', 'subjectAltName=IP:127.0.0.1,DNS:etcd'];
-  await promisify(execFile)('openssl', [...request.split(' '), ...names, '-keyout', key, '-out', certificate]);
+  await promisify(execFile)('openssl', [
+    ...request.split(' '),
+    ...names,
+    '-keyout',
+    key,
+    '-out',
+    certificate,
+  ]);
   return { certificate, key };
 }

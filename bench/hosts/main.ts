@@ -39,21 +39,35 @@ async function comparePuts(rounds: Rounds, warmUpMs: number): Promise<readonly C
   const what = 'puts, 256 callers, all links TLS';
   return await warmed(startOverTls, async (tls) => {
     const againstEtcd = await warmed(startEtcdOverTls, (other) => {
-      return compare(what, '/s', 'etcd with TLS', [rateOf(tls), rateOf(other)], rounds, { atLeast: 15 });
+      return compare(what, '/s', 'etcd with TLS', [rateOf(tls), rateOf(other)], rounds, {
+        atLeast: 15,
+      });
     });
     return await warmed(startOverUnix, async (unix) => {
       const scraped = () => whileScraping(unix.metricsUrls, rateOf(unix));
       return [
-        await compare(what, '/s', 'Unix sockets', [rateOf(tls), rateOf(unix)], rounds, { atLeast: 0.65 }),
+        await compare(what, '/s', 'Unix sockets', [rateOf(tls), rateOf(unix)], rounds, {
+          atLeast: 0.65,
+        }),
         againstEtcd,
-        await compare('puts, 256 callers, a scrape every second', '/s', 'no scrapes', [scraped, rateOf(unix)], rounds, { atLeast: GATE_BOUND }),
+        await compare(
+          'puts, 256 callers, a scrape every second',
+          '/s',
+          'no scrapes',
+          [scraped, rateOf(unix)],
+          rounds,
+          { atLeast: GATE_BOUND },
+        ),
       ];
     });
   });
 }
 
 /** Scrapes every node while `measure` runs. A scrape that fails makes the measurement fail. */
-async function whileScraping(urls: readonly string[], measure: () => Promise<number>): Promise<number> {
+async function whileScraping(
+  urls: readonly string[],
+  measure: () => Promise<number>,
+): Promise<number> {
   const scrape = async (url: string): Promise<boolean> => {
     const response = await fetch(url).catch(() => undefined);
     return (await response?.text())?.includes('omnikv_is_leader') === true;

@@ -82,7 +82,11 @@ async function setUp(network: HostNetwork): Promise<void> {
 
 async function omnikv(host: IsolatedHost, ...args: readonly string[]): Promise<string> {
   const { child } = host.spawn([process.execPath, BIN, ...args], { environment: process.env });
-  const [stdout, stderr] = await Promise.all([text(child.stdout!), text(child.stderr!), once(child, 'exit')]);
+  const [stdout, stderr] = await Promise.all([
+    text(child.stdout!),
+    text(child.stderr!),
+    once(child, 'exit'),
+  ]);
   if (child.exitCode === 0) return stdout;
   throw new Error(`omnikv ${args[0]} failed on ${host.name}: ${stdout}${stderr}`);
 }

@@ -20,7 +20,10 @@ interface EtcdPackage {
 
 function optionsOf(address: string): object {
   if (!address.startsWith('{')) return { hosts: address };
-  const { hosts, certificate, key } = JSON.parse(address) as Record<'hosts' | 'certificate' | 'key', string>;
+  const { hosts, certificate, key } = JSON.parse(address) as Record<
+    'hosts' | 'certificate' | 'key',
+    string
+  >;
   const certChain = readFileSync(certificate);
   const credentials = { rootCertificate: certChain, certChain, privateKey: readFileSync(key) };
   // TLS does not allow an IP address as the server name.

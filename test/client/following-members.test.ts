@@ -47,19 +47,25 @@ class World {
     });
     const ports = { clock: this.time, scheduler: this.time, random: new CountingRandom() };
     const connector = this.#connector(book);
-    return { book, client: openHandle({ clusterId: '0'.repeat(32), nodes: book, ports, connector }) };
+    return {
+      book,
+      client: openHandle({ clusterId: '0'.repeat(32), nodes: book, ports, connector }),
+    };
   }
 
   #connector(book: AddressBook): Connector {
     return (id, handlers) => {
       const pid = this.listeners.get(formatEndpoint(book.get(id)()))!;
       if (id > 0 && id !== pid) {
-        this.time.defer(() => handlers.closed(new OmnikvError('OMNIKV_WRONG_CLUSTER', 'another node')));
+        this.time.defer(() =>
+          handlers.closed(new OmnikvError('OMNIKV_WRONG_CLUSTER', 'another node')),
+        );
         return { send: () => false, close: () => undefined };
       }
       return this.cluster.connector(pid, {
         ...handlers,
-        opened: (hello) => this.time.after(3 * this.roundTripMs, () => handlers.opened({ ...hello, pid })),
+        opened: (hello) =>
+          this.time.after(3 * this.roundTripMs, () => handlers.opened({ ...hello, pid })),
         closed: (cause) => this.time.after(this.roundTripMs, () => handlers.closed(cause)),
         replied: (reply) => this.time.after(this.roundTripMs, () => handlers.replied(reply)),
       });
@@ -100,7 +106,11 @@ describe('a client with seeds', () => {
     const world = new World();
     const { client } = world.connect(['db1']);
     await world.get(client);
-    for (const [gone, ...members] of [[1, 2, 3, 4], [2, 3, 4, 5], [3, 4, 5, 6]]) {
+    for (const [gone, ...members] of [
+      [1, 2, 3, 4],
+      [2, 3, 4, 5],
+      [3, 4, 5, 6],
+    ]) {
       world.setMembers(...members);
       world.cluster.kill(gone!);
       await world.time.pass(1_000);
@@ -158,7 +168,9 @@ describe('a client with seeds', () => {
     world.cluster.node(1).connectError = 'OMNIKV_CERTIFICATE';
     const { client } = world.connect(['db1'], world.list);
     let outcome: unknown = 'pending';
-    client.send(GET, { deadlineMs: Infinity, isPersistent: true }).catch((error: unknown) => (outcome = error));
+    client
+      .send(GET, { deadlineMs: Infinity, isPersistent: true })
+      .catch((error: unknown) => (outcome = error));
     await world.time.pass(5_000);
     expect(outcome).toBe('pending');
     world.cluster.node(2).connectError = 'OMNIKV_CERTIFICATE';
@@ -166,21 +178,26 @@ describe('a client with seeds', () => {
     expect(outcome).toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
   });
 
-  it.each([0, 210, 300, 400])('fails early if a node %i ms away refuses connections', async (ms) => {
-    const world = new World();
-    world.roundTripMs = ms;
-    world.cluster.kill(2);
-    const { client } = world.connect(['db1'], world.list);
-    const call = client.send({ kind: 'status' }, { node: 2, deadlineMs: 60_000 });
-    await expect(world.time.until(call)).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
-    expect(world.cluster.node(2).connectCount).toBe(2);
-  });
+  it.each([0, 210, 300, 400])(
+    'fails early if a node %i ms away refuses connections',
+    async (ms) => {
+      const world = new World();
+      world.roundTripMs = ms;
+      world.cluster.kill(2);
+      const { client } = world.connect(['db1'], world.list);
+      const call = client.send({ kind: 'status' }, { node: 2, deadlineMs: 60_000 });
+      await expect(world.time.until(call)).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+      expect(world.cluster.node(2).connectCount).toBe(2);
+    },
+  );
 
   it('calls a silent node unreachable, and names its address', async () => {
     const world = new World();
     world.cluster.node(2).state = 'deaf';
     const { client } = world.connect(['db1'], world.list);
-    await expect(world.time.until(client.send({ kind: 'status' }, { node: 2 }))).rejects.toMatchObject({
+    await expect(
+      world.time.until(client.send({ kind: 'status' }, { node: 2 })),
+    ).rejects.toMatchObject({
       code: 'OMNIKV_UNREACHABLE',
       message: expect.stringContaining('node 2 at db2:1 does not answer') as string,
     });

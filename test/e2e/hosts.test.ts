@@ -32,7 +32,9 @@ describe.skipIf(lacksHosts())('a cluster on three hosts', () => {
 
   it('elects another leader in the constrained scenario', async () => {
     const roles = await cluster.partition('constrained', remote);
-    const { health } = await cluster.statusOnce(({ leader }) => leader !== null && leader !== roles.leader);
+    const { health } = await cluster.statusOnce(
+      ({ leader }) => leader !== null && leader !== roles.leader,
+    );
     expect(health).toBe('degraded');
     await remote.progress();
     cluster.hosts.heal();

@@ -27,7 +27,11 @@ const url = `omnikv://${addressOf(1)}?credentials=${guest.path('tls', 'client.pe
 /** What `start` printed on each joining host. */
 const started: string[] = [];
 
-async function join(host: TempCluster, offer: readonly string[], ...flags: string[]): Promise<void> {
+async function join(
+  host: TempCluster,
+  offer: readonly string[],
+  ...flags: string[]
+): Promise<void> {
   const { invitation } = await one.json('invite', ...offer, ...PATIENT);
   await host.ok('join', String(invitation), ...flags);
 }
@@ -37,7 +41,10 @@ beforeAll(async () => {
   // A leader that a busy machine replaces would make several of these commands fail.
   const path = one.path('config', 'node1.toml');
   const steady = 'election_tick_timeout = 100';
-  writeFileSync(path, readFileSync(path, 'utf8').replace(/^# election_tick_timeout = .*$/m, steady));
+  writeFileSync(
+    path,
+    readFileSync(path, 'utf8').replace(/^# election_tick_timeout = .*$/m, steady),
+  );
   await one.ok('start');
   // The guest joins first, so that node 1 is its only seed.
   await join(guest, ['admin', 'ada']);
@@ -97,7 +104,9 @@ const TESTED_BELOW = ['backup', 'dashboard', 'member remove', 'redis'];
 
 it('every command that claims to work from any host is tried', () => {
   const tried = [...RUNS, ...FROM_INPUT].map(([name]) => name);
-  expect(COMMAND_PLACES.anyHost.filter((name) => ![...tried, ...TESTED_BELOW].includes(name))).toEqual([]);
+  expect(
+    COMMAND_PLACES.anyHost.filter((name) => ![...tried, ...TESTED_BELOW].includes(name)),
+  ).toEqual([]);
 });
 
 describe.each([
@@ -155,14 +164,23 @@ describe('in a guest directory', () => {
     let printed = '';
     child.stdout.on('data', (chunk: Buffer) => (printed += chunk.toString()));
     try {
-      const [, origin, token] = await until(() => /(http:.*)\/#(.*)\n/.exec(printed) ?? undefined, 'its URL');
-      const headers = { Authorization: `Bearer ${token}`, Origin: origin!, 'Content-Type': 'application/json' };
+      const [, origin, token] = await until(
+        () => /(http:.*)\/#(.*)\n/.exec(printed) ?? undefined,
+        'its URL',
+      );
+      const headers = {
+        Authorization: `Bearer ${token}`,
+        Origin: origin!,
+        'Content-Type': 'application/json',
+      };
       const run = async (...words: string[]): Promise<ActionRecord> => {
         const body = JSON.stringify({ words });
         const response = await fetch(`${origin}/api/deeds`, { method: 'POST', headers, body });
         return (await response.json()) as ActionRecord;
       };
-      const { scenes } = (await (await fetch(`${origin}/api/scenes`, { headers })).json()) as ScenesAnswer;
+      const { scenes } = (await (
+        await fetch(`${origin}/api/scenes`, { headers })
+      ).json()) as ScenesAnswer;
       expect(scenes[0]?.picture.nodes.map(({ isRemote }) => isRemote)).toEqual([true, true, true]);
       expect(await run('get', 'b', '--node', '2')).toMatchObject({ state: 'done', answer: '1' });
       expect((await run('crash', '2')).answer).toContain('a guest directory has none');
@@ -212,16 +230,23 @@ describe('naming the cluster', () => {
 });
 
 describe("on a node's host", () => {
-  it.each([['stop', '1'], ['crash', 'leader'], ['logs', '1'], ['wait', '--for', 'node=1:down']])(
-    '%s %s names the host of that node',
-    async (...args) => {
-      const { error } = await three.json(...args);
-      expect(error).toMatchObject({ code: 'OMNIKV_NOT_HERE', message: `node 1 runs at ${addressOf(1)}` });
-    },
-  );
+  it.each([
+    ['stop', '1'],
+    ['crash', 'leader'],
+    ['logs', '1'],
+    ['wait', '--for', 'node=1:down'],
+  ])('%s %s names the host of that node', async (...args) => {
+    const { error } = await three.json(...args);
+    expect(error).toMatchObject({
+      code: 'OMNIKV_NOT_HERE',
+      message: `node 1 runs at ${addressOf(1)}`,
+    });
+  });
 
   it('link faults are refused', async () => {
-    expect((await three.json('cut', '1-3')).error?.message).toContain('needs all nodes on one host');
+    expect((await three.json('cut', '1-3')).error?.message).toContain(
+      'needs all nodes on one host',
+    );
   });
 
   it('a stopped node is down on its host, and unreachable from everywhere else', async () => {
@@ -236,7 +261,9 @@ describe("on a node's host", () => {
   });
 
   it('a rolling restart does not stop a node that the quorum needs', async () => {
-    expect((await two.json('restart', '--rolling')).error?.message).toContain('node 3 is unreachable');
+    expect((await two.json('restart', '--rolling')).error?.message).toContain(
+      'node 3 is unreachable',
+    );
     expect(await three.ok('start')).toContain('3 of 3 nodes running');
   });
 
@@ -272,8 +299,19 @@ describe('after members are removed', () => {
     const from = [one, two].flatMap((host) => ['--from', host.path('data')]);
     const args = ['restore', ...from, '--dir', 'rescued', '--nodes', '1', '--json'];
     const restored = envelopeOf(await nowhere.run(args));
-    expect(restored).toMatchObject({ from: two.path('data', 'node2'), oldMembers: [2, 3], comparedMembers: [2] });
-    const mixed = await nowhere.run(['restore', ...from, '--from', 'rescued/data', '--dir', 'mixed']);
+    expect(restored).toMatchObject({
+      from: two.path('data', 'node2'),
+      oldMembers: [2, 3],
+      comparedMembers: [2],
+    });
+    const mixed = await nowhere.run([
+      'restore',
+      ...from,
+      '--from',
+      'rescued/data',
+      '--dir',
+      'mixed',
+    ]);
     expect(mixed.stderr).toContain('are of different clusters');
   });
 

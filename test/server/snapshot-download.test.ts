@@ -17,7 +17,8 @@ import type { RequestOf } from '../../src/core/wire/requests.js';
 import { VirtualTime } from '../client/virtual-time.js';
 
 const SNAPSHOT_IDX = 7;
-const piece = (position: number) => ({ kind: 'snapshotBytes', snapshotIdx: SNAPSHOT_IDX, position }) as const;
+const piece = (position: number) =>
+  ({ kind: 'snapshotBytes', snapshotIdx: SNAPSHOT_IDX, position }) as const;
 
 describe('downloading a snapshot', () => {
   const time = new VirtualTime();

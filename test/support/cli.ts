@@ -82,7 +82,10 @@ export async function resultOf(
 }
 
 /** Collects the output of a child process until it exits, and kills it after `timeoutMs`. */
-export async function outputOf(child: ChildProcess, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<CliResult> {
+export async function outputOf(
+  child: ChildProcess,
+  timeoutMs = DEFAULT_TIMEOUT_MS,
+): Promise<CliResult> {
   const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];

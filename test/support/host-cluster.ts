@@ -60,7 +60,10 @@ export class HostCluster {
   }
 
   /** Polls `omnikv status` until it satisfies `isWanted`. */
-  async statusOnce(isWanted: (status: HostStatus) => boolean, host = this.app): Promise<HostStatus> {
+  async statusOnce(
+    isWanted: (status: HostStatus) => boolean,
+    host = this.app,
+  ): Promise<HostStatus> {
     let last: unknown;
     return await until(
       async () => {
@@ -81,7 +84,10 @@ export class HostCluster {
    * Makes one of the paper's partitions with nftables, and returns the nodes that have a role in it.
    * `load` must make progress between the two stages of the constrained scenario.
    */
-  async partition(name: (typeof SCENARIOS)[number], load: HostLoad): Promise<Readonly<Record<string, number>>> {
+  async partition(
+    name: (typeof SCENARIOS)[number],
+    load: HostLoad,
+  ): Promise<Readonly<Record<string, number>>> {
     const { leader, members } = await this.healthy();
     const { roles, firstLinks, links } = planScenario(name, { pids: members, leader });
     for (const { from, to } of firstLinks) this.hosts.cut(`db${from}`, `db${to}`);

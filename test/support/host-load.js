@@ -15,7 +15,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startRecording } from '../../build/src/core/checker/recording.js';
 import { scanAll } from '../../build/src/core/client/index.js';
 import { connectToCluster } from '../../build/src/core/cluster/directory/connect-to-cluster.js';
-import { chooseCluster, locateCluster } from '../../build/src/core/cluster/directory/find-cluster.js';
+import {
+  chooseCluster,
+  locateCluster,
+} from '../../build/src/core/cluster/directory/find-cluster.js';
 import { OmnikvError } from '../../build/src/core/errors.js';
 import { RecordedWorkload } from '../../build/src/core/load/recorded-workload.js';
 import { nodeRandom } from '../../build/src/core/platform/node/node-random.js';
@@ -27,7 +30,10 @@ const PAUSE_MS = 10;
 const client = await connectToCluster(locateCluster(chooseCluster({})), { deadlineMs: 3_000 });
 const lines = [];
 const recorded = startRecording({ writeLine: (line) => lines.push(line) })(client);
-const workload = new RecordedWorkload({ operation: 'mixed', keyCount: 4, valueSizeBytes: 8 }, nodeRandom);
+const workload = new RecordedWorkload(
+  { operation: 'mixed', keyCount: 4, valueSizeBytes: 8 },
+  nodeRandom,
+);
 const prefix = `${randomUUID()}/`;
 const acknowledged = [];
 let attemptCount = 0;
@@ -45,7 +51,12 @@ async function repeat(call) {
 
 async function putNewKey() {
   const key = `${prefix}${attemptCount++}`;
-  await client.send({ kind: 'put', key, value: { kind: 'text', value: key }, condition: undefined });
+  await client.send({
+    kind: 'put',
+    key,
+    value: { kind: 'text', value: key },
+    condition: undefined,
+  });
   acknowledged.push(key);
   process.stdout.write('acknowledged\n');
 }

@@ -1,6 +1,11 @@
 /** Test hosts: hosts in network namespaces, on which a test runs omnikv and other programs. */
 
-import { HostNetwork, whyNoHosts, type HostProcess, type IsolatedHost } from '../../bench/hosts/namespaces.js';
+import {
+  HostNetwork,
+  whyNoHosts,
+  type HostProcess,
+  type IsolatedHost,
+} from '../../bench/hosts/namespaces.js';
 import { cliEnvironment, envelopeOf, resultOf, RUN_JS } from './cli.js';
 import type { CliOptions, CliResult, Envelope } from './cli.js';
 
@@ -71,7 +76,10 @@ export class Host {
 
   /** Starts a program in the host's directory. */
   spawn(command: readonly string[], { environment, input }: HostOptions = {}): HostProcess {
-    return this.#host.spawn(command, { environment: cliEnvironment(environment), hasInput: input !== undefined });
+    return this.#host.spawn(command, {
+      environment: cliEnvironment(environment),
+      hasInput: input !== undefined,
+    });
   }
 
   /** Runs a program until it exits. */

@@ -212,7 +212,9 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
     );
   }
   if (suggestions.length === 0) {
-    suggestions.push(members.some(({ isRemote }) => isRemote === true) ? 'omnikv why' : 'omnikv logs');
+    suggestions.push(
+      members.some(({ isRemote }) => isRemote === true) ? 'omnikv why' : 'omnikv logs',
+    );
   }
   const causes = [
     ...(full.length > 0 ? [`disk nearly full: node ${full.join(', ')}`] : []),

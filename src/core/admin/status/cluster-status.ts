@@ -155,7 +155,8 @@ function areAllHealthy(answers: readonly NodeAnswer[]): boolean {
  * because a single late round on a busy node is no fault.
  */
 function hasSilentLink(answers: readonly NodeAnswer[]): boolean {
-  const misses = (from: NodeAnswer, to: NodeAnswer) => from.status?.links[String(to.pid)]?.isHeard === false;
+  const misses = (from: NodeAnswer, to: NodeAnswer) =>
+    from.status?.links[String(to.pid)]?.isHeard === false;
   return answers.some((a) => answers.some((b) => misses(a, b) && misses(b, a)));
 }
 
