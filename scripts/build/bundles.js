@@ -116,7 +116,7 @@ function bundleCjs() {
 /** Plain forms of `get`, `put` and similar commands load this single file instead of oclif. */
 async function bundleShortPath() {
   // Every call parses the whole file. Unexpected errors are reported by the full command.
-  const output = { format: 'esm', file: 'dist/short-path.js', codeSplitting: false, minify: true };
+  const output = { format: 'cjs', file: 'dist/short-path.cjs', codeSplitting: false, minify: true, strict: true };
   const moduleIds = await bundleForNode('src/cli/short-path.ts', output);
   const dependencies = moduleIds.filter(isDependency);
   if (dependencies.length > 0) throw new Error(`the short path loads ${dependencies.join(', ')}`);

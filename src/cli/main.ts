@@ -13,7 +13,7 @@ import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './terminal/e
 import { Output } from './terminal/output.js';
 import { toOmnikvError } from './base/to-omnikv-error.js';
 
-export async function main(argv: readonly string[], binUrl: string): Promise<void> {
+export async function main(argv: readonly string[], rootPath: string): Promise<void> {
   watchStreams();
   endOnSignalsAsProcessOne();
   // Without a listener, SIGUSR1 makes Node open a debugger to every user of the machine.
@@ -31,7 +31,7 @@ export async function main(argv: readonly string[], binUrl: string): Promise<voi
     Object.assign(globalThis, { oclif: { enableAutoTranspile: false } });
     // oclif reads the home directory while it loads, so the import must follow completeEnvironment.
     const { run } = await import('@oclif/core/run');
-    await run([...prepareArguments(argv)], binUrl);
+    await run([...prepareArguments(argv)], rootPath);
   } catch (error) {
     reportOutsideCommand(error, argv);
   }

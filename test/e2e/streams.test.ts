@@ -137,13 +137,13 @@ describe('start-up', () => {
     ['cas', 'key', '5', '5'],
     ['del', 'none'],
   ])(
-    '%s in its plain form loads the one file of the short path, and no package',
+    '%s in its plain form loads the one file of the short path, and no package or TLS',
     async (...args) => {
       // Where a busy machine keeps it waiting for an answer, the whole command takes over.
       for (let tries = 1; ; tries++) {
         const report = await loadedBy(args);
-        expect(report).toContain('/dist/short-path.js');
-        if (!/node_modules|\/dist\/core\//.test(report)) break;
+        expect(report).toContain('/dist/short-path.cjs');
+        if (!/node_modules|\/dist\/core\/|"node:(?:tls|crypto|dns)"/.test(report)) break;
         expect(tries).toBeLessThan(10);
       }
     },
