@@ -1,13 +1,34 @@
 #!/usr/bin/env node
 // The CLI launcher. The plain forms of some verbs skip oclif; src/cli/main.ts handles the rest.
 // This file is CommonJS (see ./package.json), because Node's ES module loader is slow to start.
+const { existsSync, readFileSync } = require('node:fs');
+const { wrap } = require('node:module');
+const { dirname, join } = require('node:path');
+const { Script } = require('node:vm');
+
+const ROOT = dirname(__dirname);
 const SHORT_VERBS = ['get', 'put', 'del', 'incr', 'decr', 'cas'];
+
+/**
+ * Like `require`, but uses the bytecode that the build saved, if the same Node.js built it. Compiling
+ * the file would take longer than the command itself.
+ */
+function loadShortPath() {
+  const filename = join(ROOT, 'dist/short-path.cjs');
+  const cachePath = `${filename}.${process.version}-${process.arch}.cache`;
+  if (!existsSync(cachePath)) return require(filename);
+  const source = wrap(readFileSync(filename, 'utf8'));
+  const script = new Script(source, { filename, cachedData: readFileSync(cachePath) });
+  const loaded = { exports: {} };
+  script.runInThisContext()(loaded.exports, require, loaded, filename, dirname(filename));
+  return loaded.exports;
+}
 
 async function run(given) {
   const isShort = SHORT_VERBS.includes(given[0]);
-  const argv = isShort ? await require('../dist/short-path.cjs').runShortPath(given) : given;
+  const argv = isShort ? await loadShortPath().runShortPath(given) : given;
   const { main } = await import('../dist/esm/cli/main.js');
-  await main(argv, require('node:path').dirname(__dirname));
+  await main(argv, ROOT);
 }
 
 // Every command exits by itself. One that stalls must not report success, so it gets the status

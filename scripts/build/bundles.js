@@ -4,7 +4,10 @@
  * contains a dependency once.
  */
 
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import Module from 'node:module';
+import { setFlagsFromString } from 'node:v8';
+import { Script } from 'node:vm';
 import { build } from 'rolldown';
 
 import { inRoot, sourcesIn } from './files.js';
@@ -116,11 +119,29 @@ function bundleCjs() {
 /** Plain forms of `get`, `put` and similar commands load this single file instead of oclif. */
 async function bundleShortPath() {
   // Every call parses the whole file. Unexpected errors are reported by the full command.
-  const output = { format: 'cjs', file: 'dist/short-path.cjs', codeSplitting: false, minify: true, strict: true };
+  const output = {
+    format: 'cjs',
+    file: 'dist/short-path.cjs',
+    codeSplitting: false,
+    minify: true,
+    strict: true,
+    dynamicImportInCjs: false,
+  };
   const moduleIds = await bundleForNode('src/cli/short-path.ts', output);
   const dependencies = moduleIds.filter(isDependency);
   if (dependencies.length > 0) throw new Error(`the short path loads ${dependencies.join(', ')}`);
+  writeBytecode(inRoot(output.file));
   return moduleIds;
+}
+
+/** Saves the bytecode of all functions in a CommonJS file, for bin/run.js. */
+function writeBytecode(filename) {
+  const source = Module.wrap(readFileSync(filename, 'utf8'));
+  setFlagsFromString('--no-lazy');
+  const script = new Script(source, { filename });
+  // V8 accepts bytecode only under the flags that were set when it was saved.
+  setFlagsFromString('--lazy');
+  writeFileSync(`${filename}.${process.version}-${process.arch}.cache`, script.createCachedData());
 }
 
 /** The certificate library registers its types when it is loaded, so its side effects must stay. */

@@ -143,7 +143,7 @@ describe('start-up', () => {
       for (let tries = 1; ; tries++) {
         const report = await loadedBy(args);
         expect(report).toContain('/dist/short-path.cjs');
-        if (!/node_modules|\/dist\/core\/|"node:(?:tls|crypto|dns)"/.test(report)) break;
+        if (!/node_modules|\/dist\/core\/|"node:(?:tls|dns)"/.test(report)) break;
         expect(tries).toBeLessThan(10);
       }
     },

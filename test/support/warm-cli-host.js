@@ -45,7 +45,7 @@ async function run({ args, cwd, environment }) {
     throw new Exit();
   };
   try {
-    await main(args, BIN.href);
+    await main(args, fileURLToPath(new URL('..', BIN)));
   } catch (error) {
     if (!(error instanceof Exit)) throw error;
   } finally {

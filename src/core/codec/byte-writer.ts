@@ -73,12 +73,13 @@ export class ByteWriter {
     this.#reserve(MAX_UINT_BYTES);
     const buffer = this.#buffer;
     let at = this.#size;
-    let rest = value;
+    let large = value;
     // Bitwise operators would truncate a number of more than 31 bits.
-    while (rest > 0x7fffffff) {
-      buffer[at++] = (rest % 128) | 0x80;
-      rest = Math.floor(rest / 128);
+    while (large > 0x7fffffff) {
+      buffer[at++] = (large % 128) | 0x80;
+      large = Math.floor(large / 128);
     }
+    let rest = large | 0;
     while (rest >= 0x80) {
       buffer[at++] = (rest & 0x7f) | 0x80;
       rest >>>= 7;

@@ -324,7 +324,10 @@ export class Proposer {
   }
 
   #propose(batch: readonly Proposal[]): void {
-    this.#options.consensus.appendAll(batch.map(({ entry }) => entry));
+    // `map` would return another kind of array once V8 has compiled this, and deoptimise the log.
+    const entries: Uint8Array[] = [];
+    for (const { entry } of batch) entries.push(entry);
+    this.#options.consensus.appendAll(entries);
   }
 
   /**
