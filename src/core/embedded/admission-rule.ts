@@ -12,10 +12,10 @@
 import { OmnikvError } from '../errors.js';
 import { wrongMachine } from '../kv/application.js';
 import type { MachineStatus } from './node-contact.js';
-import { lostData, type Founders } from './node-directory.js';
+import { idsOf, lostData, type TextByNode } from './node-directory.js';
 
 export type Verdict =
-  | { readonly kind: 'founder' | 'joiner'; readonly founders: Founders }
+  | { readonly kind: 'founder' | 'joiner'; readonly founders: TextByNode }
   | { readonly kind: 'wait'; readonly reason: string };
 
 /** The status of each other node in `peers`, or why it gave none. */
@@ -43,12 +43,12 @@ export function decideAdmission(pid: number, own: MachineStatus, answers: Answer
 }
 
 function roleAmong(
-  founders: Founders,
+  founders: TextByNode,
   { pid, dirId, peer }: { readonly pid: number; readonly dirId: string; readonly peer: number },
 ): Verdict {
   if (founders[pid] === dirId) return { kind: 'founder', founders };
   if (pid in founders) throw lostData(pid, `node ${peer} knows it with another directory`);
-  const lastPid = Math.max(...Object.keys(founders).map(Number));
+  const lastPid = Math.max(...idsOf(founders));
   if (pid > lastPid) return { kind: 'joiner', founders };
   const message = `node ${pid} cannot join: the id of a new node must be above ${lastPid}`;
   throw new OmnikvError('OMNIKV_MEMBER_ID_USED', message);

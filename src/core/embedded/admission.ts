@@ -1,7 +1,7 @@
 /** Brings a node with a new directory into a cluster, by the rule in admission-rule.ts. */
 
-import type { Connector } from '../client/dispatch/connector.js';
 import { formatEndpoint } from '../endpoint.js';
+import { OmnikvError } from '../errors.js';
 import { MAX_INIT_NODES } from '../limits.js';
 import { machine } from '../platform/machine.js';
 import { nodeClock } from '../platform/node/node-clock.js';
@@ -11,17 +11,24 @@ import { connectionLimits } from '../transport/connection-limits.js';
 import { SocketServer } from '../transport/socket-server.js';
 import type { ServerReplyBody } from '../wire/client-messages.js';
 import { NETWORK_VERSION } from '../wire/handshake-codec.js';
-import { decideAdmission } from './admission-rule.js';
+import { decideAdmission, type Answers } from './admission-rule.js';
 import {
   acceptNodes,
   askStatus,
   clientOf,
   connectorOf,
+  endpointOf,
   Listener,
   socketPathOf,
   type MachineStatus,
 } from './node-contact.js';
-import { lostData, saveAdmission, type Admission } from './node-directory.js';
+import {
+  idsOf,
+  lostData,
+  saveAdmission,
+  type Admission,
+  type TextByNode,
+} from './node-directory.js';
 import type { Settings } from './settings.js';
 import type { Startup } from './startup.js';
 
@@ -41,15 +48,18 @@ export async function admit(
   try {
     await listener.listen();
     for (;;) {
-      const verdict = decideAdmission(pid, own, new Map(await Promise.all(others.map(ask))));
+      const answers = new Map(await Promise.all(others.map(ask)));
+      const verdict = decideAdmission(pid, own, answers);
       if (verdict.kind === 'wait') {
         await startup.pause(verdict.reason);
         continue;
       }
       const { kind, founders } = verdict;
-      if (kind === 'joiner') await enroll(settings, { dirId, connector, others }, startup);
-      const pids = kind === 'joiner' ? others : Object.keys(founders).map(Number);
-      const admission = { founders, peers: pids.filter((peer) => peer !== pid) };
+      const addresses = kind === 'joiner' ? addressesIn(answers) : undefined;
+      const pids = addresses === undefined ? idsOf(founders) : [...others, ...idsOf(addresses)];
+      const peers = [...new Set(pids)].filter((peer) => peer !== pid);
+      const admission = { founders, peers, addresses };
+      if (kind === 'joiner') await enroll(settings, { dirId, admission }, startup);
       saveAdmission(settings, admission);
       return admission;
     }
@@ -58,17 +68,25 @@ export async function admit(
   }
 }
 
+/** `peers` may lack the leader, such as a member that is about to be replaced. */
+function addressesIn(answers: Answers): TextByNode {
+  const all = [...answers.values()].flatMap((answer) => {
+    return answer instanceof OmnikvError ? [] : Object.entries(answer.addresses ?? {});
+  });
+  return Object.fromEntries(all);
+}
+
 /** Claims the node's id in the log, which also tells the members its address (F4). */
 async function enroll(
-  { pid, endpoints, deadlineMs }: Settings,
-  {
-    dirId,
-    connector,
-    others,
-  }: { readonly dirId: string; readonly connector: Connector; readonly others: readonly number[] },
+  settings: Settings,
+  { dirId, admission }: { readonly dirId: string; readonly admission: Admission },
   startup: Startup,
 ): Promise<void> {
-  const client = clientOf(connector, () => others, deadlineMs);
+  const { pid, endpoints, deadlineMs } = settings;
+  const connector = connectorOf(settings, (peer) =>
+    endpointOf(settings, peer, admission.addresses?.[peer]),
+  );
+  const client = clientOf(connector, () => admission.peers, deadlineMs);
   const operation = {
     kind: 'enroll',
     pid,

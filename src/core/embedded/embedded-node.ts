@@ -14,7 +14,7 @@ import { checkOptions, nameOf } from '../client/kv/call-check.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import type { CallOptions } from '../client/options.js';
 import { OmniPaxosConfig } from '../config/omnipaxos-config.js';
-import { formatEndpoint, parseEndpoint, type Endpoint } from '../endpoint.js';
+import { formatEndpoint, type Endpoint } from '../endpoint.js';
 import { OmnikvError, reasonOf } from '../errors.js';
 import { KvStateMachine } from '../kv/index.js';
 import { MAX_MACHINE_STATE_BYTES, TICK_MS } from '../limits.js';
@@ -34,11 +34,12 @@ import {
   acceptNodes,
   clientOf,
   connectorOf,
+  endpointOf,
   Listener,
   socketPathOf,
   type MachineStatus,
 } from './node-contact.js';
-import { dataPathOf, type Admission } from './node-directory.js';
+import { dataPathOf, idsOf, type Admission, type TextByNode } from './node-directory.js';
 import type { ReplicatedNode } from './replicated-node.js';
 import { isNodeId, type Settings } from './settings.js';
 import { Conditions, withDeadline } from './waiting.js';
@@ -102,7 +103,9 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   }
 
   get members(): readonly number[] {
-    return [...(this.#host.replica.configuration?.members ?? [])];
+    // A joining node has no configuration until it sees the first change.
+    const members = this.#host.replica.configuration?.members;
+    return members === undefined ? idsOf(this.#parts.admission.founders) : [...members];
   }
 
   get isLeader(): boolean {
@@ -258,19 +261,24 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     });
   }
 
-  /** The `peers` option wins over the address that a node gave when it joined. */
   #endpointOf(pid: number): Endpoint | undefined {
-    const { settings, application } = this.#parts;
-    const address = application.addressOf(pid);
-    return (
-      settings.endpoints.get(pid) ?? (address === undefined ? undefined : parseEndpoint(address))
-    );
+    const { settings, application, admission } = this.#parts;
+    return endpointOf(settings, pid, application.addressOf(pid) ?? admission.addresses?.[pid]);
   }
 
-  /** A node that is not a member may know only old members, so it also tries its `peers`. */
+  #addresses(): TextByNode {
+    const known = this.members.flatMap((pid) => {
+      const endpoint = this.#endpointOf(pid);
+      return endpoint === undefined ? [] : [[pid, formatEndpoint(endpoint)] as const];
+    });
+    return Object.fromEntries(known);
+  }
+
+  /** A node that is not a member may know only old members, so it also tries its first contacts. */
   #knownNodes(): readonly number[] {
     if (this.#host.replica.isMember) return this.members;
-    return [...new Set([...this.members, ...this.#parts.settings.endpoints.keys()])];
+    const { settings, admission } = this.#parts;
+    return [...new Set([...this.members, ...admission.peers, ...settings.endpoints.keys()])];
   }
 
   #buildHost(): NodeHost {
@@ -312,14 +320,12 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       describeStatus: () => JSON.stringify(this.#status()),
       members: () => {
         const { appliedIdx: idx, leaderHint: leader } = this.#host.replica;
-        const members = this.members.map((pid) => {
-          const endpoint = this.#endpointOf(pid);
-          return {
-            pid,
-            address: endpoint?.kind === 'tcp' ? formatEndpoint(endpoint) : undefined,
-            isJoining: false,
-          };
-        });
+        const addresses = this.#addresses();
+        const members = this.members.map((pid) => ({
+          pid,
+          address: addresses[pid],
+          isJoining: false,
+        }));
         return { kind: 'members', idx, leader, members };
       },
       invite: () =>
@@ -342,6 +348,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       dirId: storage.identity.dirId,
       pids: [...settings.endpoints.keys()],
       founders: admission.founders,
+      addresses: this.#addresses(),
       leads: replica.status().isServing ? replica.configuration : undefined,
     };
   }

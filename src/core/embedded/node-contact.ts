@@ -8,7 +8,7 @@ import { Client } from '../client/client.js';
 import type { Connector } from '../client/dispatch/connector.js';
 import { socketConnector } from '../client/dispatch/socket-connector.js';
 import { realPorts } from '../client/real-ports.js';
-import type { Endpoint } from '../endpoint.js';
+import { parseEndpoint, type Endpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import type { Caller } from '../identity.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_CLIENT_SESSIONS } from '../limits.js';
@@ -22,7 +22,7 @@ import { tlsHandshakeLimit } from '../transport/connection-limits.js';
 import type { SocketServer } from '../transport/socket-server.js';
 import { TlsListener } from '../transport/port/tls-listener.js';
 import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
-import type { Founders } from './node-directory.js';
+import type { TextByNode } from './node-directory.js';
 import type { Settings } from './settings.js';
 
 /** What a node of a machine answers to `status`. */
@@ -33,17 +33,31 @@ export interface MachineStatus {
   /** The ids in the node's `peers` option. */
   readonly pids: readonly number[];
   /** Absent until the node has been admitted. */
-  readonly founders?: Founders;
+  readonly founders?: TextByNode;
+  /** The addresses of the members, once the node has been admitted. */
+  readonly addresses?: TextByNode;
   /** Present if the node leads, and serves requests. */
   readonly leads?: Configuration | undefined;
 }
 
-export type EndpointOf = (pid: number) => Endpoint | undefined;
+/** The `peers` option wins over `learned`, an address that came from another node. */
+export function endpointOf(
+  settings: Settings,
+  pid: number,
+  learned: string | undefined,
+): Endpoint | undefined {
+  return (
+    settings.endpoints.get(pid) ?? (learned === undefined ? undefined : parseEndpoint(learned))
+  );
+}
 
-export function connectorOf(settings: Settings, endpointOf: EndpointOf): Connector {
+export function connectorOf(
+  settings: Settings,
+  find: (pid: number) => Endpoint | undefined,
+): Connector {
   const { clusterId, credentials } = settings;
   const resolve = (pid: number): Endpoint => {
-    const endpoint = endpointOf(pid);
+    const endpoint = find(pid);
     if (endpoint !== undefined) return endpoint;
     throw new OmnikvError('OMNIKV_UNREACHABLE', `peers lacks the address of node ${pid}`);
   };

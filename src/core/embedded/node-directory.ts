@@ -21,13 +21,15 @@ import { corruptData, withIo } from '../storage/format/storage-errors.js';
 import { PersistentStorage } from '../storage/index.js';
 import { isNodeId, type Settings } from './settings.js';
 
-/** The id of each initial member's data directory, by node id. */
-export type Founders = Readonly<Record<number, string>>;
+export type TextByNode = Readonly<Record<number, string>>;
 
 export interface Admission {
-  readonly founders: Founders;
+  /** The id of each initial member's data directory. */
+  readonly founders: TextByNode;
   /** The other initial members. For a node that joined later, the nodes that it first contacted. */
   readonly peers: readonly number[];
+  /** For a node that joined later, the addresses that the members had then. */
+  readonly addresses?: TextByNode | undefined;
 }
 
 interface MachineFile extends Admission {
@@ -68,6 +70,10 @@ export async function openNodeDirectory(settings: Settings): Promise<NodeDirecto
   }
 }
 
+export function idsOf(nodes: TextByNode): number[] {
+  return Object.keys(nodes).map(Number);
+}
+
 export function dataPathOf({ directory }: Settings): string {
   return join(directory, 'data');
 }
@@ -89,7 +95,7 @@ export function lostData(pid: number, evidence: string): OmnikvError {
 }
 
 function rejectOtherData({ directory, machineName }: Settings): void {
-  if (existsSync(join(directory, 'cluster.toml')))
+  if (existsSync(join(directory, 'config', 'cluster.toml')))
     throw wrongMachine(directory, undefined, machineName);
   if (existsSync(join(directory, IDENTITY_FILE))) {
     const message = `${directory} holds a log of the key-value store or of another program, and is not a directory of machine ${JSON.stringify(machineName)}`;
@@ -119,22 +125,24 @@ function readMachineFile(directory: string): MachineFile | undefined {
     machine: name,
     founders,
     peers,
+    addresses,
   } = parseObject(withIo(path, 'reading', () => readFileSync(path, 'utf8')));
   if (typeof format === 'number' && format > FORMAT) {
     throw new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', `${path} was written by a later omnikv`);
   }
   const arePeers = Array.isArray(peers) && peers.every(isNodeId);
-  if (format === FORMAT && typeof name === 'string' && isFounders(founders) && arePeers) {
-    return { format, machine: name, founders, peers };
+  const areNodes = isTextByNode(founders) && (addresses === undefined || isTextByNode(addresses));
+  if (format === FORMAT && typeof name === 'string' && areNodes && arePeers) {
+    return { format, machine: name, founders, peers, addresses };
   }
   throw corruptData(path, 0, 'the file is not valid');
 }
 
-function isFounders(value: unknown): value is Founders {
+function isTextByNode(value: unknown): value is TextByNode {
   const entries = typeof value === 'object' && value !== null ? Object.entries(value) : [];
-  const isFounder = ([id, dirId]: [string, unknown]): boolean =>
-    isNodeId(Number(id)) && typeof dirId === 'string';
-  return entries.length > 0 && entries.every(isFounder);
+  const isEntry = ([id, text]: [string, unknown]): boolean =>
+    isNodeId(Number(id)) && typeof text === 'string';
+  return entries.length > 0 && entries.every(isEntry);
 }
 
 /** Returns an empty object for text that is not a JSON object. */

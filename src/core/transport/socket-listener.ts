@@ -31,11 +31,13 @@ export async function listenAt(server: Server, path: string, files: SocketFiles)
     const onError = (error: NodeJS.ErrnoException): void => reject(listenError(path, error));
     server.once('error', onError);
     // `listen` binds synchronously, so the restrictive umask applies to this file only (N1).
-    files.privately(() =>
-      server.listen({ path }, () => {
-        server.off('error', onError);
-        resolve();
-      }),
+    files.privately(
+      () =>
+        server.listen({ path }, () => {
+          server.off('error', onError);
+          resolve();
+        }),
+      path,
     );
   });
 }

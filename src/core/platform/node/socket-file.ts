@@ -6,7 +6,7 @@
  * that this process holds the lock on the node's data directory (N3).
  */
 
-import { lstatSync, statSync, unlinkSync } from 'node:fs';
+import { chmodSync, lstatSync, statSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 
@@ -37,7 +37,13 @@ export const nodeSocketFiles: SocketFiles = {
     return (mode & 0o022) === 0 || keepsPermissions(directory) ? mode : 0o700;
   },
 
-  privately(action) {
+  privately(action, path) {
+    if (!process.getBuiltinModule('node:worker_threads').isMainThread) {
+      // A worker thread, in which a program may run a node, cannot change the umask.
+      const result = action();
+      if (nodeSocketFiles.kindOf(path) === 'socket') chmodSync(path, 0o777 & ~SOCKET_UMASK);
+      return result;
+    }
     const before = process.umask(SOCKET_UMASK);
     try {
       return action();

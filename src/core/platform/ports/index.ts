@@ -151,8 +151,8 @@ export interface SocketFiles {
    * the file system ignores `chmod`.
    */
   directoryMode(path: string): number;
-  /** Runs `action` with umask 0o177, so that what it creates is 0600, then restores the umask. */
-  privately<T>(action: () => T): T;
+  /** Runs `action`, which binds a socket at `path`, so that the socket gets mode 0600. */
+  privately<T>(action: () => T, path: string): T;
 }
 
 /** A monotonic clock with an arbitrary origin. It never follows the wall clock (P12). */
