@@ -15,6 +15,7 @@ const BENCHMARKS = new Map([
   ['growth', 'growth'],
   ['handle', 'handle'],
   ['hosts', 'hosts/main'],
+  ['machine', 'machine/main'],
   ['members', 'members'],
   ['memory', 'memory'],
   ['partitions', 'partitions/main'],

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'omnikv/client';
 
 import { loadPuts } from '../bench-run.js';
+import { closedLoopRate, type Call } from '../closed-loop-rate.js';
 import { compare, type Comparison, type Contestants, type Rounds } from '../comparison.js';
 import { keyName } from '../keys.js';
 import type { Coordinator } from './coordinator.js';
@@ -20,7 +21,6 @@ const BACKGROUND_PUTS_PER_SECOND = 1_000;
 const WATCHED_PUT_INTERVAL_MS = 20;
 const TTL_MS = 60_000;
 
-type Call = (sequence: number) => Promise<unknown>;
 type Side = keyof Pick<Contestants, 'omnikv' | 'etcd'>;
 
 export async function compareCoordination(
@@ -37,11 +37,11 @@ export async function compareCoordination(
   };
   const transactions = againstEtcd((coordinator) => {
     const call: Call = (n) => coordinator.writeTwo(keyName(n % KEYS), keyName((n + 1) % KEYS), n);
-    return rateOf(Array<Call>(CALLERS).fill(call), durationMs);
+    return closedLoopRate(Array<Call>(CALLERS).fill(call), durationMs);
   });
   const handOvers = againstEtcd(async (coordinator) => {
     const contenders = Array.from({ length: CONTENDERS }, () => coordinator.contender('job'));
-    return await rateOf(await Promise.all(contenders), durationMs);
+    return await closedLoopRate(await Promise.all(contenders), durationMs);
   });
   const watchLatency = againstEtcd(async (coordinator, side) => {
     const { measured, running } = contestants[side];
@@ -89,7 +89,7 @@ async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readon
   const kv = await connect({ dir });
   const puts = (options: { readonly ttlMs?: number }) => (): Promise<number> => {
     const call: Call = (n) => kv.put(keyName(n % KEYS), BigInt(n), options);
-    return rateOf(Array<Call>(CALLERS).fill(call), rounds.durationMs);
+    return closedLoopRate(Array<Call>(CALLERS).fill(call), rounds.durationMs);
   };
   const putsBesideWatches = async (): Promise<number> => {
     const watching = omnikvCoordinator(await connect({ dir }));
@@ -122,17 +122,6 @@ async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readon
   } finally {
     await kv.close();
   }
-}
-
-/** Runs one closed loop for each call, and returns the calls per second. */
-async function rateOf(calls: readonly Call[], durationMs: number): Promise<number> {
-  let count = 0;
-  const startMs = performance.now();
-  const loop = async (call: Call): Promise<void> => {
-    while (performance.now() < startMs + durationMs) await call(count++);
-  };
-  await Promise.all(calls.map(loop));
-  return (count * 1_000) / (performance.now() - startMs);
 }
 
 /** The time from the start of a put until a watcher has it, over all puts and watchers. */
