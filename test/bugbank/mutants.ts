@@ -16,8 +16,9 @@ import { MEMBER_MUTANTS } from './mutants/members.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
+import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 90;
+export const INCIDENT_COUNT = 92;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MACHINE_MUTANTS,
   ...COORDINATION_MUTANTS,
   ...ACCESS_MUTANTS,
+  ...USER_MACHINE_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

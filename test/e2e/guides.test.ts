@@ -15,7 +15,13 @@ import { until } from '../support/until.js';
 
 /** These pages share one cluster. The first creates it, and the last changes its members. */
 const COMMAND_PAGES = ['getting-started', 'cli', 'import-export', 'operations'];
-const PROGRAM_PAGES = ['README.md', 'docs/client.md', 'docs/testing.md', 'docs/replicated-log.md'];
+const PROGRAM_PAGES = [
+  'README.md',
+  'docs/client.md',
+  'docs/testing.md',
+  'docs/state-machines.md',
+  'docs/replicated-log.md',
+];
 
 /** The TCP server of the replicated log listens on the three ports after this one. */
 const PORT = '7000';
