@@ -123,6 +123,20 @@ describe('runClosedLoop', () => {
     await expect(runClosedLoop(client, OPTIONS, time.ports)).rejects.toThrow('a bug');
   });
 
+  it.each([
+    ['the measurement', 'put', 10],
+    ['the filling of the keys', 'get', 1],
+  ] as const)('stops all callers when an error aborts %s', async (_, operation, failing) => {
+    const time = new VirtualTime();
+    const error = new OmnikvError('OMNIKV_IO', 'the disk is full');
+    const client = new FakeClient(time, (call) => (call === failing ? error : undefined));
+    const options = { ...OPTIONS, operation, keyCount: 100 };
+    await expect(runClosedLoop(client, options, time.ports)).rejects.toBe(error);
+    const callCount = client.calls.length;
+    await new Promise<void>((resolve) => time.after(OPTIONS.durationMs, resolve));
+    expect(client.calls).toHaveLength(callCount);
+  });
+
   it('fills every key before it measures gets', async () => {
     const time = new VirtualTime();
     const client = new FakeClient(time);

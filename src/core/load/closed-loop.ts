@@ -80,7 +80,12 @@ async function fillKeys(
 ): Promise<void> {
   let next = 0;
   const filler = async () => {
-    while (next < options.keyCount) await workload.fill(client, next++);
+    try {
+      while (next < options.keyCount) await workload.fill(client, next++);
+    } finally {
+      // After an error, this stops the other fillers.
+      next = options.keyCount;
+    }
   };
   await Promise.all(Array.from({ length: options.concurrency }, filler));
 }
@@ -92,6 +97,7 @@ class ClosedLoop {
   readonly #latencies = new LatencyRecorder();
   #errors = 0;
   #unknown = 0;
+  #isAborted = false;
   #firstError: OmnikvError | undefined;
 
   constructor(call: () => Promise<unknown>, options: LoopOptions, ports: ClientPorts) {
@@ -112,7 +118,7 @@ class ClosedLoop {
   async #callUntil(endMs: number): Promise<void> {
     const { clock } = this.#ports;
     let startedMs = clock.nowMs();
-    while (startedMs < endMs) {
+    while (startedMs < endMs && !this.#isAborted) {
       try {
         await this.#call();
         const nowMs = clock.nowMs();
@@ -136,7 +142,10 @@ class ClosedLoop {
 
   /** Counts a call that failed or has an unknown outcome. Rethrows errors that abort the run. */
   #count(error: unknown): void {
-    if (!(error instanceof OmnikvError) || ENDS_THE_RUN.includes(error.code)) throw error;
+    if (!(error instanceof OmnikvError) || ENDS_THE_RUN.includes(error.code)) {
+      this.#isAborted = true;
+      throw error;
+    }
     if (error instanceof UnknownOutcomeError) this.#unknown += 1;
     else this.#errors += 1;
     this.#firstError ??= error;
