@@ -2,9 +2,10 @@
  * The load of a recording: its history can be judged, and says something.
  */
 
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { checkHistory, parseHistory } from '../../src/core/checker/index.js';
 import { startRecording } from '../../src/core/checker/recording.js';
+import { OmnikvError } from '../../src/core/errors.js';
 import { RecordedWorkload } from '../../src/core/load/recorded-workload.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { DrivenTime } from '../client/driven-time.js';
@@ -77,5 +78,23 @@ describe('a recorded workload', () => {
     const options = { operation: 'mixed', keyCount: 2, valueSizeBytes: 8 } as const;
     expect(await new RecordedWorkload(options, random).readAll(client)).toBe(4);
     client.close();
+  });
+});
+
+describe('the final reads', () => {
+  const random = { fraction: () => 0.5, bytes: (count: number) => new Uint8Array(count) };
+  const options = { operation: 'mixed', keyCount: 100, valueSizeBytes: 8 } as const;
+
+  it('end at the first key that stays unreadable, and count the rest as unread', async () => {
+    const send = vi.fn().mockRejectedValue(new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum'));
+    send.mockResolvedValueOnce({ found: undefined });
+    expect(await new RecordedWorkload(options, random).readAll({ send })).toBe(199);
+    expect(send).toHaveBeenCalledTimes(1 + 5);
+  });
+
+  it('report a local error instead of blaming the cluster', async () => {
+    const error = new OmnikvError('OMNIKV_IO', 'the disk is full');
+    const send = vi.fn().mockRejectedValue(error);
+    await expect(new RecordedWorkload(options, random).readAll({ send })).rejects.toBe(error);
   });
 });

@@ -7,17 +7,14 @@
  */
 
 import type { ClientPorts } from '../client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../errors.js';
+import { UnknownOutcomeError, type OmnikvError } from '../errors.js';
 import { LatencyRecorder } from './latency-recorder.js';
 import {
   RecordedWorkload,
   type RecordedLoadClient,
   type RecordedWorkloadOptions,
 } from './recorded-workload.js';
-import { Workload, type LoadClient, type WorkloadOptions } from './workload.js';
-
-/** Local errors, such as running out of files, which abort the run because they would recur. */
-const ENDS_THE_RUN: readonly string[] = ['OMNIKV_IO', 'OMNIKV_PROCESS_LIMIT'];
+import { isCallFailure, Workload, type LoadClient, type WorkloadOptions } from './workload.js';
 
 /** The pause after an error, which keeps an unavailable cluster from being flooded with calls. */
 const PAUSE_AFTER_ERROR_MS = 10;
@@ -58,7 +55,7 @@ export async function runClosedLoop(
 }
 
 /**
- * Runs a load whose history can be checked, then reads every key. A key that cannot be read counts
+ * Runs a load whose history can be checked, then reads every key. A key that is left unread counts
  * as an error. `client` records the history.
  */
 export async function runRecordedLoop(
@@ -142,7 +139,7 @@ class ClosedLoop {
 
   /** Counts a call that failed or has an unknown outcome. Rethrows errors that abort the run. */
   #count(error: unknown): void {
-    if (!(error instanceof OmnikvError) || ENDS_THE_RUN.includes(error.code)) {
+    if (!isCallFailure(error)) {
       this.#isAborted = true;
       throw error;
     }

@@ -9,9 +9,8 @@
 import type { Client, Value } from '../client/index.js';
 import { unreachable } from '../assert.js';
 import { hexOf } from '../bytes.js';
-import { OmnikvError } from '../errors.js';
 import type { Random } from '../platform/ports/index.js';
-import { increment, type LoadOperation } from './workload.js';
+import { increment, isCallFailure, type LoadOperation } from './workload.js';
 
 export interface RecordedWorkloadOptions {
   /** `mixed` uses put, get, incr, cas and delete. The other modes mix reads with one write type. */
@@ -99,13 +98,15 @@ export class RecordedWorkload {
 
   /**
    * Reads every key after the load, with retries, so that the history reveals lost writes. Returns
-   * the number of keys that could not be read.
+   * the number of keys that were not read. It gives up at the first key whose attempts all fail,
+   * because without a quorum every further key would wait just as long.
    */
   async readAll(client: RecordedLoadClient): Promise<number> {
-    let unreadCount = 0;
+    let unreadCount = 2 * this.#options.keyCount;
     for (let index = 0; index < this.#options.keyCount; index++) {
       for (const key of [this.#key(index), this.#counter(index)]) {
-        if (!(await this.#isRead(client, key))) unreadCount += 1;
+        if (!(await this.#isRead(client, key))) return unreadCount;
+        unreadCount -= 1;
       }
     }
     return unreadCount;
@@ -117,7 +118,7 @@ export class RecordedWorkload {
         await client.send({ kind: 'get', key, consistency: 'linearizable' });
         return true;
       } catch (error) {
-        if (!(error instanceof OmnikvError)) throw error;
+        if (!isCallFailure(error)) throw error;
       }
     }
     return false;

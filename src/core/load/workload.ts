@@ -8,6 +8,7 @@
 import { expectReply, type Client, type Value } from '../client/index.js';
 import { unreachable } from '../assert.js';
 import type { Random } from '../platform/ports/index.js';
+import { OmnikvError } from '../errors.js';
 
 export type LoadOperation = 'put' | 'get' | 'incr' | 'mixed';
 type SingleOperation = Exclude<LoadOperation, 'mixed'>;
@@ -83,4 +84,12 @@ export class Workload {
     value.fill(Math.floor(this.#random.fraction() * 256));
     return { kind: 'bytes', value };
   }
+}
+
+/** Local errors, such as running out of files, which abort the run because they would recur. */
+const ENDS_THE_RUN: readonly string[] = ['OMNIKV_IO', 'OMNIKV_PROCESS_LIMIT'];
+
+/** Whether a load can continue after this error. A bug or a local error aborts it instead. */
+export function isCallFailure(error: unknown): error is OmnikvError {
+  return error instanceof OmnikvError && !ENDS_THE_RUN.includes(error.code);
 }
