@@ -3,9 +3,10 @@
  */
 
 import { execFileSync } from 'node:child_process';
+import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
-import { quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
+import { Output, quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
 import { printable, shellQuote } from '../../src/core/text.js';
 import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
@@ -24,6 +25,14 @@ describe('output', () => {
     expect(memory.stderr()).toBe(
       'OMNIKV_NO_QUORUM 1 of 3 nodes is running\n  try: omnikv recover 2\n',
     );
+  });
+
+  it.each(['drain', 'close'])('leaves no listener on a full stream after %s', async (event) => {
+    const stdout = Object.assign(new EventEmitter(), { write: () => false });
+    const written = new Output({ isJson: false, stdout }).lines('a\n');
+    stdout.emit(event);
+    await written;
+    expect(stdout.eventNames()).toEqual([]);
   });
 
   it('never breaks a command that is advised: pasted, its first half may be another one', () => {

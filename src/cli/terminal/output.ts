@@ -22,6 +22,7 @@ export interface OutputStream {
   readonly destroyed?: boolean | undefined;
   write(chunk: string | Uint8Array): unknown;
   once?(event: 'drain' | 'close', listener: () => void): unknown;
+  off?(event: 'drain' | 'close', listener: () => void): unknown;
 }
 
 export interface OutputOptions {
@@ -139,7 +140,12 @@ export class Output {
     const isBehind = stdout.write(shown) === false && stdout.destroyed !== true;
     if (!isBehind || stdout.once === undefined) return undefined;
     return new Promise((resolve) => {
-      for (const event of ['drain', 'close'] as const) stdout.once?.(event, resolve);
+      const events = ['drain', 'close'] as const;
+      const resume = (): void => {
+        for (const event of events) stdout.off?.(event, resume);
+        resolve();
+      };
+      for (const event of events) stdout.once?.(event, resume);
     });
   }
 
