@@ -119,12 +119,16 @@ export class BatchRun {
   }
 
   async run(lines: AsyncIterable<BatchLine> | Iterable<BatchLine>): Promise<void> {
-    for await (const line of lines) {
-      await this.#until(() => !this.#isFull());
-      if (this.#stopReason !== undefined) break;
-      await this.#admit(line);
+    try {
+      for await (const line of lines) {
+        await this.#until(() => !this.#isFull() || this.#thrown !== undefined);
+        if (this.#stopReason !== undefined) break;
+        await this.#admit(line);
+      }
+    } finally {
+      // Even if the input fails, the user must learn what became of the lines that were read.
+      await this.#until(() => this.#slots.length === 0 || this.#thrown !== undefined);
     }
-    await this.#until(() => this.#slots.length === 0 || this.#thrown !== undefined);
     if (this.#thrown !== undefined) throw this.#thrown;
   }
 

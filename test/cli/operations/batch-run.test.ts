@@ -67,6 +67,17 @@ function setUp({ concurrency = 4, write, answer }: Setup = {}) {
   return { batch, calls, answers, run, readCount: () => readCount };
 }
 
+it('reports the operations that it sent before it throws an error of the input', async () => {
+  const { batch, answers } = setUp({ answer: () => DONE });
+  function* truncated(): Generator<BatchLine, void> {
+    yield { line: 1, parsed: parseOperationLine('incr a')! };
+    yield { line: 2, parsed: parseOperationLine('incr a')! };
+    throw new Error('unexpected end of file');
+  }
+  await expect(batch.run(truncated())).rejects.toThrow('unexpected end of file');
+  expect(answers().map(({ outcome }) => outcome)).toEqual(['ok', 'ok']);
+});
+
 it('orders a transaction on each of its keys, and a quota after everything', async () => {
   const { calls, run } = setUp();
   const lines = [
