@@ -46,7 +46,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv heal', 'reconnect repair'],
   ['omnikv link 1-3 --delay 50ms', 'delay latency slow toxic'],
   ['omnikv member list', 'members'],
-  ['omnikv member add', 'expand grow join scale'],
+  ['omnikv member add', 'expand grow scale'],
   ['omnikv member replace NODE', 'rebuild replace'],
   ['omnikv leader move', 'elect failover move-leader promote stepdown transfer'],
   ['omnikv restart --rolling', 'reload upgrade'],
