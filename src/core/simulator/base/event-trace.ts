@@ -25,7 +25,7 @@ export type TraceEvent = keyof typeof TRACE_EVENT;
 /** Explains the notation of trace lines, most frequent first. */
 export const LEGEND: readonly string[] = [
   'time        who          what',
-  'n2 → n3     node 2 sends to node 3; n2 ⇢ n3: it arrives; n2 ✕ n3: it is lost',
+  'n2 → n3     node 2 sends to node 3; n2 ⇢ n3: it arrives',
   'c1 → n2     client 1 asks node 2; n2 → c1: it answers',
   'c1.n4.p0@2  the ballot: configuration 1, n 4, priority 0, led by node 2',
   '[5, 7)      log entries 5 and 6; decided 5: entries 0 to 4 are decided',
