@@ -84,7 +84,7 @@ describe('simulate', () => {
   it('names the line that read the clock, repeats its values, and restores the globals', async () => {
     const globals = () => [
       Date,
-      Date.now,
+      Reflect.get(Date, 'now'),
       Math.random,
       setTimeout,
       Reflect.get(performance, 'now'),
@@ -93,12 +93,12 @@ describe('simulate', () => {
     const run = () =>
       failureOf(
         simulate(
-          shop(() => Date.now()),
+          shop(() => new Date().getTime()),
           { command },
         ),
       );
     const error = await run();
-    expect(error.message).toMatch(/the machine called Date\.now\(\) at .*simulate\.test\.ts:\d+/);
+    expect(error.message).toMatch(/the machine called new Date\(\) at .*simulate\.test\.ts:\d+/);
     expect((await run()).states).toEqual(error.states);
     expect(globals()).toEqual(before);
   });

@@ -37,7 +37,8 @@ export async function changeMembers(change: MemberChange): Promise<void> {
   let ends: number | undefined;
   let isInDoubt = false;
   let obstacle = new OmnikvError('OMNIKV_NO_QUORUM', 'no leader has answered');
-  for (; !signal.aborted; await sleep(POLL_MS)) {
+  for (let isFirst = true; !signal.aborted; isFirst = false) {
+    if (!isFirst) await sleep(POLL_MS);
     const leader = await findLeader(change, ends ?? 0);
     if (leader === undefined) continue;
     const { configurationId, members: current } = leader.configuration;

@@ -1,5 +1,5 @@
 import { MachineApplication } from '../machine/machine-application.js';
-import { defineMachine, type AnyMachine, type Machine } from '../machine/machine.js';
+import { defineMachine, type Machine } from '../machine/machine.js';
 import { admit } from './admission.js';
 import { EmbeddedNode } from './embedded-node.js';
 import { openNodeDirectory } from './node-directory.js';
@@ -19,7 +19,7 @@ export async function replicate<State extends object, Command, Result, Saved>(
   options: ReplicateOptions,
 ): Promise<ReplicatedNode<State, Command, Result>> {
   const settings = settingsOf(defineMachine(machine).name, options);
-  const application = new MachineApplication(machine as AnyMachine);
+  const application = new MachineApplication(machine);
   const startup = new Startup(settings, options.signal);
   const { storage, admission: known } = await openNodeDirectory(settings);
   let node: EmbeddedNode<State, Command, Result>;

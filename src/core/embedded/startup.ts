@@ -1,5 +1,6 @@
 /** The waiting that `replicate` does for other nodes. It has no deadline, but can be aborted. */
 
+import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { OmnikvError, UnknownOutcomeError } from '../errors.js';
@@ -14,11 +15,15 @@ const QUIET_MS = 10_000;
 export class Startup {
   readonly signal: AbortSignal;
   readonly #settings: Settings;
+  readonly #given: AbortSignal | undefined;
   #reportAtMs = nodeClock.nowMs() + QUIET_MS;
 
-  constructor(settings: Settings, signal: AbortSignal = new AbortController().signal) {
+  constructor(settings: Settings, signal: AbortSignal | undefined) {
     this.#settings = settings;
-    this.signal = signal;
+    this.#given = signal;
+    // Each request to a peer listens to the signal, and Node warns about an eleventh listener.
+    this.signal = AbortSignal.any(signal === undefined ? [] : [signal]);
+    setMaxListeners(0, this.signal);
   }
 
   /** Waits before the next attempt. Throws `OMNIKV_ABORTED`, with `reason` in its message. */
@@ -30,7 +35,7 @@ export class Startup {
     if (!this.signal.aborted) await sleep(POLL_MS);
     if (!this.signal.aborted) return;
     throw new OmnikvError('OMNIKV_ABORTED', `replicate() was aborted while it waited: ${reason}`, {
-      cause: this.signal.reason,
+      cause: this.#given?.reason,
     });
   }
 

@@ -157,7 +157,9 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 function messageOf(thrown: unknown): string {
   let message: string;
   try {
-    message = String(thrown instanceof NotData ? thrown.describe('result') : reasonOf(thrown));
+    // The message of an error can be set to any value.
+    const reason: unknown = thrown instanceof NotData ? thrown.describe('result') : reasonOf(thrown);
+    message = String(reason);
   } catch {
     message = 'apply threw a value that has no string form';
   }

@@ -68,7 +68,7 @@ export async function simulate<State extends object, Command, Result, Saved>(
   let [applied, threw] = [0, 0];
   for (let seed = first; seed < first + seeds; seed++) {
     const { check, report } = runSeed(
-      machine as AnyMachine,
+      machine,
       options as SimulateOptions<object, unknown>,
       seed,
     );
