@@ -158,7 +158,8 @@ function messageOf(thrown: unknown): string {
   let message: string;
   try {
     // The message of an error can be set to any value.
-    const reason: unknown = thrown instanceof NotData ? thrown.describe('result') : reasonOf(thrown);
+    const reason: unknown =
+      thrown instanceof NotData ? thrown.describe('result') : reasonOf(thrown);
     message = String(reason);
   } catch {
     message = 'apply threw a value that has no string form';

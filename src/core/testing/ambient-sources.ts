@@ -58,7 +58,11 @@ export class AmbientSources {
     );
     // The work is dropped, because it would run after the simulation has ended.
     for (const name of TIMERS) this.#trap(`${name}()`, globalThis, name, () => undefined);
-    const construct = (real: DateConstructor, items: unknown[], target: DateConstructor): object => {
+    const construct = (
+      real: DateConstructor,
+      items: unknown[],
+      target: DateConstructor,
+    ): object => {
       const readsClock = this.#isWatching && items.length === 0;
       if (readsClock) this.#note('new Date()', construct);
       return Reflect.construct(real, readsClock ? [time()] : items, target) as object;

@@ -67,11 +67,7 @@ export async function simulate<State extends object, Command, Result, Saved>(
   const faults = new Set<string>();
   let [applied, threw] = [0, 0];
   for (let seed = first; seed < first + seeds; seed++) {
-    const { check, report } = runSeed(
-      machine,
-      options as SimulateOptions<object, unknown>,
-      seed,
-    );
+    const { check, report } = runSeed(machine, options as SimulateOptions<object, unknown>, seed);
     applied += check.appliedCount;
     threw += check.threwCount;
     for (const fault of report.faults) faults.add(fault);
