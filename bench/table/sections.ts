@@ -69,7 +69,9 @@ export const SECTIONS: readonly Section[] = [
     title: 'The Redis gateway',
     measure: comparisonsOf('redis/main.js', ({ repetitions }) => `--kills ${repetitions}`),
   },
+  { name: 'hosts', title: 'Several hosts', measure: comparisonsOf('hosts/main.js') },
   { name: 'skeleton', title: 'The cost of consensus', measure: skeletonRows },
+  { name: 'machine', title: 'Your own state machine', measure: comparisonsOf('machine/main.js') },
   { name: 'core', title: 'The log library', measure: coreRows },
   { name: 'start', title: 'The command line', measure: startRows },
 ];

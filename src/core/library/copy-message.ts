@@ -3,6 +3,8 @@
  * been validated yet, so it may have any shape. Its copy is as malformed as it is.
  */
 
+/* eslint-disable typescript/no-deprecated -- A copy repeats the ballot under its deprecated name. */
+
 import {
   addBothNames,
   type LegacyMessage,
