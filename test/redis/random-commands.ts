@@ -164,8 +164,8 @@ export class RandomCommands {
     return [this.#command()];
   }
 
-  #command(): Command {
-    if (this.#scripts.length > 0 && this.#prng.chance(0.15)) return this.#script();
+  #command(mayLoadScript = true): Command {
+    if (this.#scripts.length > 0 && this.#prng.chance(0.15)) return this.#script(mayLoadScript);
     return this.#spoil(
       this.#prng
         .pick([this.#string, this.#string, this.#counter, this.#expiry, this.#keyCommand])
@@ -173,7 +173,10 @@ export class RandomCommands {
     );
   }
 
-  /** Between WATCH and EXEC, only a SET may touch a key: omnikv's WATCH misses some other changes. */
+  /**
+   * This avoids two documented differences. omnikv's WATCH misses some changes other than a SET, and
+   * omnikv loads the scripts of a transaction even if WATCH then cancels it.
+   */
   #transaction(): Command[] {
     const prng = this.#prng;
     const before = prng.chance(0.3)
@@ -185,7 +188,9 @@ export class RandomCommands {
         ]
       : [];
     const odd = [['MULTI'], ['WATCH', 'a'], ['UNWATCH'], ['ECHO', 'hi']];
-    const queued = this.#some(0, 8, () => (prng.chance(0.04) ? prng.pick(odd) : this.#command()));
+    const queued = this.#some(0, 8, () =>
+      prng.chance(0.04) ? prng.pick(odd) : this.#command(before.length === 0),
+    );
     return [
       ...before,
       ['MULTI'],
@@ -302,7 +307,7 @@ export class RandomCommands {
     ]);
   }
 
-  #script(): Command {
+  #script(mayLoad: boolean): Command {
     const prng = this.#prng;
     const { text, sha1, parameters, maxKeys } = prng.pick(this.#scripts);
     const keys = this.#some(1, maxKeys, this.#key);
@@ -312,6 +317,7 @@ export class RandomCommands {
       if (letter === 'b') return prng.pick(['0', '1']);
       return String((prng.int(1, 1_000) * TIME_SLOT_MS) / (letter === 's' ? 1_000 : 1));
     });
+    if (!mayLoad) return ['EVALSHA', sha1, String(keys.length), ...keys, ...argv];
     if (prng.chance(0.05)) return ['SCRIPT', 'LOAD', text];
     return [
       ...prng.pick([
