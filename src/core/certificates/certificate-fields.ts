@@ -3,8 +3,9 @@
 import { parseIdentityUri, type Identity } from '../identity.js';
 
 /**
- * A serial number is 16 bytes: the tag "OK", 6 random bytes, and the log index. X.509 requires
- * serial numbers to be unique, and several certificates can have the index 0.
+ * A serial number is 16 bytes: the tag "OK", 6 random bytes, and the index of the log entry that
+ * granted the certificate, or 0 if none did. X.509 requires serial numbers to be unique, and
+ * several certificates can have the index 0.
  */
 const SERIAL = /^4f4b[0-9a-f]{12}(00[01][0-9a-f]{13})$/i;
 
@@ -15,7 +16,8 @@ export function formatSerialNumber(serial: number, randomHex: string): string {
 
 /**
  * Reads the identity from the fields as Node prints them. Returns undefined unless the certificate
- * has exactly one omnikv URI. The caller must verify the certificate's signature.
+ * has exactly one omnikv URI, which must be valid. A serial number of another format counts as
+ * index 0. The caller must verify the certificate's signature.
  */
 export function identityOfCertificate(
   subjectAltName: string | undefined,

@@ -1,4 +1,6 @@
-/** The methods of the deprecated `Client` API, each as one request. */
+/**
+ * The methods of the deprecated `Client` API. Each sends one request, or one per page of a scan.
+ */
 
 import { types } from 'node:util';
 

@@ -85,8 +85,9 @@ export class OmniPaxos<T> {
    * leader buffers it. A proposal can be lost, so watch the decided log and propose the entry again
    * if it does not appear.
    *
-   * Throws OMNIKV_NO_QUORUM, OMNIKV_OVERLOADED or OMNIKV_INVALID_ENTRY, in which case nothing was
-   * proposed.
+   * Throws OMNIKV_NO_QUORUM, OMNIKV_OVERLOADED, OMNIKV_INVALID_ENTRY, OMNIKV_NOT_LEADER (this
+   * server is not a member) or OMNIKV_INVALID_INPUT (the entry is a stop sign), in which case
+   * nothing was proposed.
    */
   append(entry: T): void {
     this.appendAll([entry]);
@@ -109,7 +110,7 @@ export class OmniPaxos<T> {
    *
    * Returns false, and changes nothing, unless this server leads in the Accept phase, has an accept
    * quorum, has no stop sign at the end of its log and has capacity for the entries. Throws
-   * OMNIKV_INVALID_ENTRY.
+   * OMNIKV_INVALID_ENTRY, or OMNIKV_INVALID_INPUT for a stop sign.
    */
   appendNow(entries: readonly T[]): boolean {
     const measured = this.#checkEntries(entries);
@@ -138,7 +139,8 @@ export class OmniPaxos<T> {
   /**
    * Handles a message from another server. A message for a different server is ignored, and one
    * from a different configuration only triggers catch-up. A malformed message throws
-   * OMNIKV_INVALID_INPUT and changes nothing.
+   * OMNIKV_INVALID_INPUT and changes nothing, unless `areMessagesChecked` has turned that check
+   * off.
    */
   handleIncoming(message: Message<T>): void {
     this.#assertAlive();
@@ -238,7 +240,7 @@ export class OmniPaxos<T> {
 
   /**
    * Returns the latest configuration known to this server, or undefined if the server is joining
-   * and has not seen a stop sign yet.
+   * and has not learned one from a decided stop sign or a snapshot yet.
    */
   getConfiguration(): Configuration | undefined {
     return this.#log.configuration;
@@ -336,7 +338,8 @@ export class OmniPaxos<T> {
 
   /**
    * Returns decided entries starting at `fromIdx`, without `LogRead` wrappers. The result is
-   * limited to about `maxBytes`, but has at least one entry if any is available.
+   * limited to about `maxBytes`, but has at least one entry if any is available. Throws a
+   * RangeError if `fromIdx` is compacted.
    */
   readDecided(fromIdx: LogIndex, maxBytes?: number): readonly T[] {
     return this.#log.entries(fromIdx, this.#log.decidedIdx, maxBytes);

@@ -90,9 +90,10 @@ export class ClientConnection {
   }
 
   /**
-   * Queues a request on an open connection. As with a Node stream, false means that the request was
-   * queued but the caller should wait for `drained` before sending more. Throws, without queueing
-   * the request, if it cannot be encoded.
+   * Queues a request. Before the connection is open, this drops the request and returns false.
+   * Afterwards, as with a Node stream, false means that the request was queued but the caller
+   * should wait for `drained` before sending more. Throws, without queueing the request, if it
+   * cannot be encoded.
    */
   send(request: ClientRequest): boolean {
     if (this.#socket === undefined) return false;

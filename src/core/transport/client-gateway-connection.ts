@@ -5,7 +5,8 @@
  * reading pauses until half of them are answered, and further requests back up in the client's own
  * socket (R1). Reading also pauses while 2 MiB of responses are unread, so that a client that does
  * not read causes no work. A client is disconnected if it reads nothing for too long, or if its
- * unread responses exceed 4 MiB (R4). The responses of one event loop turn are sent as one frame.
+ * unread responses exceed 4 MiB (R4). The responses of one event loop turn are packed into as few
+ * frames as possible.
  */
 
 import type { Caller } from '../identity.js';

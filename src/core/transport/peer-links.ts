@@ -114,7 +114,8 @@ export class PeerLinks {
 
   /**
    * Queues a frame. All frames of one event loop turn become one write. Returns false if there is
-   * no connection; the frame is then lost, which the protocol tolerates (N9).
+   * no connection or its buffer overflows; the frame is then lost, which the protocol tolerates
+   * (N9). A link with an injected fault always returns true.
    */
   send(pid: Pid, frame: Uint8Array): boolean {
     return this.#faults.take(pid, frame) || (this.#links.get(pid)?.send(frame) ?? false);
@@ -150,7 +151,9 @@ export class PeerLinks {
     this.#links.get(pid)?.reset();
   }
 
-  /** Closes the connections to all peers whose protocol version is below `version`. */
+  /**
+   * Closes the connections of all links that are up and whose protocol version is below `version`.
+   */
   resetBelow(version: number): void {
     for (const link of this.#links.values()) if (link.isUp && link.version < version) link.reset();
   }

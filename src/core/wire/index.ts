@@ -2,8 +2,8 @@
  * The entry point of the wire module, which converts between values and bytes.
  *
  * Encoders return whole frames (or, for a command, the bytes of a log entry) and reject values that
- * exceed a limit. Decoders accept any bytes as a frame body and return a value or a typed error;
- * they never throw (N10).
+ * exceed a limit, except that scan results and error messages are shortened. Decoders accept any
+ * bytes as a frame body and return a value or a typed error; they never throw (N10).
  */
 
 export type { ByteReader } from '../codec/byte-reader.js';

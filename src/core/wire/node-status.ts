@@ -105,7 +105,7 @@ export interface LinkStatus {
   readonly acceptedIdx?: number;
   /** True if the peer answered the last complete heartbeat round, so both directions work. */
   readonly isHeard?: boolean;
-  /** The peer's last heartbeat reply. Absent if it has not replied yet. */
+  /** The peer's reply in the last complete heartbeat round. Absent if it sent none. */
   readonly heartbeat?: HeartbeatStatus;
   /** The fault that is injected into the frames that this node sends to the peer. */
   readonly fault?: LinkFault;

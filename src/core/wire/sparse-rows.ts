@@ -7,8 +7,8 @@
  *
  *     row count | for each row: 0, its record and its expiry, or else its link to the next free row
  *
- * A link is the distance d to that row (-1 ends the list), as 2d if d is positive and as -2d - 1 if
- * not.
+ * A link is the distance d to that row (a link to row -1 ends the list), as 2d if d is positive and
+ * as -2d - 1 if not.
  */
 
 import type { ByteReader } from '../codec/byte-reader.js';

@@ -142,7 +142,8 @@ export class ReplicatedLog<T> {
   }
   /**
    * The position of the batch that promised this server's latest own ballot. Messages that reveal
-   * the ballot wait for it, so that the ballot is never reused after a crash (P2).
+   * the ballot wait for it, so that the ballot is never reused after a crash (P2). The first ballot
+   * after a membership change is exempt, because no restarted server uses it (M13).
    */
   get ownBallotPosition(): StoragePosition {
     return this.#ownBallotPosition;
@@ -323,7 +324,8 @@ export class ReplicatedLog<T> {
   }
 
   /**
-   * Records a durable snapshot, and lets the storage drop the entries below `compactedIdx` (P9).
+   * Records a durable snapshot, and lets the storage drop the entries below `compactedIdx` (P9). A
+   * snapshot older than the recorded one is ignored.
    */
   compact(snapshot: SnapshotInfo, compactedIdx: LogIndex): void {
     const { snapshotIdx } = snapshot;

@@ -20,7 +20,10 @@ import type { ProtocolContext } from './protocol-context.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { MAX_TRANSFER_ENTRIES } from '../../limits.js';
 
-/** Sends one chunk of decided entries starting at `fromIdx`, if there are any. */
+/**
+ * Sends one chunk of decided entries starting at `fromIdx`, if there are any. If they are
+ * compacted, or the receiver has none and a snapshot exists, it offers the snapshot instead.
+ */
 export function sendChunk<T>(context: ProtocolContext<T>, to: Pid, fromIdx: LogIndex): void {
   const { log, transferPace } = context;
   if (fromIdx >= log.decidedIdx) return;

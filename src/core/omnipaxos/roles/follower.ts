@@ -74,7 +74,10 @@ export class Follower<T> {
     return this.phase === 'accept' && promise.pid !== this.#context.pid ? promise.pid : undefined;
   }
 
-  /** Enters the Recover phase, after a restart or after stepping down with no known leader (X2). */
+  /**
+   * Enters the Recover phase, after a restart or after stepping down with no known leader (X2). A
+   * server that has never promised has nothing to recover.
+   */
   startRecovery(): void {
     this.#isRecovering = !ballotsEqual(this.#context.log.promise, ZERO_BALLOT);
     this.#prepare = undefined;
@@ -208,7 +211,7 @@ export class Follower<T> {
 
   /**
    * Requests synchronisation. It sends the leader a Promise with the current log length or, if the
-   * leader is unknown, sends every peer a PrepareRequest.
+   * leader is unknown or this server is recovering, sends every peer a PrepareRequest.
    */
   ask(): void {
     this.#askedAtTick.set('whereToStart', this.#tick);

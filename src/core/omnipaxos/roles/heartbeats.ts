@@ -37,6 +37,7 @@ export function sendHeartbeatReply<T>(
 
 /**
  * Returns the latest Accepted that is safe to send, as its round and entries are durable (H5, P3).
+ * Returns undefined unless that round is the promised one.
  */
 function durableAccepted<T>({ log }: ProtocolContext<T>): HeartbeatReply['accepted'] {
   const { acceptedRound, acceptedIdx } = log.durableAccept;

@@ -130,7 +130,10 @@ export class LeaderElection {
   get roundTicks(): number {
     return Math.max(this.#options.electionTickTimeout, 2 * this.#roundTripTicks);
   }
-  /** Whether an accept quorum followed this leader in the last full round (H11). */
+  /**
+   * Whether an accept quorum followed this leader in the last full round (H11). A new leader
+   * assumes so until its first round ends.
+   */
   get hasAcceptQuorum(): boolean {
     return this.#hasAcceptQuorum;
   }
@@ -140,8 +143,8 @@ export class LeaderElection {
   }
 
   /**
-   * Whether the peer has replied in this round or the last. This soon becomes false for a paused or
-   * partitioned server (E8).
+   * Whether the peer is connected and has replied in this round or the last. This soon becomes
+   * false for a paused or partitioned server (E8).
    */
   hasAnsweredLately(pid: Pid): boolean {
     return this.#connected.has(pid) && (this.#replies.has(pid) || this.#lastReplies.has(pid));
@@ -310,7 +313,7 @@ export class LeaderElection {
     return this.#lead(FIRST_N);
   }
 
-  /** Allows short rounds for one election timeout, and for at least two round trips. */
+  /** Allows short rounds for one election timeout plus two round trips. */
   #hurry(): void {
     this.#hurriedTicks = this.#options.electionTickTimeout + 2 * this.#roundTripTicks;
   }

@@ -296,7 +296,10 @@ export class Leader<T> {
     if (this.#fetch.silentTicks >= this.#context.election.roundTicks) this.#forgetFetch();
   }
 
-  /** Resends Prepare to the peers that have not promised, and repeats a lost fetch request. */
+  /**
+   * Resends Prepare to the peers that have neither promised nor rejected this ballot, and repeats a
+   * lost fetch request.
+   */
   resend(): void {
     for (const pid of this.#context.members.peers) {
       if (!this.#promises.has(pid) && !this.#lost.has(pid)) this.prepare(pid);

@@ -23,7 +23,10 @@ export interface ParticipantStatus {
   readonly role: 'leader' | 'follower';
   readonly phase: 'none' | 'prepare' | 'accept' | 'recover';
   readonly leaderPid: Pid | undefined;
-  /** True if this server leads, is ready for reads, and has an accept quorum. */
+  /**
+   * True if this server leads, is ready for reads, has an accept quorum, and has no stop sign
+   * pending.
+   */
   readonly isServing: boolean;
   readonly election: ElectionStatus & {
     /** True if this server leads and an accept quorum followed it in the last heartbeat round. */

@@ -97,8 +97,9 @@ export class Proposals<T> {
   }
 
   /**
-   * Proposes entries that a follower forwarded. An entry that cannot be admitted is dropped
-   * silently, and the application that proposed it retries (H12).
+   * Proposes entries that a follower forwarded. An entry is dropped silently if this server does
+   * not lead or cannot admit it, and the application that proposed it retries (H12). A stop sign is
+   * always dropped.
    */
   proposeForwarded(entries: readonly T[]): void {
     if (this.#destination().leadership === undefined) return;

@@ -58,7 +58,8 @@ export class RoundTrips {
   /**
    * The round trip that timeouts must allow for: the longest one to a peer that has replied within
    * `withinTicks`. A peer beyond the limit on distance counts only if a quorum needs it, so that
-   * one struggling server does not slow down the failover of the others.
+   * one struggling server does not slow down the failover of the others. The result is at most
+   * `MAX_NEEDED` election timeouts.
    */
   longestTicks(members: Members, withinTicks: number): number {
     const ascending = members.peers

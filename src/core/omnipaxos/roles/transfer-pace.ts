@@ -39,7 +39,8 @@ export class TransferPace {
 
   /**
    * Returns the size limit for the next chunk: what would arrive within the target time plus the
-   * distance at the rate of the last chunk, but at most twice that chunk's limit.
+   * distance at the rate of the last chunk, but at most twice that chunk's limit. A chunk that does
+   * not continue a full one gets the minimum size.
    */
   maxBytes(to: Pid, fromIdx: LogIndex): number {
     const last = this.#sent.get(to);

@@ -109,7 +109,8 @@ export class HandshakeQueue {
 
   /**
    * If the queue is full, evicts the oldest silent connection. A node's connection is evicted only
-   * for another node's, and may evict any connection that is not a node's.
+   * for another node's, and may evict any connection that is not a node's. Returns false if the
+   * queue is full and nothing may be evicted.
    */
   #freeCapacity(isFromNode: boolean): boolean {
     if (this.#entries.size < this.#options.limit) return true;

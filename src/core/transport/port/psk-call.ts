@@ -30,7 +30,8 @@ export interface PskCall {
 
 /**
  * Rejects with the service's own error, with `OMNIKV_CERTIFICATE` if the other end does not share
- * the key, or with `OMNIKV_UNREACHABLE`. After the last, the service may have handled the request.
+ * the key, with `OMNIKV_PROTOCOL` if its response is malformed, or with `OMNIKV_UNREACHABLE`. After
+ * the last two, the service may have handled the request.
  */
 export async function callWithPsk(call: PskCall): Promise<Uint8Array> {
   const request = encodePskRequest(call.request);

@@ -33,7 +33,10 @@ import {
 
 export interface TlsListenerOptions {
   readonly endpoint: TcpEndpoint;
-  /** Undefined for a process that is not a node yet, and serves only pre-shared keys. */
+  /**
+   * Undefined for a process that is not a node yet, and serves only pre-shared keys. Such a process
+   * closes every other connection without sending a rejection.
+   */
   readonly node?: {
     readonly credentials: Credentials;
     onAuthenticated(socket: TLSSocket, identity: Identity): void;

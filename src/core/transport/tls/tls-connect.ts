@@ -70,7 +70,10 @@ export function isNotTls({ code }: NodeJS.ErrnoException): boolean {
   return /^ERR_SSL_.*(?:VERSION|PACKET_LENGTH|UNSUPPORTED_PROTOCOL)/.test(code ?? '');
 }
 
-/** Returns the code of an OpenSSL error, whose message is a stack of source locations. */
+/**
+ * Describes an OpenSSL error by its code, because its message is a stack of source locations. Any
+ * other error keeps its message.
+ */
 export function describeTlsError({ code, message }: NodeJS.ErrnoException): string {
   return code?.startsWith('ERR_SSL_') === true ? `the TLS handshake failed (${code})` : message;
 }
