@@ -159,9 +159,6 @@ export function checkHosts(pids: readonly number[]): string {
 
 function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined): OmnikvError {
   const members = status.nodes.filter(({ standing }) => standing === 'member');
-  const missing = members
-    .filter((node) => node.state !== 'running' && node.isRemote !== true)
-    .map((node) => node.pid);
   const unreachable = members
     .filter((node) => node.isRemote === true && node.status === undefined)
     .map((node) => node.pid);
@@ -216,16 +213,30 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
       members.some(({ isRemote }) => isRemote === true) ? 'omnikv why' : 'omnikv logs',
     );
   }
+  const cause = describeCauses(members, { full, unreachable, cut });
+  return new OmnikvError('OMNIKV_DEGRADED', `${running}; ${cause}`, {
+    suggestions: withFailureRemedies(withData, suggestions),
+  });
+}
+
+function describeCauses(
+  members: ClusterStatus['nodes'],
+  {
+    full,
+    unreachable,
+    cut,
+  }: Readonly<Record<'full' | 'unreachable' | 'cut', readonly (number | string)[]>>,
+): string {
+  const missing = members
+    .filter((node) => node.state !== 'running' && node.isRemote !== true)
+    .map((node) => node.pid);
   const causes = [
     ...(full.length > 0 ? [`disk nearly full: node ${full.join(', ')}`] : []),
     ...(missing.length > 0 ? [`not running: ${missing.join(', ')}`] : []),
     ...(unreachable.length > 0 ? [`unreachable: ${unreachable.join(', ')}`] : []),
     ...(cut.length > 0 ? [`cut: ${cut.join(', ')}`] : []),
   ];
-  const cause = causes.length > 0 ? causes.join('; ') : 'see the notes';
-  return new OmnikvError('OMNIKV_DEGRADED', `${running}; ${cause}`, {
-    suggestions: withFailureRemedies(withData, suggestions),
-  });
+  return causes.length > 0 ? causes.join('; ') : 'see the notes';
 }
 
 function hasFreeSpace({ status }: ClusterStatus['nodes'][number]): boolean {
