@@ -38,7 +38,6 @@ export class FrameBatch<Item> {
 
   /** Adds the item. Returns the frame of the items before it if that frame is now full. */
   add(item: Item): Uint8Array | undefined {
-    const full = this.#count === MAX_ITEMS_PER_FRAME ? this.take() : undefined;
     const writer = (this.#writer ??= beginFrame(this.#typicalBytes));
     const before = writer.sizeBytes;
     try {
@@ -47,14 +46,15 @@ export class FrameBatch<Item> {
       writer.rewind(before);
       throw error;
     }
-    if (this.#count > 0 && frameBodyBytes(writer) > TARGET_BODY_BYTES) {
+    const isTooLarge = this.#count > 0 && frameBodyBytes(writer) > TARGET_BODY_BYTES;
+    if (isTooLarge || this.#count === MAX_ITEMS_PER_FRAME) {
       writer.rewind(before);
       const others = this.take();
       this.add(item);
       return others;
     }
     this.#count += 1;
-    return full;
+    return undefined;
   }
 
   /** Returns a frame of all items added since the last frame, or undefined if there are none. */
