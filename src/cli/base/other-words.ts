@@ -55,8 +55,8 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
 
 /** Each row has the reason why a feature is missing, the closest command, and the trigger words. */
 const MISSING: readonly (readonly [what: string, instead: string, words: string])[] = [
-  ['nodes are local processes, so there is nothing to log in to', 'omnikv logs', 'attach exec ssh'],
-  ['omnikv has no users: directory permissions control access', 'omnikv help', 'auth login user'],
+  ['a node has no shell to log in to', 'omnikv logs', 'attach exec ssh'],
+  ['omnikv has no passwords: clients on other hosts are invited', 'omnikv help', 'auth login user'],
   [
     'each command exits by itself, and the nodes keep running',
     'omnikv stop stops them',

@@ -497,6 +497,7 @@ function invalidInput(message: string): OmnikvError {
 
 function refusalMessage(code: ErrorId, sizeBytes: number): string {
   if (code === 'OMNIKV_NO_QUORUM') return 'this leader has no accept quorum: nothing was proposed';
+  if (code === 'OMNIKV_NOT_LEADER') return 'this server is not a member: nothing was proposed';
   if (code === 'OMNIKV_INVALID_ENTRY')
     return `${sizeBytes} bytes exceed the limit on undecided entries`;
   return `${sizeBytes} more bytes would exceed the limit on undecided entries`;
