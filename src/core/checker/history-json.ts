@@ -6,7 +6,6 @@
  */
 
 import { hexOf } from '../bytes.js';
-import { parseI64 } from '../kv/model/signed.js';
 import type { Value } from '../kv/model/value.js';
 import type {
   BasicOperation,
@@ -182,6 +181,7 @@ export function resultFromJson(
       `result.kind of a ${operation.kind} is ${JSON.stringify(kind)}; known: ${allowed.join(', ')}`,
     );
   }
+  const flag = (name: string): boolean => booleanOf(fields[name], `result.${name}`);
   const held = (name: 'value' | 'actual'): HeldValue => {
     const value = optionalFromJson(fields[name], `result.${name}`);
     if (!('version' in fields)) return { value };
@@ -196,14 +196,10 @@ export function resultFromJson(
         value: (operation.kind === 'add' ? signedOf : bigintOf)(fields.value, 'result.value'),
       };
     case 'guarded':
-      return {
-        kind,
-        wasPresent: booleanOf(fields.wasPresent, 'result.wasPresent'),
-        isMet: booleanOf(fields.isMet, 'result.isMet'),
-      };
+      return { kind, wasPresent: flag('wasPresent'), isMet: flag('isMet') };
     case 'deleted':
     case 'touched':
-      return { kind, wasPresent: booleanOf(fields.wasPresent, 'result.wasPresent') };
+      return { kind, wasPresent: flag('wasPresent') };
     case 'conditionFailed':
       return { kind, actual: 'actual' in fields ? held('actual') : undefined };
     case 'results': {
@@ -234,7 +230,10 @@ function statementResult(json: unknown, statement: HistoryStatement): StatementR
 }
 
 function signedOf(json: unknown, what: string): bigint {
-  return parseI64(textOf(json, what)) ?? refuse(`${what} is not a signed 64-bit integer`);
+  const text = textOf(json, what);
+  const number = /^(?:0|-?[1-9]\d{0,18})$/.test(text) ? BigInt(text) : undefined;
+  if (number !== undefined && BigInt.asIntN(64, number) === number) return number;
+  return refuse(`${what} is not a signed 64-bit integer`);
 }
 
 function optional(read: Reader): Reader {

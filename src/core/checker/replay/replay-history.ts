@@ -33,16 +33,13 @@ export function replayHistory(
 ): Verdict {
   const writes = new Map<number, HistoryEntry>();
   for (const entry of entries) {
-    const unskipped = findUnskipped(entry);
-    if (unskipped !== undefined)
-      return { kind: 'invalid', key: unskipped.statement.key, window: [entry] };
     if (entry.at === undefined || isRead(entry)) continue;
     const other = writes.get(entry.at);
     if (other !== undefined) return conflict(entry, other);
     writes.set(entry.at, entry);
   }
   const inferred = new Map<HistoryEntry, number>();
-  const unexplained = inferIndices(entries, writes, inferred);
+  const unexplained = checkSkips(entries) ?? inferIndices(entries, writes, inferred);
   if (unexplained !== undefined) return unexplained;
   const indexOf = (entry: HistoryEntry): number | undefined => entry.at ?? inferred.get(entry);
   // A read at applied index i precedes the write at index i.
@@ -153,6 +150,14 @@ function inferIndices(
 function mayRunInPart({ operation }: HistoryEntry): boolean {
   if (operation.kind !== 'transaction') return false;
   return operation.onError === 'continue' || operation.statements.some((each) => 'skips' in each);
+}
+
+function checkSkips(entries: readonly HistoryEntry[]): Verdict | undefined {
+  for (const entry of entries) {
+    const key = findUnskipped(entry)?.statement.key;
+    if (key !== undefined) return { kind: 'invalid', key, window: [entry] };
+  }
+  return undefined;
 }
 
 /** Finds a statement that ran although an unmet guard or a failed addition had to skip it. */
