@@ -20,7 +20,10 @@ export interface ReadPart {
   readonly chunk: Uint8Array;
 }
 
-/** Yields all parts, including the final `end`. Throws OMNIKV_CORRUPT_DATA or OMNIKV_IO. */
+/**
+ * Yields all parts, including the final `end`. Throws OMNIKV_CORRUPT_DATA,
+ * OMNIKV_UNSUPPORTED_FORMAT or OMNIKV_IO.
+ */
 export function* readSnapshot(fileSystem: FileSystem, path: string): Generator<ReadPart, void> {
   const file = withIo(path, 'opening', () => fileSystem.open(path, 'read'));
   try {

@@ -3,8 +3,8 @@
  *
  * The new cluster has its own id, so that nodes of the old cluster cannot talk to it. The version
  * of a key is a log index, and a version that a client has seen must never be given to another
- * value. The new log therefore begins above the old one, and above every earlier restore of the
- * same backup (D39).
+ * value. The new log therefore begins above the old one, and, if the wall clock is plausible, above
+ * every earlier restore of the same backup (D39).
  */
 
 import type { Cluster } from '../cluster/directory/find-cluster.js';

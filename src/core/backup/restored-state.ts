@@ -1,6 +1,6 @@
 /**
- * Converts an old cluster's state for a new cluster: drops locks and access (D40), and ages
- * deadlines (D41).
+ * Converts an old cluster's state for a new cluster: drops locks, credentials and invitations
+ * (D40), and ages deadlines (D41).
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old

@@ -3,7 +3,8 @@
  * before the call.
  *
  * Each chunk is validated as it is copied, and the file is synced before it gets its final name. A
- * failure or interruption leaves no file behind.
+ * failure or interruption leaves no file behind, although a pipe may have received part of the
+ * backup.
  */
 
 import type { ClusterLocation } from '../cluster/directory/find-cluster.js';

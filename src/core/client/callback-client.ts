@@ -127,7 +127,7 @@ export class CallbackClient implements Sender {
     }
   }
 
-  /** Sends a query, which changes no data. */
+  /** Sends a query: a read, or an administrative request that is safe to repeat. */
   ask<Kind extends Query['kind']>(
     question: ClientRequestBody & { readonly kind: Kind },
     options: SendOptions,

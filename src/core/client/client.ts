@@ -3,7 +3,10 @@ import type { AnswerTo, RequestKind, RequestOf } from '../wire/requests.js';
 import type { Settle } from './exchanges/exchange.js';
 import type { SendOptions } from './options.js';
 
-/** A request that changes no data, and may therefore be repeated freely. */
+/**
+ * A request that is not an operation on the store: a read, or an administrative request such as
+ * `reconfigure`. A query may be repeated freely.
+ */
 export type Query = RequestOf<Exclude<RequestKind, 'execute'>>;
 
 export type Request = Operation | Query;
@@ -30,6 +33,8 @@ export class Client {
    *
    * The promise settles in one of three ways (C4): a response, an error that guarantees that
    * nothing changed, or `UnknownOutcomeError`. A failed condition is a response; see `expectReply`.
+   * A query never has an unknown outcome, so an administrative one may have taken effect despite an
+   * error.
    */
   send<R extends Request>(request: R, options: SendOptions = {}): Promise<ResponseTo<R>> {
     return new Promise((resolve, reject) => {
@@ -37,7 +42,7 @@ export class Client {
     });
   }
 
-  /** Closes all connections. A pending call fails, or has an unknown outcome if it was sent. */
+  /** Closes all connections. A pending call fails; a write that was sent has an unknown outcome. */
   close(): void {
     this.sender.close();
   }

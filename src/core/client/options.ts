@@ -89,7 +89,7 @@ export interface ScanOptions extends ReadOptions {
 export interface SendOptions extends CallOptions {
   /**
    * The node to ask, or the first node to ask if only the leader can respond. A write under a
-   * session ignores this option.
+   * session is not routed by this option.
    */
   readonly node?: number;
   /**
@@ -101,7 +101,10 @@ export interface SendOptions extends CallOptions {
   readonly requestId?: string;
   /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number;
-  /** Keeps retrying while the cluster is down, instead of failing before the deadline. */
+  /**
+   * Keeps retrying while the cluster is down, instead of failing before the deadline. A rejected
+   * certificate still ends the call.
+   */
   readonly isPersistent?: boolean;
   /**
    * A write that may have taken effect is retried beyond its deadline, until its outcome is known
@@ -110,7 +113,8 @@ export interface SendOptions extends CallOptions {
   readonly awaitsOutcome?: boolean;
   /**
    * Delays a write under a session: this function is called with `open`, and the write is not sent
-   * until it calls `open`. Its deadline runs meanwhile.
+   * until it calls `open`. Its deadline runs meanwhile. Renewals and releases of locks are not
+   * delayed.
    */
   readonly gate?: (open: () => void) => void;
 }

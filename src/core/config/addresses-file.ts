@@ -8,7 +8,9 @@ import type { Roster, RosterNode } from '../kv/model/access.js';
 import type { FileSystem } from '../platform/ports/index.js';
 
 export interface KnownRoster extends Roster {
-  /** The roster reflects the log entries below this index. */
+  /**
+   * The roster (the list of nodes and their addresses) reflects the log entries below this index.
+   */
   readonly idx: number;
 }
 

@@ -133,8 +133,8 @@ export class ClusterLayout {
   }
 
   /**
-   * The ids of the nodes, in ascending order. This includes a node that has lost its configuration
-   * file but has data and a log file, because that node may still be running.
+   * The ids of the nodes in this directory, in ascending order. This includes a node that has lost
+   * its configuration file but has data and a log file, because that node may still be running.
    */
   pids(): readonly number[] {
     const pids = pidsIn(this.#fileSystem.list(this.configDirectory), NODE_FILE);
@@ -190,7 +190,9 @@ export class ClusterLayout {
     return isOwn ? directory : undefined;
   }
 
-  /** The endpoints of all nodes. The list and the paths are looked up on each use. */
+  /**
+   * The endpoints of the nodes in this directory. The list and the paths are looked up on each use.
+   */
   endpoints(): Endpoints {
     return {
       get: (pid) => () => unixEndpoint(this.socketPath(pid)),

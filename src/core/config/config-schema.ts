@@ -15,7 +15,7 @@ export interface OptionProblem {
   /** The option and the position inside it, such as `['peers', 0]`. */
   readonly path: readonly (string | number)[];
   readonly kind: 'missing' | 'illegal' | 'unknown';
-  /** Set if the values are valid individually but conflict with each other. */
+  /** Set if values conflict with each other, or if a `[network]` address is invalid. */
   readonly reason: string | undefined;
 }
 

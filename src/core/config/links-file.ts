@@ -3,7 +3,7 @@
  *
  * The faults are stored in a file so that they survive a node's crash. The file may still list
  * expired faults, so each reader checks the expiry against its own clock. A damaged or missing file
- * reads as empty. The counters in `resets` never decrease.
+ * reads as empty. The counters in `resets` never decrease while the file is intact.
  */
 
 import { MAX_PID } from '../limits.js';

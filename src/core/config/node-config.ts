@@ -1,8 +1,8 @@
 /**
  * Loads `config/nodeN.toml`, which holds a node's protocol options and server settings.
  *
- * Every error names the file, the line, the key and the allowed values. This module imports the
- * TOML parser and zod, so commands such as put and get must not load it.
+ * An error about a setting names the file, the line, the key and the allowed values. This module
+ * imports the TOML parser and zod, so commands such as put and get must not load it.
  */
 
 import { join, resolve } from 'node:path';

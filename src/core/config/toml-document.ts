@@ -35,7 +35,10 @@ export class TomlDocument {
     this.root = this.#readTable(parsed, []);
   }
 
-  /** Returns a location such as `config/node1.toml:3`, without the line if the key is absent. */
+  /**
+   * Returns a location such as `config/node1.toml:3`. An absent key gets the line of its table, or
+   * no line if that is absent too.
+   */
   placeOf(path: readonly (string | number)[]): string {
     for (let length = path.length; length > 0; length -= 1) {
       const position = this.#positions.get(tomlPath(path.slice(0, length)));

@@ -202,7 +202,10 @@ function lacksLeaderContact(node: NodeOverview, leader: NodeOverview): boolean {
   return false;
 }
 
-/** Remarks on links with injected faults. Cuts are listed only if they have no visible effect. */
+/**
+ * Remarks on links with injected faults. Cuts are listed only if they have no visible effect, which
+ * means that all of `remarks` are about absent or lagging nodes.
+ */
 function linkRemarks(overview: ClusterOverview, remarks: readonly Remark[]): Remark[] {
   const faulty = linkNames(overview.links.filter((link) => link.state === 'faulty'));
   const more: Remark[] = faulty.length === 0 ? [] : [{ kind: 'faultyLinks', links: faulty }];

@@ -20,8 +20,8 @@ const SETTLING_PAUSE_MS = 100;
 const MAX_POLLS = 10;
 
 /**
- * Polls again if a node has just started and has not heard from its peers yet, because that would
- * look like a fault.
+ * Polls again, up to `MAX_POLLS` times in all, if a node has just started and has not heard from
+ * its peers yet, because that would look like a fault.
  */
 export async function collectOverview(
   cluster: ManagedCluster,

@@ -34,6 +34,7 @@ export function describeFailures(nodes: readonly DeadNode[]): string[] {
 
 /**
  * Puts the remedies for the causes before `suggestions`, which already say how to restart nodes.
+ * Remedies that begin with `omnikv recover` are therefore left out.
  */
 export function withFailureRemedies(
   nodes: readonly DeadNode[],

@@ -55,7 +55,8 @@ function highestDecided(status: ClusterStatus): number {
 }
 
 /**
- * Every field is always present. A value that the node did not report is null, or false for flags.
+ * Every field is always present. A value that the node did not report is null, false for a flag, or
+ * empty for `links` and `warnings`.
  */
 function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
   const { status } = node;

@@ -20,7 +20,7 @@ import type { LinkOverview } from '../status/link-overview.js';
 import { linkNames } from '../diagnosis/diagnosis.js';
 
 export type LeaderChangeReason =
-  /** No leader was known before. */
+  /** No leader was known before, or the same node serves again in the same ballot. */
   | { readonly kind: 'first' }
   | { readonly kind: 'notRunning'; readonly pid: number; readonly state: NodeState }
   | { readonly kind: 'silent'; readonly pid: number }
@@ -193,7 +193,7 @@ function relayEvents(before: ClusterOverview, after: ClusterOverview): ClusterEv
   });
 }
 
-/** Decided entries per second over the samples (oldest first); undefined for fewer than two. */
+/** Decided entries per second over the samples (oldest first); undefined if they span no time. */
 export function decidedPerSecond(
   samples: readonly { readonly atMs: number; readonly decidedIdx: number }[],
 ): number | undefined {

@@ -225,7 +225,8 @@ class PastReader {
 
   /**
    * Treats a lost connection as a crash of `pid` if that node's next log line, if any, is a start.
-   * Across a network, only that start proves a crash.
+   * Across a network, only that start proves a crash. There is no crash if `pid` has just logged
+   * the same lost connection.
    */
   #peerDown({ pid: witness, atEpochMs }: Entry, index: number, pid: number): void {
     if (!this.#up.has(pid)) return;

@@ -2,7 +2,8 @@
  * Pure functions that apply a command to the faults in `run/links.json`.
  *
  * A cut drops all messages, and a shape makes a link slow or lossy. Each direction of a link has
- * one fault and one expiry time, which each kind of command changes as follows:
+ * one fault and one expiry time. A command replaces the expiry time unless noted, and changes the
+ * fault as follows:
  *
  *     cut     sets isCut and keeps all other fields
  *     shape   replaces all fields but isCut; a cut keeps its expiry unless the command gives one

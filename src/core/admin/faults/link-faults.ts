@@ -107,7 +107,10 @@ async function changeLinksFile(
   return changed;
 }
 
-/** Tells the running nodes among `pids` to reload the link faults. */
+/**
+ * Tells the running and starting nodes among `pids` to reload the link faults. Returns the nodes
+ * that did not confirm, including paused ones.
+ */
 export async function tellNodes(
   cluster: ManagedCluster,
   pids: readonly number[],

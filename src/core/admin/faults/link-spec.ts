@@ -107,7 +107,8 @@ export function linkKey({ from, to }: DirectedLink): string {
 }
 
 /**
- * Splits `1,2/3,4,5` into the selectors of each group. Throws `OMNIKV_USAGE` for fewer than two.
+ * Splits `1,2/3,4,5` into the selectors of each group. Throws `OMNIKV_USAGE` if there are fewer
+ * than two groups, or if one is empty.
  */
 export function parseGroups(text: string): readonly string[] {
   const groups = text.split('/').map((group) => group.trim());

@@ -18,7 +18,10 @@ import type { ManagedCluster } from '../nodes/managed-cluster.js';
 /** The selector for all nodes that are not on the other side of the link. */
 export const OTHERS = 'others';
 
-/** Throws `OMNIKV_USAGE`, `OMNIKV_UNKNOWN_NODE`, or `OMNIKV_NO_QUORUM` for no leader. */
+/**
+ * Throws `OMNIKV_USAGE`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_NOT_HERE` for a node on another host, or
+ * `OMNIKV_NO_QUORUM` if a selector needs a leader and there is none.
+ */
 export async function resolveLinks(
   cluster: ManagedCluster,
   texts: readonly string[],

@@ -1,8 +1,9 @@
 /**
  * Puts a running cluster into a partial partition around its current leader.
  *
- * All nodes must be running, and existing faults are healed first. If the command is killed before
- * the partition is complete, it leaves at most one cut, which expires by itself.
+ * All nodes on this host must be running, and existing faults are healed first. The scenario
+ * `restore` only heals. If the command is killed before the partition is complete, it leaves at
+ * most one cut, which expires by itself.
  *
  * The hub is the one follower to which the other followers stay connected. The `constrained`
  * scenario first cuts it off from the leader, so that its log is out of date.

@@ -1,4 +1,7 @@
-/** Invites nodes and clients, lists who has access, and revokes it. All need the role admin. */
+/**
+ * Invites nodes and clients, revokes access, and reserves node ids. The requests need the admin
+ * role.
+ */
 
 import { assert } from '../../assert.js';
 import { hexOf } from '../../bytes.js';
@@ -43,8 +46,9 @@ export function stateOfInvitation(invitation: Invitation, nowMs: number): Invita
 }
 
 /**
- * Ends the credential and the invitations of a name, or else the invitation with this id. Returns
- * which of the two it was.
+ * Revokes the credential and the invitations of a name, or else withdraws the invitation with this
+ * id. Returns which of the two it was. Throws if neither exists, or if the invitation was already
+ * used by a client or by a node that is now a member.
  */
 export async function revokeAccess(
   client: Client,

@@ -13,7 +13,8 @@ export class ApplyWatch {
 
   /**
    * Whether the node has yet to apply entries that it had decided at the previous poll. Under load
-   * there are always newer entries to apply, so those do not count.
+   * there are always newer entries to apply, so those do not count, except at the first poll. A
+   * node that is loading a snapshot is always behind.
    */
   isBehind(
     pid: number,

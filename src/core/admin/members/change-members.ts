@@ -3,8 +3,9 @@
  *
  * New nodes first copy the log, and a single reconfiguration then adds them and removes others (M1,
  * M2). The command works towards a target state, so repeating it resumes an interrupted run, and
- * concurrent changes do no harm. Nodes that were created but never became members are reused before
- * new ones are created.
+ * concurrent changes do no harm. The exception is an `add` whose nodes have already become members:
+ * repeating it adds more. Nodes that were created but never became members are reused before new
+ * ones are created.
  */
 
 import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
@@ -119,7 +120,10 @@ export async function changeMembers(
   }
 }
 
-/** The log lists the nodes only from feature level 3 on. An older node cannot be asked for them. */
+/**
+ * The roster is the list of nodes and their addresses in the replicated state. It exists only from
+ * feature level 3 on, which the cluster enters once all its nodes support it.
+ */
 function mayHaveRoster(leader: NodeAnswer): boolean {
   return (leader.status?.store?.level ?? 0) >= NETWORK_LEVEL;
 }
@@ -153,7 +157,8 @@ function stepsOf(change: MemberChange, answers: readonly NodeAnswer[]): readonly
 }
 
 /**
- * Resolves once a leader of the new configuration serves and the removed nodes have stopped (M8).
+ * Resolves once a leader of the new configuration serves and the removed nodes on this host have
+ * stopped (M8).
  */
 async function takeStep(
   cluster: ManagedCluster,

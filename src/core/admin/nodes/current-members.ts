@@ -3,7 +3,7 @@
  * makes sense. The protocol does not rely on this.
  *
  * The nodes' reports take precedence. The files list only the initial members (M12), and are used
- * only if no node responds.
+ * only if no node reports a configuration.
  */
 
 import type { Configuration, FlexibleQuorum, Membership } from '../../membership.js';

@@ -76,7 +76,7 @@ export interface ManagedCluster {
   /** False if a connection attempt is certain to fail. */
   readonly isListening: (pid: number) => boolean;
   readonly detailsOf: (answer: NodeAnswer) => Promise<NodeDetails>;
-  /** The members to assume when no node responds. */
+  /** The members to assume when no node reports a configuration. */
   readonly storedMembership: () => Promise<Membership>;
   /** The injected link faults, including expired ones. */
   readonly readLinks: () => LinksFile;

@@ -79,7 +79,10 @@ export class NodeContact {
     this.#remote = new RemoteContact(cluster, () => (this.#client ??= cluster.connect()));
   }
 
-  /** Like `ask`, with the short timeouts of a repeated poll. `leftMs` shortens them further. */
+  /**
+   * Like `ask`, with the short timeouts of a repeated poll. `leftMs` shortens them further, but not
+   * below `MIN_REMOTE_ASK_MS` for a node on another host.
+   */
   async poll(leftMs = Number.POSITIVE_INFINITY): Promise<readonly NodeAnswer[]> {
     const remoteMs = Math.max(Math.min(leftMs, MAX_REMOTE_ASK_MS), MIN_REMOTE_ASK_MS);
     return await this.ask(Math.min(leftMs, MAX_ASK_MS), remoteMs);

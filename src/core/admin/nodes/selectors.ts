@@ -115,7 +115,10 @@ async function resolveWord(
   }
 }
 
-/** Waits up to `timeoutMs` for a leader, because an election may be in progress. */
+/**
+ * Waits up to `timeoutMs` for a leader, because an election may be in progress. Throws
+ * `OMNIKV_NO_QUORUM` after that time, or at once if no node is running.
+ */
 export async function findLeader(
   cluster: ManagedCluster,
   timeoutMs: number,

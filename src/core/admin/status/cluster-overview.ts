@@ -138,7 +138,7 @@ function nonMemberOf(view: NodeView, highestIdx: number): readonly NonMemberOver
   return [{ pid, state, isRemote, standing, decidedIdx, lag, learned }];
 }
 
-/** The fraction of the log that a joining node has, from 0 to 1. */
+/** The fraction of the log that a joining node has, from 0 to 1; undefined without a status. */
 export function learnedOf(status: NodeStatus | undefined, highestIdx: number): number | undefined {
   if (status === undefined) return undefined;
   return status.fetched ?? (highestIdx === 0 ? 1 : status.decidedIdx / highestIdx);

@@ -94,7 +94,7 @@ export class Claim implements Renewable {
     this.#acquire(this.#request.isPersistent);
   }
 
-  /** Fails a claim that still waits, or tells its holder to stop. Then it releases the ticket. */
+  /** Fails a claim that still waits, or tells its holder to stop, and releases the ticket. */
   cancel(error: OmnikvError): void {
     const isWaiting = this.#phase === 'acquiring' || this.#phase === 'waiting';
     this.lose(error);
@@ -103,8 +103,8 @@ export class Claim implements Renewable {
   }
 
   /**
-   * Stops renewing. The ticket stays until `release`, so the holder has the rest of the TTL to
-   * stop.
+   * If the lock is held, stops renewing and tells the holder. The ticket stays until `release`, so
+   * the holder has the rest of the TTL to stop.
    */
   lose(error: OmnikvError): void {
     if (this.#phase !== 'held') return;

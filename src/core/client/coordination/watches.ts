@@ -20,7 +20,8 @@ export class Watches {
 
   /**
    * The sender for the handle's other calls. It holds a write back until the watches that were
-   * opened before it have their starting point, so that those watches report it.
+   * opened before it have their starting point, so that those watches report it. Renewals and
+   * releases of locks are not held back.
    */
   readonly sender: Sender;
 

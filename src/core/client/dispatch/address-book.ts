@@ -93,7 +93,7 @@ export class AddressBook implements Endpoints {
     return endpoint === undefined ? name : `${name} at ${formatEndpoint(endpoint)}`;
   }
 
-  /** Adopts a node's list, unless a more recent one is known. */
+  /** Adopts a node's list, unless it is empty or a more recent one is known. */
   learn({ idx, members }: MemberList): void {
     if (idx < this.#list.idx || members.length === 0) return;
     const isChanged = JSON.stringify(members) !== JSON.stringify(this.members);

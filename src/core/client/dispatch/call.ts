@@ -2,8 +2,9 @@
  * A pending call: its exchange (which builds the requests and interprets the responses), its
  * deadline and its routing state.
  *
- * Invariant: a call is in exactly one state. It waits for a session, is at a link (queued or sent
- * on the connection to one node), or waits until `wakeAtMs` to be retried.
+ * Invariant: a call is in exactly one state. It waits for a session (or for its `gate` option to
+ * open), is at a link (queued or sent on the connection to one node), or waits until `wakeAtMs` to
+ * be retried.
  */
 
 import type { Exchange } from '../exchanges/exchange.js';

@@ -4,9 +4,9 @@
  *
  * Each call has an exchange, which builds its requests and interprets the responses. Retrying is
  * always safe here, because an exchange resends the same (session, sequence), the same nonce, or a
- * read. outcome.ts decides which error the caller gets. There is no promise or timer per call: all
- * calls share one timer, which runs only while calls are pending. Long polls (watches and lock
- * waiters, which a node holds for seconds) share a second, slower timer.
+ * query that is safe to repeat. outcome.ts decides which error the caller gets. There is no promise
+ * or timer per call: all calls share one timer, which runs only while calls are pending. Long polls
+ * (watches and lock waiters, which a node holds for seconds) share a second, slower timer.
  */
 
 import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
@@ -30,8 +30,8 @@ const LONG_POLL_TICK_MS = 50;
 /** How many redirects a call follows without backing off (C6). */
 const MAX_HOPS = 4;
 /**
- * A call fails early if a majority refuses connections and it has waited this long. This is longer
- * than an election.
+ * A call that was told "no quorum" fails early if a majority refuses connections and it has waited
+ * this long, unless it is persistent or may have taken effect. This is longer than an election.
  */
 const NO_QUORUM_TIMEOUT_MS = 1_500;
 
@@ -41,7 +41,7 @@ const NO_QUORUM_TIMEOUT_MS = 1_500;
  */
 const RELAY_PERIOD_MS = 1_000;
 
-/** The minimum interval between two calls of `findNodes`. */
+/** The minimum interval between two calls of `findNodes`, unless the addresses may have changed. */
 const FIND_NODES_PERIOD_MS = 250;
 
 /** The limits of the client's own requests for the members. */
@@ -301,8 +301,8 @@ export class Dispatcher implements LinkOwner {
   }
 
   /**
-   * Refreshes the list of nodes, and returns true if it has new ones. Nodes that are no longer
-   * listed are dropped unless their connection is open.
+   * Refreshes the list of nodes unless that was just done, and returns true if it has new ones.
+   * Nodes that are no longer listed are dropped unless their connection is open.
    */
   #findNodes(nowMs: number): boolean {
     if (nowMs < this.#findNodesAtMs) return false;
@@ -462,9 +462,9 @@ export class Dispatcher implements LinkOwner {
   }
 
   /**
-   * Whether the call should fail early: none of its attempts is in doubt, and two connections in a
-   * row have failed to each node that could serve it. A rejected certificate ends any call,
-   * because a watch would otherwise wait silently for ever.
+   * Whether the call should fail early: it is not persistent, none of its attempts may have taken
+   * effect, and two connections in a row have failed to each node that could serve it. A rejected
+   * certificate ends any call, because a watch would otherwise wait silently for ever.
    */
   #isHopeless(call: Call): boolean {
     if (this.#routing.isRejectedSince(call.startedAtMs)) return true;

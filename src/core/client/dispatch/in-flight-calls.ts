@@ -61,7 +61,7 @@ export class InFlightCalls {
     return call;
   }
 
-  /** Does nothing if the call is not in flight on this connection. */
+  /** Also resets the request id of the call. The call may be queued instead of in flight. */
   remove(call: Call): void {
     if (call.isLongPoll) this.#longPolls.delete(call.requestId);
     const slot = call.requestId % CAPACITY;

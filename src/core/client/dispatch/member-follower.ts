@@ -1,7 +1,8 @@
 /**
  * Decides when a client asks for the members of a cluster on several hosts (C10): on every new
- * connection, after a node has sent it elsewhere, after a connection is lost, and once a minute.
- * The last two keep an idle client current, so that it survives the replacement of all its seeds.
+ * connection, after a node has sent it elsewhere (at most once per `MIN_INTERVAL_MS`), after a
+ * connection is lost, and once a minute. The last two keep an idle client current, so that it
+ * survives the replacement of all its seeds.
  */
 
 import type { Timer } from '../../platform/ports/index.js';

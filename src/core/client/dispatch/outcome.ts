@@ -20,7 +20,7 @@ export type RefusalAction =
   | 'askAnother'
   /** The same node may accept the request shortly. */
   | 'askLater'
-  /** Every node would reject the request. */
+  /** Retrying will not help. Only a long poll is still offered to the other nodes. */
   | 'fail';
 
 /** What to do with a call that a node did not propose. */

@@ -1,6 +1,7 @@
 /**
  * The exchange for a query: it builds the request of one call and interprets the response. A query
- * changes no data, so it can be retried any number of times.
+ * is a read, or an administrative request that is safe to repeat, so it can be retried any number
+ * of times.
  */
 
 import type { OmnikvError } from '../../errors.js';

@@ -12,7 +12,7 @@ import { Session } from './session.js';
 
 /** A call that needs a session. */
 export interface SessionUser {
-  /** True if the call ended while it was queued. */
+  /** True once the call has ended. The pool skips a queued call that has ended. */
   readonly isEnded: boolean;
   takeSession(session: Session): void;
 }

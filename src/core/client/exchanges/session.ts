@@ -45,7 +45,8 @@ export class Session {
   }
 
   /**
-   * False once a request has ended with an unknown outcome, or the cluster has evicted the session.
+   * False once a request has ended with an unknown outcome or an unexpected reply, or the cluster
+   * has evicted the session.
    */
   get isUsable(): boolean {
     return !this.#isSpent;

@@ -105,7 +105,8 @@ export interface Lock extends AsyncDisposable {
    */
   readonly signal: AbortSignal;
   /**
-   * Whether the lock is still held. This reads the clock, so it is right even just after a pause.
+   * Whether the lock is still held. This reads the clock, so it is right even just after a pause. A
+   * release by another client is noticed only at the next renewal.
    */
   readonly isHeld: boolean;
   /**
@@ -114,7 +115,7 @@ export interface Lock extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** The result of a transaction. Every key that it wrote has this `version`. */
+/** The result of a transaction. Every key whose value it wrote has this `version`. */
 export interface Committed extends Written {
   /**
    * One result for each statement: the new number for `increment` and `decrement`, whether the key
@@ -207,7 +208,7 @@ export interface Space<In, Out = In> {
   watch(options: WatchOptions & { readonly isFromState: true }): Watch<StateChange<Out>>;
   /**
    * Reports changes. The watch survives any outage, but fails with OMNIKV_HISTORY_GONE if it falls
-   * too far behind.
+   * too far behind. It also fails if the cluster rejects the credentials.
    */
   watch(options?: WatchOptions & { readonly isFromState?: false }): Watch<Change<Out>>;
   /** The overload for an `isFromState` that is known only at run time. */
@@ -240,7 +241,10 @@ export interface Kv extends Space<KvValue>, AsyncDisposable {
   ): Promise<Written>;
   /** Starts a transaction. Nothing is sent before `commit`. */
   transaction(): Transaction;
-  /** Waits for a lock. Callers acquire it in order of arrival. Locks are not reentrant. */
+  /**
+   * Waits for a lock. Callers acquire it in order of arrival. Locks are not reentrant. The call may
+   * reject if the cluster is down when it starts; once queued, it waits through outages.
+   */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /** Acquires a lock if it is free, and otherwise resolves to undefined. */
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>;

@@ -51,7 +51,10 @@ export class HeldLock implements Lock {
     await this.release();
   }
 
-  /** Tells the holder to stop. Its ticket (its place in the lock's queue) is still renewed. */
+  /**
+   * Tells the holder to stop. This alone does not end the renewal of its ticket (its place in the
+   * lock's queue).
+   */
   abort(reason: unknown): void {
     if (!this.signal.aborted) this.#controller!.abort(reason);
   }

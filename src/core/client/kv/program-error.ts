@@ -2,8 +2,8 @@
  * Translates internal errors for programs, with suggestions that name API calls.
  *
  * Each translation creates a new error at the point where the program awaits, so that its stack
- * trace includes the caller. Programs should distinguish errors by `code`, because a process may
- * load two copies of this module.
+ * trace includes the caller. Only a `ConditionFailedError` is passed on as it is. Programs should
+ * distinguish errors by `code`, because a process may load two copies of this module.
  */
 
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
