@@ -16,7 +16,10 @@ export const EXIT = {
   corrupt: 65,
   unavailable: 69,
   alreadyExists: 73,
-  /** A disk error, an exceeded quota, or a read-only command could not write to standard output. */
+  /**
+   * A disk error, a lack of memory, a process limit, an exceeded quota, or a read-only command
+   * could not write to standard output.
+   */
   ioError: 74,
   /** The command may have taken effect, partly or fully. Check before repeating it. */
   unknownOutcome: 75,

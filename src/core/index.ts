@@ -1,6 +1,6 @@
 /**
- * The library: replicated state machines, and the replicated log with its storages and its configuration. The key-value client is in
- * `omnikv/client`.
+ * The library: replicated state machines, and the replicated log with its storages and its
+ * configuration. The key-value client is in `omnikv/client`.
  *
  * Anything that this file does not export is internal and may change in any version.
  */

@@ -182,9 +182,15 @@ export const MAX_MACHINE_DATA_DEPTH = 500;
 export const MAX_MACHINE_STATE_BYTES = 16 * MiB;
 export const MAX_KEYS_PER_DELETE = 1_024;
 export const MAX_SCAN_LIMIT = 10_000;
-/** The size limit of one scan response. The client continues from the last key that it received. */
+/**
+ * The size limit of one scan response, which a single item may exceed. The client continues from
+ * the last key that it received.
+ */
 export const MAX_SCAN_BYTES = 1 * MiB;
-/** One page of a listing by rows passes at most this many rows, used or free. */
+/**
+ * One page of a listing by rows (the store's numbered slots for keys) passes at most this many
+ * rows, used or free.
+ */
 export const MAX_ROWS_PER_PAGE = 65_536;
 
 /** The most keys in one multi-key read. Their values may total at most `MAX_READ_BYTES`. */
@@ -242,7 +248,8 @@ export const LARGE_SNAPSHOT_BYTES = 32 * MiB;
 export const KEPT_LOG_BYTES = 2 * MAX_INFLIGHT_BYTES;
 /**
  * After each chunk, a snapshot pauses for this multiple of the time that the chunk took, and for at
- * least `SNAPSHOT_PAUSE_MS`, so that the log gets its share of the disk.
+ * least `SNAPSHOT_PAUSE_MS`, so that the log gets its share of the disk. A snapshot that has sped
+ * up (see `MAX_FROZEN_BYTES`) pauses less.
  */
 export const SNAPSHOT_PAUSE_FACTOR = 10;
 export const SNAPSHOT_PAUSE_MS = 12;
@@ -263,7 +270,10 @@ export const FETCH_RETRY_MS = 2_000;
  * the snapshot's size, whichever is more (X9).
  */
 export const MAX_LOG_BEHIND_SERVED_BYTES = 256 * MiB;
-/** A snapshot is not replaced for this long after a peer has requested part of it (X9). */
+/**
+ * A snapshot is not replaced for this long after a peer has requested part of it (X9), unless a new
+ * one is requested or urgent, or the log reaches the limit above.
+ */
 export const SERVED_SNAPSHOT_HOLD_MS = 10_000;
 /**
  * After fetching a snapshot, a node gets the rest of the log from the same source. It ignores other
@@ -414,8 +424,8 @@ export const MAX_REDIS_UNREAD_BYTES = 32 * MiB;
 export const REDIS_RESERVED_BYTES = 64 * KiB;
 /**
  * Budgets for all Redis connections together. Above the first two, the connections that use more
- * than their reserve wait. Above the third, the oldest incomplete command is rejected, and above the
- * fourth, the connection with the most unread replies is closed.
+ * than their reserve wait. Above the third, the oldest incomplete command is rejected, and above
+ * the fourth, the connection with the most unread replies is closed.
  */
 export const REDIS_UNANSWERED_BUDGET_BYTES = 64 * MiB;
 export const REDIS_UNREAD_BUDGET_BYTES = 128 * MiB;

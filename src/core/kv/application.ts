@@ -35,7 +35,7 @@ export interface Application {
   /** May prefetch what the next commands need. Does not change the state. */
   readAhead(commands: readonly Command[]): void;
 
-  /** The approximate size of the content in a snapshot of this feature level. */
+  /** The approximate size of the content in a snapshot of this feature level (format version). */
   contentBytes(level: number): number;
   /** `replyBytes` is the memory of the replies that sessions store. */
   memoryUse(replyBytes: number): MemoryUse;

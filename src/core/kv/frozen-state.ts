@@ -53,7 +53,8 @@ export interface Coordination {
 
 /**
  * A piece of a snapshot. The order is: head, sessions, replies by idempotency key (`oneShots`),
- * tickets and rows. Each kind but the head may take several parts.
+ * tickets and rows. A user's machine has `machineState` instead of the last two. Each kind but the
+ * head may take several parts.
  */
 export type StatePart =
   | StateHead

@@ -149,12 +149,18 @@ export class KvApplication implements Application {
     return this.#locks.list(prefix, limit);
   }
 
-  /** Whether an operation on one key would exceed the quota as the next entry, at `index`. */
+  /**
+   * Whether an operation on one key would exceed the quota as the next entry, at `index`. False
+   * while a snapshot is loading.
+   */
   exceedsQuota(operation: Operation, index: number): boolean {
     return !this.#isLoading && this.#executor.exceedsQuota(operation, index);
   }
 
-  /** Returns items in the order of their keys' UTF-8 bytes, within the limits of one response. */
+  /**
+   * Returns items in the order of their keys' UTF-8 bytes, or in reverse, within the limits of one
+   * response.
+   */
   scan(bounds: ScanBounds): ScanResult {
     return this.#store.scan(bounds);
   }
@@ -165,7 +171,8 @@ export class KvApplication implements Application {
   }
 
   /**
-   * Sorts at most this many keys into the order that scans need. Returns false if all are sorted.
+   * Does the work of sorting about this many keys into the order that scans need. Returns false if
+   * all are sorted. While a snapshot is loading, it does nothing and returns true.
    */
   sortKeys(atMost: number): boolean {
     // One sort of the complete state is much faster than sorting it while it arrives.

@@ -6,6 +6,7 @@
  * sets the capacities of the two tables that detect retries: one for sessions, and one for requests
  * with an idempotency key ("one-shots"). Only this class decides whether a command is new, stale or
  * expired (C2). A new operation goes to the application, which is the key-value store by default.
+ * Only `access` operations are executed here.
  *
  * Time advances only through clock entries, which the leader appends. The feature level is a number
  * in the log that says which operations and formats all nodes support.

@@ -68,7 +68,10 @@ export class Locks {
     return this.#byId.get(id)?.name;
   }
 
-  /** Adds a ticket to the lock's queue. `freeBytes` is the remaining quota. */
+  /**
+   * Adds a ticket to the lock's queue, or replies why it cannot. `freeBytes` is the remaining
+   * quota.
+   */
   acquire(operation: Acquire, index: number, freeBytes: number): ReplyTo<Acquire> {
     const { name, limit, ttlMs, label, waits } = operation;
     const queue = this.#queues.get(name);

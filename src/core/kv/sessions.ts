@@ -146,7 +146,10 @@ export class SessionTable {
     }
   }
 
-  /** Evicts the oldest sessions that have a large reply until all replies fit into `maxBytes`. */
+  /**
+   * Evicts the oldest sessions whose reply has a variable size, such as a value, until all replies
+   * fit into `maxBytes`.
+   */
   limitReplies(maxBytes: number): void {
     if (this.#storedBytes <= maxBytes) return;
     const large = [...this.#byId.values()].filter(({ lastReply }) => replySizeBytes(lastReply) > 0);

@@ -131,7 +131,10 @@ export class Store implements KeySpace {
     return { items, hasMore: false };
   }
 
-  /** A page may be empty although more follow, because rows are never given back. */
+  /**
+   * A page may be empty although more follow, because the rows of deleted keys stay as free rows,
+   * and a prefix may match none of the examined keys.
+   */
   listRows({ fromRow, limit, prefix }: RowRange): RowPage {
     const { rowCount } = this.#rows;
     const endRow = Math.min(rowCount, fromRow + MAX_ROWS_PER_PAGE);

@@ -43,7 +43,10 @@ export class Applier {
     this.#options = options;
   }
 
-  /** Applies decided entries for about one time slice. Returns true if more are left. */
+  /**
+   * Applies decided entries for about one time slice. Returns true if more are left. While a
+   * snapshot is loading, it applies nothing and returns false.
+   */
   applySlice(): boolean {
     const { consensus, stateMachine, clock, snapshots } = this.#options;
     if (snapshots?.isLoading === true) return false;

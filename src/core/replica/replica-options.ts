@@ -1,4 +1,4 @@
-/** The callbacks through which a replica reports to its host. */
+/** The options of a replica, and the callbacks through which it reports to its host. */
 
 import type { Message } from '../omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
@@ -21,7 +21,8 @@ export interface ReplicaHandlers {
   /** Called with each protocol event after the replica has handled it. */
   readonly onEvent?: (event: ProtocolEvent) => void;
   /**
-   * Called before each input is handled, so that a sleeping host can first deliver skipped ticks.
+   * Called before each input other than a client's request, and before the work at the end of an
+   * event loop turn, so that a sleeping host can first deliver skipped ticks.
    */
   readonly onInput?: () => void;
   /** Called after the last response of an event loop turn, which is the time to flush sockets. */
@@ -60,8 +61,8 @@ export interface ReplicaOptions {
    */
   readonly versionOf?: (pid: number) => number;
   /**
-   * The Unix time, which the leader records in the log for use by a restore from backup. Default:
-   * 0.
+   * The Unix time, which the leader records in the log for a restore from backup and for a user's
+   * machine. Default: 0.
    */
   readonly wallMs?: () => number;
   /** The interval at which the host calls `tick`. Default: `TICK_MS`. */

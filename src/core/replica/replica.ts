@@ -2,8 +2,8 @@
  * One node without its sockets: drives the protocol, the storage and the state machine (P1–P9).
  *
  * Everything that arrives in one turn of the event loop is handled together at its end, with one
- * append, one batch of messages, one flush unless one is in flight, and then the responses. A
- * client is answered only after its entry is decided and applied (P8).
+ * append, one batch of messages, one flush unless one is in flight, and then the responses. A write
+ * gets its result only after its entry is decided and applied (P8).
  *
  * The first failed assertion or flush stops the replica. It calls `onFatal` once, and from then on
  * accepts no input and sends nothing (D17).
@@ -230,7 +230,10 @@ export class Replica {
     return this.#proposer.pendingCount + this.#relay.count;
   }
 
-  /** Whether no write is pending, and nothing has been applied since the last tick. */
+  /**
+   * Whether no write is pending, no decided entry is unapplied, and nothing has been applied since
+   * the last tick.
+   */
   get isIdle(): boolean {
     if (this.#proposer.pendingCount > 0 || this.appliedIdx !== this.#idleAtIdx) return false;
     return this.appliedIdx >= this.#consensus.getDecidedIdx();
@@ -275,7 +278,10 @@ export class Replica {
     this.#scheduleTurn();
   }
 
-  /** Answers a client's request exactly once, in this turn or later. */
+  /**
+   * Answers a client's request once, in this turn or later. A replica that has stopped or failed
+   * does not answer.
+   */
   submit(sink: ReplySink, request: ReplicaRequest): void {
     if (this.#state === 'stopped') return;
     const arrivedAtMs = (this.#arrivedAtMs ??= this.#options.ports.clock.nowMs());
@@ -310,7 +316,10 @@ export class Replica {
     }
   }
 
-  /** Returns why the request's credential does not allow it, or undefined if it does (N19, N23). */
+  /**
+   * Returns why the request's credential does not allow it, or why this node cannot tell yet.
+   * Returns undefined if the request is allowed (N19, N23).
+   */
   checkRights({ serial, body }: ClientRequest): Refusal | undefined {
     if (serial === undefined) return undefined;
     const permission = this.#authorizer.check(serial, body);
@@ -465,8 +474,8 @@ export class Replica {
   }
 
   /**
-   * Rejects long polls (watches and lock waiters) on a node that gets no new entries, as it would
-   * report no changes (W7).
+   * Rejects long polls (watches and lock waiters) on a node that gets no new entries, is not a
+   * member, or is loading a snapshot, as it might report no changes (W7).
    */
   #longPollRefusal(): Refusal | undefined {
     const maxTicks = MAX_LEADERLESS_TICKS + 4 * this.#consensus.roundTripTicks;

@@ -2,9 +2,9 @@
  * Derives protocol time from a monotonic clock: one tick every `tickMs`.
  *
  * A busy event loop is late for every tick. Missed ticks are delivered later, or elections would
- * take longer on a busy node than on its peers. At most `MAX_TICKS_AT_ONCE` are delivered together,
- * and only after the sockets have been read, because a heartbeat round must not end before its
- * replies are seen (P12).
+ * take longer on a busy node than on its peers. At most `MAX_TICKS_AT_ONCE` are made up for, and
+ * only after the sockets have been read, because a heartbeat round must not end before its replies
+ * are seen (P12).
  *
  * An idle node would wake a hundred times a second only to count. It therefore sleeps through ticks
  * in which nothing is due, and delivers them together when the next one is due or before any other
@@ -52,7 +52,10 @@ export class TickDriver {
     this.#quietCount = 0;
   }
 
-  /** Delivers the ticks that have passed during sleep. Call this before any other input. */
+  /**
+   * Delivers the ticks that have passed during sleep, or drops them if the process was paused. Call
+   * this before any other input.
+   */
   catchUp(): void {
     if (this.#quietCount === 0) return;
     const { clock, tickMs, onTicks } = this.#options;

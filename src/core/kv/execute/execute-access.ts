@@ -1,5 +1,6 @@
 /**
- * Executes changes of the access state.
+ * Executes changes of the access state: the clients' credentials ("grants"), the invitations, and
+ * the roster, which lists the members and the joining nodes.
  *
  * Invariants: a node id is given out once (M15); an invitation admits one key, except that the
  * invitation of a node which can never vote opens again (M16); names are unique; and every list

@@ -11,7 +11,7 @@ import type { Overlay } from './overlay.js';
 export interface EntryContext {
   /** The index of the log entry. */
   readonly index: number;
-  /** The replicated time, as of the last clock entry. */
+  /** The replicated time, as of the last log entry that advanced it. */
   readonly nowMs: number;
   readonly isHeld: (ticket: number) => boolean;
 }
@@ -20,8 +20,8 @@ const SKIPPED: StatementReply = { kind: 'skipped' };
 const TOO_LARGE = { kind: 'replyTooLarge' } as const;
 
 /**
- * Runs a transaction on an overlay, which buffers its changes on top of the store. The caller
- * commits the overlay only if the reply is `committed`.
+ * Runs a transaction on an overlay, which buffers its changes on top of the store. The caller must
+ * discard the overlay if the reply is `aborted`.
  */
 export function executeTransaction(
   overlay: Overlay,
@@ -42,7 +42,8 @@ export function executeTransaction(
     const at = replies.length;
     const statement = statements[at]!;
     if (statement.kind === 'copy') {
-      // A copied value counts as if the entry contained it, so that the changes fit a watch response.
+      // A copied value counts as if the entry contained it, so that the changes fit a watch
+      // response. Exceeding the limit aborts the transaction, whatever `onError` says.
       const source = overlay.get(statement.from);
       writtenBytes ??= transactionSizeBytes(transaction);
       writtenBytes += source === undefined ? 0 : valueSizeBytes(source.value);

@@ -84,7 +84,10 @@ export interface RosterNode {
 export interface Roster {
   /** The highest node id that was given out; 0 until the leader has recorded the members (M15). */
   readonly lastPid: number;
-  /** The members and the joining nodes, in order of id. Any other id up to `lastPid` is removed. */
+  /**
+   * The members and the joining nodes, in order of id. A former member stays listed until the
+   * leader removes it. Any other id up to `lastPid` is removed.
+   */
   readonly nodes: readonly RosterNode[];
 }
 

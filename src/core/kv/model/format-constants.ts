@@ -68,7 +68,10 @@ export const TICKET_OVERHEAD_BYTES = 256;
 /** The limit on client credentials that are not revoked. */
 export const MAX_GRANTS = 1_024;
 export const MAX_GRANT_PREFIX_BYTES = 256;
-/** The limit on stored invitations. Used and expired ones are dropped to make space. */
+/**
+ * The limit on stored invitations. Used and expired ones are dropped to make space, except those of
+ * nodes that are still joining.
+ */
 export const MAX_INVITATIONS = 64;
 /** No node can join while the cluster has this many members and joining nodes. */
 export const MAX_ROSTER_NODES = 128;

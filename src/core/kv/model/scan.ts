@@ -39,7 +39,10 @@ export interface RowPage {
   readonly keys: readonly string[];
   /** The `fromRow` of the next page, or 0 after the last row. */
   readonly nextRow: number;
-  /** The size of the whole store. Both are 0 for a range with a prefix, whose reader may not know it. */
+  /**
+   * The size of the whole store. Both counts are 0 for a range with a prefix, because its client
+   * may have no right to learn them.
+   */
   readonly rowCount: number;
   readonly keyCount: number;
 }

@@ -1,9 +1,10 @@
 import type { Value } from './value.js';
 
 /**
- * Is notified of every change while an entry is being applied, which is how watches and lock
- * waiters learn of it. An observer must not read or change the state from within these calls, and
- * must copy a binary value that it keeps. One entry reports each key at most once.
+ * An observer is notified of puts, deletes and the progress of lock queues while an entry is being
+ * applied, which is how watches and lock waiters learn of them. A change of only an expiry is not
+ * reported. An observer must not read or change the state from within these calls, and must copy a
+ * binary value that it keeps. One entry reports each key at most once.
  */
 export interface StateObserver {
   /** `index` is that of the entry, and the key's new version. */

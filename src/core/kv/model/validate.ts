@@ -91,7 +91,9 @@ export function checkScanBounds(bounds: ScanBounds): Violation | undefined {
   };
 }
 
-/** Accepts most strings without reading them: a UTF-16 unit takes at most three bytes of UTF-8. */
+/**
+ * Accepts most strings without measuring them: a UTF-16 unit takes at most three bytes of UTF-8.
+ */
 function isSurelyValid(text: string, maxBytes: number): boolean {
   return 3 * text.length <= maxBytes && text.isWellFormed();
 }

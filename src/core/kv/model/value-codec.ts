@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes keys and values. Both directions reject what exceeds the limits (R5).
+ * Encodes and decodes keys and values. Both directions reject what exceeds the limits (R5); only
+ * `writeCheckedValue` trusts its input.
  *
  * Encoding, with `|` between consecutive fields:
  *

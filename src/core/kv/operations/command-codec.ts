@@ -71,7 +71,7 @@ const SCRATCH_BYTES = 1_024;
 /** A shared buffer for small commands. This is safe, as encoding is synchronous and not nested. */
 const scratch = new Uint8Array(SCRATCH_BYTES);
 
-/** Throws `OMNIKV_INVALID_KEY`, `OMNIKV_INVALID_VALUE` or `OMNIKV_VALUE_TOO_LARGE` (R5). */
+/** Throws an `OmnikvError` if the operation is invalid or exceeds a limit (R5). */
 export function encodeCommand(command: Command): Uint8Array {
   const writer = new ByteWriter(scratch);
   writeCommand(writer, command);

@@ -51,7 +51,7 @@ export type Command =
   | { readonly kind: 'stopSign'; readonly ends: number; readonly next: Configuration }
   /**
    * Advances log time, the replicated clock by which keys and locks expire. `wallMs` is the
-   * leader's Unix time, which only a restore uses (D41).
+   * leader's Unix time, which a restore uses (D41) and a user's machine may read.
    */
   | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
   /** Raises the feature level, which says which operations all nodes support. */

@@ -1,8 +1,8 @@
 /**
  * The interface that defines an operation: its keys, limits and encodings.
  *
- * Its effect is implemented in kv/execute/. The linearizability checker has an independent model,
- * which follows the documented behaviour and not that code.
+ * Its effect is implemented elsewhere, mostly in kv/execute/. The linearizability checker has an
+ * independent model, which follows the documented behaviour and not that code.
  */
 
 import type { ByteReader } from '../../codec/byte-reader.js';
@@ -41,8 +41,8 @@ export interface Declaration<O extends { readonly kind: string }> {
   /** Clients check this before they send, and encoders before they write (R5). */
   check(operation: O): Violation | undefined;
   /**
-   * False if the state cannot grow: such operations are accepted even if the quota, the memory or
-   * the disk is nearly used up (D19).
+   * False if the state cannot grow, or only by a small bounded amount: such operations are accepted
+   * even if the quota, the memory or the disk is nearly used up (D19).
    */
   mayGrow(operation: O): boolean;
   /**

@@ -28,7 +28,10 @@ export type StatementReply =
   | { readonly kind: 'swapped'; readonly version: number }
   | { readonly kind: 'touched'; readonly exists: boolean }
   | { readonly kind: 'found'; readonly actual: VersionedValue | undefined; readonly expiry: Expiry }
-  /** `ttlMs` is the time left at the last clock entry; undefined if the key has no TTL. */
+  /**
+   * `ttlMs` is the time left when the replicated time last advanced; undefined if the key has no
+   * TTL.
+   */
   | {
       readonly kind: 'guarded';
       readonly isMet: boolean;
@@ -37,7 +40,10 @@ export type StatementReply =
     }
   /** The signed result of `add`. */
   | { readonly kind: 'integer'; readonly value: bigint }
-  /** An earlier guard or `add` kept the statement from running. */
+  /**
+   * An earlier `guard` statement that was not met, or a failed `add`, kept the statement from
+   * running.
+   */
   | { readonly kind: 'skipped' }
   | StatementFailure;
 

@@ -1,4 +1,7 @@
-/** The operations on keys, which a client may send alone or as the statements of a transaction. */
+/**
+ * The operations on keys, which are the statements of a transaction. A `KeyOperation` may also be
+ * sent alone.
+ */
 
 import { COORDINATION_LEVEL, NETWORK_LEVEL } from '../model/format-constants.js';
 import { checkKey } from '../model/validate.js';
@@ -75,8 +78,8 @@ export const STATEMENTS = new OperationTable<Statement>({
 });
 
 /**
- * Whether the result depends on the replicated time. The leader appends a clock entry before such a
- * statement, because the last one may be seconds old (V11).
+ * Whether the statement's effect depends on the replicated time. The leader appends a clock entry,
+ * which advances that time, before such a statement, because the last one may be seconds old (V11).
  */
 export function readsClock(statement: Statement): boolean {
   if (statement.kind === 'guard') return statement.test.kind === 'expiresWithin';

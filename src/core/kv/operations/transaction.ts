@@ -1,6 +1,6 @@
 /**
  * A transaction is one log entry: checks against the state before it, then statements in order,
- * each seeing the effects of those before it. Every key that it writes gets the entry's index as
+ * each seeing the effects of those before it. Every value that it writes gets the entry's index as
  * version.
  */
 
@@ -40,7 +40,8 @@ export interface Transaction<S extends Statement = Statement> {
   readonly checks: readonly Check[];
   readonly statements: readonly S[];
   /**
-   * If a statement fails, `abort` discards all changes, and `continue` skips that statement alone.
+   * If a statement fails, `abort` discards all changes, and `continue` goes on without its effect.
+   * A required read or a copy that exceeds a size limit aborts in both modes.
    */
   readonly onError: 'abort' | 'continue';
 }

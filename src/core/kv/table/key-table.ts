@@ -41,7 +41,7 @@ interface Page {
 }
 
 const NO_KEYS: readonly string[] = [];
-/** Keys prefetched per call. Only a delete can name more, and the rest are looked up normally. */
+/** The most keys that one call prefetches. Any further keys are looked up normally. */
 const MAX_AHEAD = 256;
 
 export class KeyTable {
@@ -148,8 +148,8 @@ export class KeyTable {
 
   /**
    * Allocates the pages for `keyCount` keys in an empty table. Pages fill at the same rate, so
-   * during a load they would otherwise all split within a few turns and stall the event loop (R8),
-   * and every key would move about twice.
+   * during a load they would otherwise all split at almost the same time and stall the event loop
+   * (R8), and every key would move about twice.
    */
   reserve(keyCount: number): void {
     assert(this.#size === 0, 'capacity is reserved before the first key is added');

@@ -110,7 +110,7 @@ export class OrderedKeys {
     return this.#addedCount;
   }
 
-  /** Does at most the work of inserting this many noted rows. False when the order is complete. */
+  /** Does about the work of inserting this many noted rows. False when the order is complete. */
   sortIn(atMost: number): boolean {
     if (atMost > 0 && this.#isRebuildFaster) this.#beginRebuild();
     this.#advance(atMost);

@@ -5,8 +5,9 @@
  * state says which role and prefix that serial has, so a revoked credential has none. A request
  * without a serial comes from a node's host, and may do everything.
  *
- * Serials, session ids and ticket ids are log indices, and what they name never changes its owner.
- * A node can therefore check any id below its applied index, even if it lags behind the leader.
+ * Serials, session ids and the ids of tickets (places in a lock's queue) are log indices, and what
+ * they name never changes its owner. A node can therefore check any id below its applied index,
+ * even if it lags behind the leader.
  */
 
 import { bytesOfHex } from '../../bytes.js';
@@ -70,7 +71,9 @@ export class Authorizer {
   /**
    * Moves the nonce of a writer's command into a range that only its credential can reach. The
    * writer can then neither fetch another client's stored reply nor register into its session, and
-   * the nonce of a session shows who owns it. Call this once, after `check` has allowed the command.
+   * the nonce of a session shows who owns it. The command of an admin or of a node's host, and a
+   * request in a session, are returned unchanged. Call this once, after `check` has allowed the
+   * command.
    */
   confine(serial: number | undefined, command: ClientCommand): ClientCommand {
     if (serial === undefined || command.kind === 'request') return command;

@@ -44,9 +44,10 @@ export class FeatureLevels {
   }
 
   /**
-   * Called in every event loop turn after entries were applied. A cluster without data gets the
-   * highest level at once, so that it can use it later with a node down. Returns true if an entry
-   * was appended.
+   * Called in every event loop turn after entries were applied. The leader of a cluster without
+   * data raises it to the highest level at once, unless a peer is known to be too old or
+   * `versionOf` is undefined. The cluster can then use that level later with a node down. Returns
+   * true if an entry was appended.
    */
   afterApply(): boolean {
     const { consensus, stateMachine, versionOf } = this.#options;

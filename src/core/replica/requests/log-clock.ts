@@ -159,7 +159,10 @@ export class LogClock {
     return nextDeadlineMs < nowMs;
   }
 
-  /** Advances the clock. Returns undefined unless this node leads and accepts lock renewals. */
+  /**
+   * Advances the clock. Returns undefined unless this node leads with a quorum, has applied what
+   * was decided when it became ready, and accepts lock renewals.
+   */
   #read(): number | undefined {
     const { stateMachine, clock } = this.#options;
     if (!this.#isRunning()) {

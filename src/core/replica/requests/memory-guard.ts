@@ -2,9 +2,9 @@
  * Keeps the state within the memory of a node (R12). A decided entry must be applied on every node,
  * and again after every restart, so a write can be rejected safely only before it is proposed.
  *
- * A write is rejected when the applied state has reached the budget. Proposed writes are not in
- * that state yet, so the guard reserves their worst case and lets further writes wait for the
- * outcome. Reservations are grouped by turn of the event loop.
+ * A write that would grow the state is rejected when the applied state has reached the budget.
+ * Proposed writes are not in that state yet, so the guard reserves their worst case and lets
+ * further writes wait for the outcome. Reservations are grouped by turn of the event loop.
  */
 
 import { valueMemoryBytes } from '../../kv/model/heap-size.js';
@@ -86,7 +86,7 @@ export class MemoryGuard {
     this.#reservableBytes = Math.min(this.#freeBytes, isBlind ? BLIND_BYTES : Infinity);
   }
 
-  /** Reserves memory for the proposal if the answer is `admitted`. */
+  /** Reserves memory for an admitted proposal that may grow the state or store a large reply. */
   admit(proposal: Proposal, operation: Operation): 'admitted' | 'wait' | Refusal {
     // Only replies stored in sessions count. The table for idempotency keys has its own bound.
     const replyBytes = proposal.command.kind === 'request' ? this.#replyBytesOf(operation) : 0;
@@ -150,7 +150,8 @@ export class MemoryGuard {
 
   /**
    * Whether the operation would grow the current state. Existing counters, lock renewals and
-   * releases, and overwrites that are no larger keep working on a full node.
+   * releases, and overwrites that are no larger do not. They keep working on a full node, unless a
+   * session might have to store a large reply for them.
    */
   #growsNow(operation: Operation | Statement): boolean {
     if (operation.kind === 'read' || operation.kind === 'guard' || operation.kind === 'prolong')

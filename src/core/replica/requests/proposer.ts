@@ -3,8 +3,8 @@
  *
  * A request can be rejected only before it is proposed. After that, its outcome is either the state
  * machine's reply or unknown (C4, C6). After a leader change, pending entries are proposed again
- * until they are applied (H12). Proposals are sent in batches that fit a frame and do not saturate
- * a link (R10); the rest wait here.
+ * until they are applied or their outcome is reported as unknown (H12). Proposals are sent in
+ * batches that fit a frame and do not saturate a link (R10); the rest wait here.
  */
 
 import type { ErrorId } from '../../errors.js';
@@ -132,8 +132,8 @@ export class Proposer {
   }
 
   /**
-   * Proposes the writes that arrived in this event loop turn, or lets them wait. Called at the
-   * turn's end.
+   * Proposes the writes that arrived in this event loop turn, lets them wait, or rejects them.
+   * Called at the turn's end.
    */
   admit(disposition: Disposition, nowMs: number): void {
     if (disposition.kind === 'wait') {

@@ -110,7 +110,10 @@ export class Reader {
     else this.#answer(read);
   }
 
-  /** Starts one confirmation round for this turn's reads, or lets them wait for a leader. */
+  /**
+   * Starts one confirmation round for this turn's reads, or else lets them wait for a leader or
+   * rejects them.
+   */
   admit(disposition: Disposition, nowMs: number): void {
     if (this.#arrived.length === 0) return;
     const arrived = this.#arrived;
@@ -149,7 +152,10 @@ export class Reader {
     }
   }
 
-  /** Answers every confirmed group whose index is applied. */
+  /**
+   * Answers the confirmed reads whose index is applied, unless a snapshot is loading. A scan, or a
+   * read of a key that has expired but is not removed yet, may wait longer.
+   */
   answerConfirmed(nowMs: number): void {
     if (this.#confirmed.length + this.#overdue.length === 0 || this.#options.isLoading()) return;
     const { appliedIdx, nextDeadlineMs } = this.#options.stateMachine;
@@ -184,7 +190,10 @@ export class Reader {
     this.#scans = this.#scans.slice(count);
   }
 
-  /** Rejects the reads whose deadline has passed. */
+  /**
+   * Rejects the reads whose deadline has passed, except those in `#arrived`, which `admit` checks,
+   * and those in `#overdue`, whose wait has its own short limit.
+   */
   expire(nowMs: number): void {
     this.#asked = this.#asked.map(({ id, reads }) => {
       const alive = this.#refuseExpired(reads, nowMs);

@@ -81,14 +81,17 @@ export class Relay {
     return this.#relayed.count;
   }
 
-  /** The neighbour between this node and the leader; undefined if none is needed. */
+  /** The neighbour between this node and the leader; undefined if none is needed or known. */
   neighbourAt(nowMs: number): number | undefined {
     const routes = this.#options.consensus.routesToLeader();
     const via = this.#nextWay(nowMs);
     return via === undefined || via === routes?.leader ? undefined : via;
   }
 
-  /** Relays a client's request if necessary. Returns false if this node should handle it itself. */
+  /**
+   * Relays a client's request if necessary, or rejects it if that is impossible. Returns false if
+   * this node should handle it itself.
+   */
   relay(waiter: Waiter, request: ReplicaRequest): boolean {
     const { body, isRelayable } = request;
     if (isRelayable !== true || !REQUESTS[body.kind].isRelayable || !isForLeader(body))

@@ -1,6 +1,6 @@
 /**
  * The relayed requests that have no response yet, by the id under which they were sent. The table
- * is bounded in count and in bytes (R1).
+ * is bounded in count and in the bytes of its writes (R1).
  */
 
 import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
@@ -15,7 +15,7 @@ export interface Relayed extends Waiter {
   readonly isOwn: boolean;
   via: number;
   sentAtMs: number;
-  /** How long to wait for the next answer; doubled with each attempt. */
+  /** How long to wait for the next answer; doubled after each timeout. */
   timeoutMs: number;
   /** The nodes that may still answer. */
   readonly asked: Set<number>;

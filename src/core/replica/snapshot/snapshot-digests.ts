@@ -49,7 +49,7 @@ export class SnapshotDigests {
 
   /**
    * Computes a digest when the state reaches `atIdx`, replacing any earlier request. Does nothing
-   * if the state is already past that index.
+   * if the index is 0, the state is already past it, or its digest is known or being computed.
    */
   request(atIdx: number): void {
     // The empty state at index 0 has no snapshot.

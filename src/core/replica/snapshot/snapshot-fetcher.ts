@@ -3,10 +3,10 @@
  *
  * A fetch starts with an offer: a message in which a peer describes its snapshot. The digest in the
  * offer identifies the snapshot, so any node with the same digest can supply chunks. The leader is
- * asked only if no other node has it. The exception is the first chunk, which is requested from the
- * node that made the offer, because a request makes that node keep the snapshot (X9). A running
- * transfer is normally finished even if a newer snapshot appears, as starting over each time might
- * never end. A restart discards a partial transfer (D27).
+ * asked only if every other connected node lacks it or does not respond. The exception is the first
+ * chunk, which is requested from the node that made the offer, because a request makes that node
+ * keep the snapshot (X9). A running transfer is normally finished even if a newer snapshot appears,
+ * as starting over each time might never end. A restart discards a partial transfer (D27).
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -36,7 +36,10 @@ export interface SnapshotFetcherOptions {
    * membership in the snapshot, or undefined if it never changed.
    */
   readonly onDone: (givenBy: number, configuration: Configuration | undefined) => void;
-  /** Called if no peer has an intact copy any more, or with an error. A new offer is needed. */
+  /**
+   * Called if no connected peer has an intact copy, if the fetched file has another digest, or with
+   * an error. A new offer is needed.
+   */
   readonly onGone: (error?: Error) => void;
 }
 

@@ -160,7 +160,9 @@ export class Snapshots {
     return `its snapshot was damaged (${damage.reason}) and has been replaced. Check the disk`;
   }
 
-  /** Loads the snapshot that the log refers to, which replaces the compacted entries. */
+  /**
+   * Loads the snapshot that the log refers to, if there is one. It replaces the compacted entries.
+   */
   start({ snapshotIdx = 0, compactedIdx = 0 }: Partial<StoredState>): void {
     if (snapshotIdx > 0) this.#load(snapshotIdx, compactedIdx);
   }

@@ -2,12 +2,14 @@
  * Writes snapshots of the state while the node keeps serving, so that the log can be compacted.
  *
  * Snapshots start at "points": the entries at which the total size of the log passes a multiple of
- * SNAPSHOT_POINT_BYTES. All nodes choose the same points without communicating, so their snapshots
- * are byte-identical unless one was postponed. The total is stored in the snapshot, so it survives
+ * SNAPSHOT_POINT_BYTES. All nodes choose the same points without communicating, so the snapshots
+ * that start there are byte-identical unless one was postponed. A large state skips some points,
+ * and so does a node that is far behind. The total size is in the snapshot, so it survives
  * restarts and leader changes.
  *
- * A snapshot is also written when the state has shrunk to half of the last one, which frees that
- * file (D43), and when the last one is damaged (D42).
+ * A snapshot is also written on request, when the disk is nearly full (D35), when the state has
+ * shrunk to half of the last one, which frees that file (D43), and when the last one is damaged
+ * (D42).
  *
  * Normally one chunk is written at a time, followed by a pause, so that clients hardly notice. An
  * urgent snapshot writes several. A full disk aborts the snapshot but not the node (D35).
@@ -206,7 +208,9 @@ export class Snapshotter {
     return this.#isDamaged;
   }
 
-  /** The next tick begins a snapshot, even if nothing was applied since the last one. */
+  /**
+   * A tick will begin a snapshot as soon as it may, even if nothing was applied since the last one.
+   */
   replaceDamaged(): void {
     this.#isDamaged = true;
   }
@@ -258,7 +262,8 @@ export class Snapshotter {
 
   /**
    * Cancels a snapshot in progress if a peer has started to fetch the previous one. Finishing would
-   * remove that file and the log after it (X9).
+   * remove that file and the log after it (X9). A snapshot continues if it was requested, replaces
+   * a damaged one, or must free disk space.
    */
   #endIfInTheWay(): void {
     if (this.#making === undefined || this.#isAwaited) return;

@@ -150,7 +150,10 @@ export class LongPolls implements StateObserver {
     this.#dueWatches.splice(0, done);
   }
 
-  /** Answers the requests that have waited long enough. The state must not be loading. */
+  /**
+   * Answers the watches that have waited long enough, and makes such lock waiters due. The state
+   * must not be loading.
+   */
   onTick(nowMs: number): void {
     if (this.#count === 0 || nowMs - this.#checkedAtMs < TIMEOUT_CHECK_MS) return;
     this.#checkedAtMs = nowMs;
