@@ -171,6 +171,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   ],
   ticket: ['reader', 'data', ({ ticket }) => [{ kind: 'ticket', ticket, waitMs: 0 }]],
   status: ['reader', 'no data', () => [{ kind: 'status' }]],
+  metrics: ['reader', 'no data', () => [{ kind: 'metrics' }]],
   ping: ['reader', 'no data', () => [{ kind: 'ping' }]],
   members: ['reader', 'no data', () => [{ kind: 'members' }]],
   handOver: ['admin', 'no data', () => [{ kind: 'handOver', to: 99 }]],

@@ -151,6 +151,7 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: fc.constant('execute' as const), command: clientCommand }),
   fc.record({ kind: fc.constant('get' as const), key, consistency }),
   fc.record({ kind: fc.constant('scan' as const), range, consistency }),
+  fc.record({ kind: fc.constant('metrics' as const) }),
   fc.record({ kind: fc.constantFrom('status' as const, 'ping' as const, 'reloadFaults' as const) }),
   fc.record({ kind: fc.constant('handOver' as const), to: fc.oneof(pid, fc.constant(0)) }),
   fc.record({ kind: fc.constant('snapshot' as const) }),
@@ -202,6 +203,7 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     hasMore: fc.boolean(),
   }),
   fc.record({ kind: fc.constant('status' as const), json: text }),
+  fc.record({ kind: fc.constant('metrics' as const), text }),
   fc.record({ kind: fc.constant('pong' as const) }),
   fc.record({
     kind: fc.constant('values' as const),

@@ -3,8 +3,8 @@
  * (M14). `founding/decisions.ts` decides which.
  *
  * The process may be killed at any point. It creates `config/founding` before it writes anything
- * else, and only that file allows a later call to move unfinished files aside. Any other files of a
- * node are somebody's data, and are reported.
+ * else. Only that file, or the key of an unfinished join, allows a later call to move the files of a
+ * node aside. Otherwise they may be real data, and are reported.
  */
 
 import { existsSync } from 'node:fs';
@@ -38,7 +38,7 @@ import { TlsListener } from '../transport/port/tls-listener.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
 import { findCluster } from './directory/find-cluster.js';
 import { findRemains, initCluster } from './init-cluster.js';
-import { joinCluster, rejoinIfPassedOver } from './join-cluster.js';
+import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.js';
 
 export interface FoundOrJoinOptions {
   readonly directory: string;
@@ -68,7 +68,7 @@ export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
   if (existsSync(layout.clusterFile)) {
     await rejoinIfPassedOver(findCluster({ directory }));
   } else {
-    if (!existsSync(intentFile)) requireEmpty(layout);
+    if (!existsSync(intentFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
     ensureDirectory(fileSystem, layout.configDirectory);
     writeFileAtomically(fileSystem, intentFile, new Uint8Array());
     await new EmptyNode(options).run();

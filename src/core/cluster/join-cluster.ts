@@ -234,7 +234,7 @@ function writeText(path: string, text: string): void {
 }
 
 /** The keys of calls that have not finished. */
-function pendingKeys({ authorityFile }: ClusterLayout): readonly string[] {
+export function pendingKeys({ authorityFile }: ClusterLayout): readonly string[] {
   const directory = dirname(authorityFile);
   const paths = listIfThere(fileSystem, directory).map((name) => join(directory, name));
   return paths.filter((path) => PENDING_KEY.test(basename(path)));

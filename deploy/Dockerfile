@@ -1,0 +1,30 @@
+# Build from the root of the repository: docker build -f deploy/Dockerfile -t omnikv .
+
+FROM node:24-slim AS build
+WORKDIR /build
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY tsconfig.json tsconfig.build.json tsconfig.page.json ./
+COPY scripts scripts
+COPY bench bench
+COPY src src
+RUN npm run build
+
+# The dependencies are bundled into dist/, so the image needs no node_modules.
+FROM node:24-slim
+WORKDIR /opt/omnikv
+COPY LICENSE package.json ./
+COPY bin bin
+COPY templates templates
+COPY --from=build /build/oclif.manifest.json ./
+COPY --from=build /build/dist dist
+RUN ln -s /opt/omnikv/bin/run.js /usr/local/bin/omnikv && install -d -o 10001 -g 10001 -m 700 /var/lib/omnikv
+
+USER 10001:10001
+WORKDIR /var/lib/omnikv
+VOLUME /var/lib/omnikv
+ENV MALLOC_ARENA_MAX=1
+EXPOSE 16664 16680
+# Node.js is process 1, with the V8 flags that `omnikv start` gives a node.
+ENTRYPOINT ["node", "--max-semi-space-size=8", "--initial-old-space-size=64", "--v8-pool-size=1", "--no-parallel-scavenge", "--no-allocation-site-pretenuring", "/opt/omnikv/bin/run.js"]
+CMD ["run"]

@@ -1,0 +1,77 @@
+# Prometheus alerting rules. They assume one scrape job for each cluster, with omnikv in its name.
+
+groups:
+  - name: omnikv
+    rules:
+      - alert: OmnikvNoLeader
+        expr: sum by (job) (omnikv_is_leader) == 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of {{ $labels.job }} leads, so writes fail. Run omnikv why.
+
+      - alert: OmnikvNodeDown
+        expr: up{job=~".*omnikv.*"} == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} does not answer. Restart or replace it.'
+
+      - alert: OmnikvNodeNotReady
+        expr: omnikv_is_ready == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is not ready. Its /readyz says why.'
+
+      - alert: OmnikvFrequentLeaderChanges
+        # A rolling restart of three nodes changes the leader at most three times.
+        expr: max by (job) (increase(omnikv_leader_changes_total[10m])) > 4
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader of {{ $labels.job }} keeps changing. Check its disks, CPUs and links.
+
+      - alert: OmnikvSlowDisk
+        # This is half of the default election timeout.
+        expr: histogram_quantile(0.99, rate(omnikv_log_sync_duration_seconds_bucket[5m])) > 0.15
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync.
+
+      - alert: OmnikvLinkDown
+        expr: omnikv_link_up == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} does not hear node {{ $labels.peer }}.'
+
+      - alert: OmnikvFollowerFallsBehind
+        expr: omnikv_link_lag_entries > 10000 and deriv(omnikv_link_lag_entries[2m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.peer }} of {{ $labels.job }} falls further and further behind.
+
+      - alert: OmnikvDiskAlmostFull
+        expr: omnikv_disk_free_bytes < 4 * omnikv_disk_reserve_bytes
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} will soon reject writes for lack of disk space.'
+
+      - alert: OmnikvQuotaAlmostUsed
+        expr: max by (job) (omnikv_state_bytes / omnikv_quota_bytes) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} uses {{ $value | humanizePercentage }} of its quota.'

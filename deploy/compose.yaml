@@ -1,0 +1,45 @@
+# Three nodes on one Docker host. See docs/deployment.md.
+#
+#   export OMNIKV_TOKEN=$(omnikv token)
+#   docker compose -f deploy/compose.yaml up --detach --wait
+
+name: omnikv
+
+x-node: &node
+  image: omnikv
+  build:
+    context: ..
+    dockerfile: deploy/Dockerfile
+  # Each node finds its own entry by its host name.
+  command: ['run', '--members', 'db1,db2,db3', '--http', '0.0.0.0:16680']
+  environment:
+    OMNIKV_TOKEN: ${OMNIKV_TOKEN:?set it to the output of omnikv token}
+  restart: unless-stopped
+  read_only: true
+  healthcheck:
+    test:
+      - CMD
+      - node
+      - --eval
+      - "fetch('http://127.0.0.1:16680/readyz').then((response) => process.exit(response.ok ? 0 : 1))"
+    interval: 10s
+    start_period: 1m
+
+services:
+  db1:
+    <<: *node
+    hostname: db1
+    volumes: ['db1:/var/lib/omnikv']
+  db2:
+    <<: *node
+    hostname: db2
+    volumes: ['db2:/var/lib/omnikv']
+  db3:
+    <<: *node
+    hostname: db3
+    volumes: ['db3:/var/lib/omnikv']
+
+volumes:
+  db1:
+  db2:
+  db3:

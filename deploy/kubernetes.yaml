@@ -1,0 +1,140 @@
+# Three omnikv nodes. Set the image below, and see docs/deployment.md.
+#
+#   omnikv token | kubectl create secret generic omnikv --from-file=token=/dev/stdin
+#   kubectl apply -f deploy/kubernetes.yaml
+
+apiVersion: v1
+kind: Service
+metadata:
+  name: omnikv
+  labels:
+    app.kubernetes.io/name: omnikv
+spec:
+  clusterIP: None
+  # The nodes must find each other before any of them can be ready.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: omnikv
+  ports:
+    - name: omnikv
+      port: 16664
+    - name: http
+      port: 16680
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: omnikv
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: omnikv
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: omnikv
+spec:
+  serviceName: omnikv
+  # --members must list exactly this many pods.
+  replicas: 3
+  # No pod is ready without a quorum, so the pods cannot start one after another. Updates still do.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: omnikv
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: omnikv
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 15
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          # Two pods on one machine would fail together. Remove this on a one-machine test cluster.
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: omnikv
+      containers:
+        - name: omnikv
+          # omnikv publishes no image. Build deploy/Dockerfile and push it to your own registry.
+          image: registry.example/omnikv:0.2.0
+          args:
+            - run
+            - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
+            - --token-file=/etc/omnikv/token
+            - --http=0.0.0.0:16680
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+          ports:
+            - name: omnikv
+              containerPort: 16664
+            - name: http
+              containerPort: 16680
+          # The node answers only after it has read its log, which can take a while.
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: http
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: http
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: http
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests:
+              cpu: 500m
+              memory: 1Gi
+            # The node derives from this limit how much data it accepts.
+            limits:
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/omnikv
+            - name: token
+              mountPath: /etc/omnikv
+              readOnly: true
+      volumes:
+        - name: token
+          secret:
+            secretName: omnikv
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 10Gi

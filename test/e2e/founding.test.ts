@@ -1,0 +1,143 @@
+/** `omnikv run --members` with real processes, each with its own directory and loopback port (M14). */
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { RunProcess } from '../support/run-process.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const root = new TempCluster();
+const running = new Map<number, RunProcess>();
+const all: RunProcess[] = [];
+let addresses: readonly string[];
+let token: string;
+
+beforeAll(async () => {
+  addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  token = await root.ok('token');
+});
+
+afterAll(async () => {
+  await Promise.all(all.map((each) => each.stop()));
+  await root.dispose();
+});
+
+const directoryOf = (host: number): string => root.path(`host${host}`);
+
+function start(host: number, ownToken = token): RunProcess {
+  const words = ['--members', addresses.join(), '--advertise', addresses[host]!];
+  const node = new RunProcess([...words, '--dir', directoryOf(host), '--http', '127.0.0.1:0'], {
+    cwd: root.directory,
+    environment: { OMNIKV_TOKEN: ownToken },
+  });
+  running.set(host, node);
+  all.push(node);
+  return node;
+}
+
+async function loseDisk(host: number): Promise<void> {
+  await running.get(host)?.stop();
+  rmSync(directoryOf(host), { recursive: true });
+}
+
+async function allReady(): Promise<void> {
+  await Promise.all([...running.values()].map((node) => node.readiness(200)));
+}
+
+async function untilWaiting(node: RunProcess, reason: string): Promise<void> {
+  await until(
+    async () => (await node.readiness(503)).includes(reason),
+    () => `${reason}:\n${node.stderr}`,
+  );
+}
+
+async function ask(host: number, ...words: readonly string[]): Promise<string> {
+  return await root.ok(...words, '--dir', directoryOf(host), '--timeout', '60s');
+}
+
+function clusterIdOf(host: number): string | undefined {
+  const text = readFileSync(`${directoryOf(host)}/config/cluster.toml`, 'utf8');
+  return /^cluster_id = "(.*)"/m.exec(text)?.[1];
+}
+
+describe('three nodes with one list and one token', () => {
+  it('wait for a node with another token, and answer health checks meanwhile', async () => {
+    const first = start(0);
+    start(1);
+    const stranger = start(2, 'x'.repeat(32));
+    await untilWaiting(first, `${addresses[2]}: it has another token`);
+    expect((await first.fetch('/livez')).status).toBe(200);
+    expect(first.stderr).not.toContain('"founding"');
+    expect(await stranger.stop('SIGTERM')).toBe(0);
+  });
+
+  it('take no write before all have entered, and form one cluster although they are killed', async () => {
+    start(2);
+    await running.get(0)!.logged('founding');
+    await Promise.all([0, 2].map((host) => running.get(host)!.stop()));
+    // The kill may have come before the founder's files were complete, so it needs all answers.
+    const isFounded = existsSync(`${directoryOf(0)}/config/cluster.toml`);
+    const last = isFounded ? undefined : start(2);
+    const founder = start(0);
+    await founder.logged('starting');
+    await last?.stop();
+
+    await untilWaiting(founder, 'the cluster is being founded');
+    const early = await root.run(['put', 'early', '1', '--dir', directoryOf(0), '--timeout', '300ms']);
+    expect(early.status).not.toBe(0);
+    await start(2).logged('joining');
+    await running.get(2)!.stop();
+    start(2);
+    await allReady();
+    expect(new Set([0, 1, 2].map(clusterIdOf)).size).toBe(1);
+    await ask(1, 'put', 'key', 'kept');
+    expect(await ask(2, 'scan')).toBe('key\tkept');
+  });
+
+  it('keep the first node from founding again while the others are away, and then replace it', async () => {
+    const clusterId = clusterIdOf(0);
+    await Promise.all([1, 2].map((host) => running.get(host)!.stop()));
+    await loseDisk(0);
+    const empty = start(0);
+    await untilWaiting(empty, `${addresses[1]}: the request to`);
+    start(1);
+    await untilWaiting(empty, 'it is a member of a cluster, but cannot invite');
+    start(2);
+    await allReady();
+    const { node } = await empty.logged('joined');
+    expect(node).toBeGreaterThan(3);
+    expect(clusterIdOf(0)).toBe(clusterId);
+    expect((await empty.fetch('/metrics')).text).toContain('\nomnikv_members 3\n');
+    expect(await ask(0, 'get', 'key')).toBe('kept');
+  });
+
+  it('leave the token in no file and no log line', () => {
+    expect(all.filter(({ stderr }) => stderr.includes(token))).toEqual([]);
+    const search = (): unknown => execFileSync('grep', ['-rqF', token, root.directory]);
+    expect(search).toThrow(expect.objectContaining({ status: 1 }));
+  });
+
+  it('do not mistake data without its cluster.toml for an empty directory', async () => {
+    await running.get(1)!.stop();
+    rmSync(`${directoryOf(1)}/config/cluster.toml`);
+    const node = start(1);
+    expect(await node.ended).toBe(73);
+    expect(node.stderr).toContain('but no config/cluster.toml');
+  });
+});
+
+it.each([
+  [['--members', '127.0.0.1:1', '--advertise', '127.0.0.1:1'], 'needs a token'],
+  [['--members', '127.0.0.1:1', '--advertise', '127.0.0.1:1', '--token-file', 'short'], '32 to 1024'],
+  [['1', '--members', '127.0.0.1:1'], 'exclude each other'],
+])('run %j is a usage error that creates nothing', async (words, text) => {
+  const cwd = root.path('usage');
+  mkdirSync(cwd, { recursive: true });
+  writeFileSync(`${cwd}/short`, 'short');
+  const { status, stderr } = await root.run(['run', ...words], { cwd, process: 'own' });
+  expect([status, existsSync(`${cwd}/config`)]).toEqual([64, false]);
+  expect(stderr).toContain(text);
+});

@@ -1,0 +1,154 @@
+/** Real nodes have the metrics that deploy/ relies on, and their health checks follow the quorum. */
+
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { text as readAll } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { NODE_ARGUMENTS } from '../../src/core/cluster/processes/spawn-node.js';
+import { ROOT } from '../style/sources.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const cluster = new TempCluster();
+const deployed = (name: string): string => join(ROOT, 'deploy', name);
+const alerts = readFileSync(deployed('alerts.yaml'), 'utf8');
+const dashboard = readFileSync(deployed('grafana.json'), 'utf8');
+let port: number;
+
+function lacks(program: string): boolean {
+  const isMissing = spawnSync(program, ['--version']).error !== undefined;
+  if (isMissing) process.stderr.write(`skipped: ${program} is not installed\n`);
+  return isMissing;
+}
+
+function expectSuccess(program: string, words: readonly string[], input = ''): string {
+  const { status, stdout, stderr } = spawnSync(program, words, { input, encoding: 'utf8' });
+  expect(status, stdout + stderr).toBe(0);
+  return stdout + stderr;
+}
+
+async function get(path: string, method = 'GET'): Promise<readonly [number, string]> {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method });
+  return [response.status, await response.text()];
+}
+
+function valueOf(text: string, series: string): number {
+  const line = text.split('\n').find((each) => each.startsWith(`${series} `));
+  return Number(line?.slice(series.length));
+}
+
+/** The metrics of all nodes, after a write, a read and a redirect. */
+let texts: string[];
+
+beforeAll(async () => {
+  await cluster.ok('init', '--nodes', '3');
+  appendFileSync(cluster.path('config', 'node1.toml'), 'listen = "127.0.0.1:0"\n');
+  await cluster.ok('start');
+  const log = cluster.path('logs', 'node1.log');
+  const listening = () => /"http-listening".*"port":(\d+)/.exec(readFileSync(log, 'utf8'))?.[1];
+  port = Number(await until(listening, 'the HTTP port'));
+  await cluster.ok('quota', '1MiB');
+  await cluster.ok('put', 'secret-key', 'secret-value');
+  await cluster.ok('get', 'secret-key');
+  await cluster.ok('wait', '--for', 'synced');
+});
+afterAll(async () => await cluster.dispose());
+
+describe('the metrics', () => {
+  it('include every series of the alerts and the dashboard, and no key or value', async () => {
+    const wanted = new Set(`${alerts}${dashboard}`.match(/\bomnikv_\w+/g));
+    // This one has a sample only once a request has been rejected.
+    wanted.delete('omnikv_requests_rejected_total');
+    let missing: string[] = [];
+    await until(
+      async () => {
+        texts = [];
+        for (const pid of ['1', '2', '3']) texts.push(`${await cluster.ok('metrics', pid)}\n`);
+        const found = new Set(texts.join('').match(/^\w+/gm));
+        missing = [...wanted].filter((name) => !found.has(name));
+        return missing.length === 0;
+      },
+      () => `the metrics ${missing.join(', ')}`,
+    );
+    expect(wanted.size).toBeGreaterThan(15);
+    expect(texts.join('')).not.toContain('secret');
+    const total = (series: string) => texts.reduce((sum, text) => sum + valueOf(text, series), 0);
+    expect(total('omnikv_keys')).toBe(3);
+    expect(total('omnikv_requests_total{kind="write"}')).toBeGreaterThanOrEqual(2);
+    expect(total('omnikv_request_duration_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
+    expect(total('omnikv_log_sync_duration_seconds_count')).toBeGreaterThanOrEqual(6);
+  });
+
+  it('are all in docs/deployment.md', () => {
+    const guide = readFileSync(join(ROOT, 'docs', 'deployment.md'), 'utf8');
+    const names = [...texts[0]!.matchAll(/^# TYPE omnikv_(\w+)/gm)].map(([, name]) => name);
+    expect(names.filter((name) => !guide.includes(`\`${name}`))).toEqual([]);
+  });
+
+  describe.skipIf(lacks('promtool'))('satisfy promtool', () => {
+    it('in their text, and in the queries of the dashboard', async () => {
+      const [, text] = await get('/metrics');
+      expectSuccess('promtool', ['check', 'metrics'], text);
+      const { panels } = JSON.parse(dashboard) as { panels: { targets: { expr: string }[] }[] };
+      const rules = panels
+        .flatMap(({ targets }) => targets)
+        .map(({ expr }, at) => ({ record: `q${at}`, expr: expr.replaceAll('$__rate_interval', '1m') }));
+      writeFileSync(cluster.path('panels.json'), JSON.stringify({ groups: [{ name: 'a', rules }] }));
+      expectSuccess('promtool', ['check', 'rules', cluster.path('panels.json')]);
+    });
+
+    it('and each alert fires for its cause', () => {
+      expectSuccess('promtool', ['test', 'rules', join(ROOT, 'test/fixtures/alerts-test.yaml')]);
+    });
+  });
+});
+
+describe('the HTTP server', () => {
+  it('answers only GET and HEAD on its three paths, and survives garbage and pipelining', async () => {
+    expect(await get('/livez?verbose', 'HEAD')).toEqual([200, '']);
+    expect((await get('/'))[0]).toBe(404);
+    expect((await get('/metrics', 'POST'))[0]).toBe(405);
+    const request = 'GET /livez HTTP/1.1\r\nHost: a\r\n\r\n';
+    for (const [bytes, statuses] of [
+      ['\0garbage\r\n\r\n', ['HTTP/1.1 400']],
+      [request.repeat(100), ['HTTP/1.1 200']],
+    ] as const) {
+      const socket = connect(port, '127.0.0.1');
+      await once(socket, 'connect');
+      socket.write(bytes);
+      expect((await readAll(socket)).match(/HTTP\/1\.1 \d+/g)).toEqual(statuses);
+    }
+  });
+
+  it('stays live without a quorum, but is ready only with one', async () => {
+    const readiness = (status: number) => {
+      return until(async () => (await get('/readyz'))[0] === status, `/readyz to be ${status}`);
+    };
+    await readiness(200);
+    await cluster.ok('crash', '2,3');
+    await readiness(503);
+    expect(await get('/livez')).toEqual([200, 'ok\n']);
+    await until(async () => {
+      await cluster.run(['put', 'key', '5', '--timeout', '2s']);
+      return /^omnikv_requests_rejected_total\{code="OMNIKV_/m.test((await get('/metrics'))[1]);
+    }, 'a rejected request');
+    await cluster.ok('recover', '2');
+    await readiness(200);
+  });
+});
+
+describe('deploy/', () => {
+  it('gives the image the V8 flags of a spawned node', () => {
+    const [, words = ''] = /^ENTRYPOINT (.*)$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
+    expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(NODE_ARGUMENTS);
+  });
+
+  it.skipIf(lacks('systemd-analyze'))('has a unit that systemd accepts without a warning', () => {
+    const output = expectSuccess('systemd-analyze', ['verify', deployed('omnikv.service')]);
+    expect(output.split('\n').filter((line) => line.includes('omnikv'))).toEqual([]);
+  });
+});
