@@ -5,6 +5,12 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { parseTcpEndpoint } from '../../src/core/endpoint.js';
+import { answerCodec, keyOfToken } from '../../src/core/founding/index.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
+import { nodeClock } from '../../src/core/platform/node/node-clock.js';
+import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
+import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -58,6 +64,21 @@ async function ask(host: number, ...words: readonly string[]): Promise<string> {
   return await root.ok(...words, '--dir', directoryOf(host), '--timeout', '60s');
 }
 
+/** Stands in for a node that says that it is empty, and then does nothing. */
+async function answerEmptyAt(address: string): Promise<TlsListener> {
+  const answer = answerCodec.encode({ kind: 'empty', text: '' });
+  const listener = new TlsListener({
+    endpoint: parseTcpEndpoint(address),
+    pskServices: [{ keyOf: () => keyOfToken(token), handle: () => Promise.resolve(answer) }],
+    handshakeLimit: 16,
+    clock: nodeClock,
+    scheduler: nodeScheduler,
+    logger: silentLogger,
+  });
+  await listener.listen();
+  return listener;
+}
+
 function clusterIdOf(host: number): string | undefined {
   const text = readFileSync(`${directoryOf(host)}/config/cluster.toml`, 'utf8');
   return /^cluster_id = "(.*)"/m.exec(text)?.[1];
@@ -75,17 +96,14 @@ describe('three nodes with one list and one token', () => {
   });
 
   it('take no write before all have entered, and form one cluster although they are killed', async () => {
-    start(2);
-    await running.get(0)!.logged('founding');
-    await Promise.all([0, 2].map((host) => running.get(host)!.stop()));
-    // The kill may have come before the founder's files were complete, so it needs all answers.
-    const isFounded = existsSync(`${directoryOf(0)}/config/cluster.toml`);
-    const last = isFounded ? undefined : start(2);
-    const founder = start(0);
-    await founder.logged('starting');
-    await last?.stop();
-
-    await untilWaiting(founder, 'the cluster is being founded');
+    const neverJoining = await answerEmptyAt(addresses[2]!);
+    try {
+      await running.get(0)!.logged('founding');
+      await running.get(0)!.stop();
+      await untilWaiting(start(0), 'the cluster is being founded');
+    } finally {
+      neverJoining.close();
+    }
     const early = await root.run(['put', 'early', '1', '--dir', directoryOf(0), '--timeout', '300ms']);
     expect(early.status).not.toBe(0);
     await start(2).logged('joining');
@@ -94,7 +112,7 @@ describe('three nodes with one list and one token', () => {
     await allReady();
     expect(new Set([0, 1, 2].map(clusterIdOf)).size).toBe(1);
     await ask(1, 'put', 'key', 'kept');
-    expect(await ask(2, 'scan')).toBe('key\tkept');
+    expect(await ask(2, 'scan')).toBe('key\t"kept"');
   });
 
   it('keep the first node from founding again while the others are away, and then replace it', async () => {

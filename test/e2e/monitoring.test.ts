@@ -144,7 +144,9 @@ describe('the HTTP server', () => {
 describe('deploy/', () => {
   it('gives the image the V8 flags of a spawned node', () => {
     const [, words = ''] = /^ENTRYPOINT (.*)$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
-    expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(NODE_ARGUMENTS);
+    // The image has a later Node.js, which rejects this flag of version 20.
+    const flags = NODE_ARGUMENTS.filter((flag) => !flag.startsWith('--interrupt-budget'));
+    expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(flags);
   });
 
   it.skipIf(lacks('systemd-analyze'))('has a unit that systemd accepts without a warning', () => {

@@ -11,9 +11,8 @@ import type { Replica } from '../../replica/replica.js';
 import type { PersistentStorage } from '../../storage/index.js';
 import type { HealthSource } from '../../transport/health-server.js';
 import type { PeerLinks } from '../../transport/peer-links.js';
+import type { TlsListenerCounters } from '../../transport/port/tls-listener.js';
 import type { SocketServer } from '../../transport/socket-server.js';
-import type { FoundingService } from '../access/founding-service.js';
-import type { NodeNetwork } from '../node-network.js';
 import { Exposition, Histogram } from './exposition.js';
 import { whyNotReady } from './readiness.js';
 import type { RequestMeter } from './request-meter.js';
@@ -28,8 +27,10 @@ export interface MonitoredNode {
   readonly storage: PersistentStorage<Uint8Array>;
   readonly links: PeerLinks;
   readonly socketServer: SocketServer;
-  readonly network: NodeNetwork | undefined;
-  readonly founding: FoundingService | undefined;
+  /** Undefined if the node opens no port. */
+  readonly network: { counters(): TlsListenerCounters | undefined } | undefined;
+  /** Undefined unless the node was started with `omnikv run --members`. */
+  readonly founding: { readonly whyWaiting: string | undefined } | undefined;
   readonly requests: RequestMeter;
   readonly syncDurations: Histogram;
 }
