@@ -3,6 +3,8 @@ import { readNodeConfig } from '../cli/base/node-config-file.js';
 import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
 import { validateCluster, type Cluster, type ConfigReport } from '../core/cluster/index.js';
 import { resolveSelectors } from '../core/admin/index.js';
+import type { NodeConfig } from '../core/config/node-config.js';
+import { formatEndpoint, tcpEndpoint } from '../core/endpoint.js';
 import { OmnikvError } from '../core/errors.js';
 
 export default class Config extends ClusterCommand {
@@ -36,7 +38,8 @@ export default class Config extends ClusterCommand {
     try {
       const { omniPaxos, ...server } = await readNodeConfig(cluster, pid);
       const node = { ...Object.fromEntries(Object.entries(omniPaxos)), ...server, path };
-      const rows = Object.entries(node).map(([name, value]) => [snakeCase(name), toText(value)]);
+      const shown = { ...node, ...addressesOf(server) };
+      const rows = Object.entries(shown).map(([name, value]) => [snakeCase(name), toText(value)]);
       for (const row of renderTable(rows)) this.output.line(row);
       return [node];
     } catch (unreadable) {
@@ -54,6 +57,14 @@ function errorOf(reports: readonly ConfigReport[]): OmnikvError | undefined {
   const message = `${count} are not valid: ${first.message}`;
   const suggestions = [...new Set(errors.flatMap((error) => error.suggestions))];
   return new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions });
+}
+
+/** The addresses in the form in which the file has them. */
+function addressesOf({ network, http }: Pick<NodeConfig, 'network' | 'http'>) {
+  return {
+    network: network && `listen ${formatEndpoint(network.listen)}, advertise ${formatEndpoint(network.advertise)}`,
+    http: http && `listen ${formatEndpoint(tcpEndpoint(http.host, http.port))}`,
+  };
 }
 
 /** Converts a name to the spelling of the TOML files. */
