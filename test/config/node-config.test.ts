@@ -98,6 +98,16 @@ describe('config/nodeN.toml', () => {
     expect(load).toThrow(`config/node2.toml:5: ${problem}`);
   });
 
+  it('keeps listen under [http] apart from listen under [network]', () => {
+    const head = 'configuration_id = 1\npid = 2\npeers = []\n[network]\nlisten = "db1:7"\n[http]\n';
+    writeNode(`${head}listen = "[::1]:80"\n`);
+    expect(load()).toMatchObject({ network: { listen: { port: 7 } }, http: { host: '::1', port: 80 } });
+    for (const value of ['"db1:80"', '80']) {
+      writeNode(`${head}listen = ${value}\n`);
+      expect(load).toThrow(`config/node2.toml:7: listen is ${value}; allowed: an IP address and a port`);
+    }
+  });
+
   it('can be rendered with settings of the storage in the place of their defaults', () => {
     const storage = { sync: 'never', segmentBytes: 256 * 1024 } as const;
     writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], storage }));

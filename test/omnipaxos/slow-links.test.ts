@@ -86,6 +86,8 @@ describe('with a round trip of 300 ms', () => {
     const leader = cluster.waitForLeader();
     const before = cluster.decided.length;
     for (let ms = 0; ms < forMs; ms += 10) {
+      // A former leader would forward entries without limit, and the loop below would not end.
+      expect(leader.omniPaxos.status().role, `at ${cluster.nowMs} ms`).toBe('leader');
       while (leader.omniPaxos.canReplicateMore && leader.omniPaxos.refusal(1e5) === undefined) {
         cluster.append(leader.pid, ...entries(10).map((at) => `${cluster.nowMs}/${at}`));
       }
