@@ -61,7 +61,10 @@ async function startServers() {
     'initial-cluster': `default=${peer}`,
   });
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-  writeFileSync(join(directory, 'accounts.key'), privateKey.export({ type: 'pkcs1', format: 'pem' }));
+  writeFileSync(
+    join(directory, 'accounts.key'),
+    privateKey.export({ type: 'pkcs1', format: 'pem' }),
+  );
   writeFileSync(join(directory, 'tokens.csv'), `${token},admin,1,system:masters\n`);
   await serve('kube-apiserver', {
     'etcd-servers': etcd,

@@ -62,7 +62,9 @@ function errorOf(reports: readonly ConfigReport[]): OmnikvError | undefined {
 /** The addresses in the form in which the file has them. */
 function addressesOf({ network, http }: Pick<NodeConfig, 'network' | 'http'>) {
   return {
-    network: network && `listen ${formatEndpoint(network.listen)}, advertise ${formatEndpoint(network.advertise)}`,
+    network:
+      network &&
+      `listen ${formatEndpoint(network.listen)}, advertise ${formatEndpoint(network.advertise)}`,
     http: http && `listen ${formatEndpoint(tcpEndpoint(http.host, http.port))}`,
   };
 }

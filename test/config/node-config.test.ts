@@ -101,10 +101,15 @@ describe('config/nodeN.toml', () => {
   it('keeps listen under [http] apart from listen under [network]', () => {
     const head = 'configuration_id = 1\npid = 2\npeers = []\n[network]\nlisten = "db1:7"\n[http]\n';
     writeNode(`${head}listen = "[::1]:80"\n`);
-    expect(load()).toMatchObject({ network: { listen: { port: 7 } }, http: { host: '::1', port: 80 } });
+    expect(load()).toMatchObject({
+      network: { listen: { port: 7 } },
+      http: { host: '::1', port: 80 },
+    });
     for (const value of ['"db1:80"', '80']) {
       writeNode(`${head}listen = ${value}\n`);
-      expect(load).toThrow(`config/node2.toml:7: listen is ${value}; allowed: an IP address and a port`);
+      expect(load).toThrow(
+        `config/node2.toml:7: listen is ${value}; allowed: an IP address and a port`,
+      );
     }
   });
 

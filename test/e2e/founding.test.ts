@@ -104,7 +104,15 @@ describe('three nodes with one list and one token', () => {
     } finally {
       neverJoining.close();
     }
-    const early = await root.run(['put', 'early', '1', '--dir', directoryOf(0), '--timeout', '300ms']);
+    const early = await root.run([
+      'put',
+      'early',
+      '1',
+      '--dir',
+      directoryOf(0),
+      '--timeout',
+      '300ms',
+    ]);
     expect(early.status).not.toBe(0);
     await start(2).logged('joining');
     await running.get(2)!.stop();
@@ -149,7 +157,10 @@ describe('three nodes with one list and one token', () => {
 
 it.each([
   [['--members', '127.0.0.1:1', '--advertise', '127.0.0.1:1'], 'needs a token'],
-  [['--members', '127.0.0.1:1', '--advertise', '127.0.0.1:1', '--token-file', 'short'], '32 to 1024'],
+  [
+    ['--members', '127.0.0.1:1', '--advertise', '127.0.0.1:1', '--token-file', 'short'],
+    '32 to 1024',
+  ],
   [['1', '--members', '127.0.0.1:1'], 'exclude each other'],
 ])('run %j is a usage error that creates nothing', async (words, text) => {
   const cwd = root.path('usage');

@@ -96,8 +96,14 @@ describe('the metrics', () => {
       const { panels } = JSON.parse(dashboard) as { panels: { targets: { expr: string }[] }[] };
       const rules = panels
         .flatMap(({ targets }) => targets)
-        .map(({ expr }, at) => ({ record: `q${at}`, expr: expr.replaceAll('$__rate_interval', '1m') }));
-      writeFileSync(cluster.path('panels.json'), JSON.stringify({ groups: [{ name: 'a', rules }] }));
+        .map(({ expr }, at) => ({
+          record: `q${at}`,
+          expr: expr.replaceAll('$__rate_interval', '1m'),
+        }));
+      writeFileSync(
+        cluster.path('panels.json'),
+        JSON.stringify({ groups: [{ name: 'a', rules }] }),
+      );
       expectSuccess('promtool', ['check', 'rules', cluster.path('panels.json')]);
     });
 
@@ -143,7 +149,8 @@ describe('the HTTP server', () => {
 
 describe('deploy/', () => {
   it('gives the image the V8 flags of a spawned node', () => {
-    const [, words = ''] = /^ENTRYPOINT (.*)$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
+    const [, words = ''] =
+      /^ENTRYPOINT (.*)$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
     // The image has a later Node.js, which rejects this flag of version 20.
     const flags = NODE_ARGUMENTS.filter((flag) => !flag.startsWith('--interrupt-budget'));
     expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(flags);

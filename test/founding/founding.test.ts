@@ -121,7 +121,8 @@ it('a node with the address of a running one is told to wait', () => {
 
 describe('the command line', () => {
   const members = parseMemberList('kv-0.kv.ns.svc, kv-1.kv.ns.svc\n127.0.0.1:7 127.0.0.1:8');
-  const own = (hostName: string, advertise?: string) => findOwnEntry(members, { hostName, advertise });
+  const own = (hostName: string, advertise?: string) =>
+    findOwnEntry(members, { hostName, advertise });
 
   it('finds the own entry by the host name or by --advertise, and where to listen', () => {
     const found = [own('KV-1'), own('kv-0.example'), own('kv-0', '127.0.0.1:8')];

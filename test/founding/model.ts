@@ -99,7 +99,9 @@ export class Model {
         const identity = disk ?? (isIdentity(installing) ? installing : undefined);
         return identity?.cluster === at ? [identity.pid] : [];
       });
-      return held.length > 0 && 2 * held.filter((pid) => members.includes(pid)).length <= members.length;
+      return (
+        held.length > 0 && 2 * held.filter((pid) => members.includes(pid)).length <= members.length
+      );
     });
   }
 
@@ -119,7 +121,10 @@ export class Model {
     const unasked = members.filter((other) => other !== name && !(other in host.answers));
     if (unasked.length > 0) {
       return unasked.map((other) => {
-        const answers = Object.entries({ ...host.answers, [other]: this.#answer(state, other, name) });
+        const answers = Object.entries({
+          ...host.answers,
+          [other]: this.#answer(state, other, name),
+        });
         return become({ answers: Object.fromEntries(answers.sort()) });
       });
     }
@@ -133,7 +138,11 @@ export class Model {
     const later = wait('');
     if (!isUp) return later;
     if (disk === undefined) {
-      const own = { address: name, members: this.#lists[name]!, isInstalling: installing !== undefined };
+      const own = {
+        address: name,
+        members: this.#lists[name]!,
+        isInstalling: installing !== undefined,
+      };
       const answer = answerWithoutData(own, { address: asker, members: this.#lists[asker]! });
       return answer.kind === 'wait' ? later : answer;
     }
@@ -151,7 +160,9 @@ export class Model {
     if (isIdentity(installing)) {
       const { nodes } = state.clusters[installing.cluster]!;
       const node = { ...nodes[installing.pid - 1]!, hasRun: true };
-      const next = withCluster(state, installing.cluster, { nodes: nodes.with(node.pid - 1, node) });
+      const next = withCluster(state, installing.cluster, {
+        nodes: nodes.with(node.pid - 1, node),
+      });
       return withHost(next, address, { ...idle, disk: installing });
     }
     if (typeof installing !== 'object') {
