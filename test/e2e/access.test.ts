@@ -58,7 +58,9 @@ async function expectRoster(pids: readonly number[]): Promise<void> {
 function filesIn(host: TempCluster, directory: string): readonly string[] {
   if (!existsSync(host.path(directory))) return [];
   const names = readdirSync(host.path(directory), { recursive: true, encoding: 'utf8' });
-  return names.map((name) => host.path(directory, name)).filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+  return names
+    .map((name) => host.path(directory, name))
+    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
 }
 
 /** Waits until any node has logged the text. */

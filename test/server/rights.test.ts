@@ -228,6 +228,15 @@ const OPERATION_ROWS: Record<Operation['kind'], Row<Operation>> = {
         ],
       }),
       transaction({ statements: [{ kind: 'delete', keys: [name] }] }),
+      transaction({ statements: [{ kind: 'copy', from: name, key: 'shop/a' }] }),
+      transaction({ statements: [{ kind: 'copy', from: 'shop/a', key: name }] }),
+      transaction({ statements: [{ kind: 'add', key: name, by: 1n, skips: 0 }] }),
+      transaction({ statements: [{ kind: 'prolong', key: name, byMs: 1 }] }),
+      transaction({
+        statements: [
+          { kind: 'guard', key: name, test: { kind: 'present' }, isNegated: false, skips: 0 },
+        ],
+      }),
     ],
   ],
   acquire: ['writer', 'data', ({ name }) => [acquire(name)]],
