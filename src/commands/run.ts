@@ -22,7 +22,7 @@ import { streamLogger } from '../core/platform/node/file-logger.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Run extends ClusterCommand {
-  static override summary = 'Run one node in the foreground, under systemd or in a container.';
+  static override summary = 'Run one node in the foreground, for systemd or a container.';
   static override description =
     'This process is the node. It logs to standard error as well as to its log file, and tells systemd when it ' +
     'is ready. SIGTERM and Ctrl-C hand over the leadership and exit with 0. With --members db1,db2,db3, nodes that have ' +

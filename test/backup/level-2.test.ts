@@ -127,7 +127,8 @@ describe('a restore', () => {
     const { counts, source } = await restore(backup, WALL_MS);
     expect(storedReplies(source)).toEqual(before.filter((kind) => !promises.includes(kind)));
     expect(counts.droppedTicketCount).toBe(3);
-    expect(load(source)).toMatchObject({ level: 2, quotaBytes: 4_096, ticketCount: 0 });
+    const { level, store } = load(source);
+    expect([level, store.quotaBytes, store.ticketCount]).toEqual([2, 4_096, 0]);
   });
 });
 

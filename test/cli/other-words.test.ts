@@ -45,7 +45,7 @@ it('wait leader is answered with the flag that it lacks', () => {
 it('what omnikv cannot do is said, with what comes near to it', () => {
   const error = describeUnknown(['login', 'me'], commands);
   expect(error.message).toBe(
-    'there is no command "login": omnikv has no users: directory permissions control access',
+    'there is no command "login": omnikv has no passwords: clients on other hosts are invited',
   );
   expect(error.suggestions).toEqual(['omnikv help']);
 });

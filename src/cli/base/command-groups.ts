@@ -28,39 +28,25 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['transaction', 'expire', 'watch', 'lock', 'lock list'],
   },
   {
-    title: 'Redis clients',
-    about: 'Let programs use the cluster through their Redis client.',
-    commands: ['redis'],
-  },
-  {
     title: 'Look',
     about: 'See what the cluster does, and why.',
     commands: ['status', 'top', 'dashboard', 'clusters', 'why', 'explain'],
   },
   {
     title: 'Break it',
-    about: 'Kill and pause nodes, and bring them back.',
-    commands: ['crash', 'recover', 'pause', 'resume', 'chaos'],
-  },
-  {
-    title: 'Network faults',
-    about: 'Cut links between nodes, or make them slow and lossy.',
-    commands: ['cut', 'heal', 'link', 'scenario'],
+    about: 'Kill and pause nodes, cut or slow the links between them, and undo it.',
+    commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'chaos'],
   },
   {
     title: 'Prove it',
-    about: 'Load the cluster, and check that its guarantees held.',
-    commands: ['bench', 'check', 'verify', 'simulate'],
+    about: 'Load or partition the cluster, and check that its guarantees held.',
+    commands: ['bench', 'scenario', 'check', 'verify', 'simulate'],
   },
   {
     title: 'Keep it running',
-    about: 'Restart nodes, transfer leadership and limit the data while clients work.',
-    commands: ['restart', 'leader move', 'wait', 'quota'],
-  },
-  {
-    title: 'Deploy',
-    about: 'Run a node under systemd or in a container, and monitor it.',
-    commands: ['run', 'token', 'metrics'],
+    about:
+      'Run nodes and the Redis gateway as services, monitor and restart them, and limit the data.',
+    commands: ['run', 'redis', 'metrics', 'restart', 'leader move', 'wait', 'quota'],
   },
   {
     title: 'Members',
@@ -70,7 +56,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Other hosts',
     about: 'Let nodes and clients on other hosts join, and take their access away.',
-    commands: ['invite', 'join', 'access list', 'access revoke'],
+    commands: ['invite', 'join', 'token', 'access list', 'access revoke'],
   },
   {
     title: 'Keep a copy',
