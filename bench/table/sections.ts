@@ -97,7 +97,8 @@ async function figuresOf<T>(script: string, args: string): Promise<T> {
 
 function rowOf(comparison: Comparison): Row {
   const { what, unit, against, own, other, ratio, goal } = comparison;
-  const title = what.charAt(0).toUpperCase() + what.slice(1);
+  // Capitalise a first word, but not the name of a program such as redis-benchmark.
+  const title = what.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
   return {
     cells: [title, format(own, unit), `${against}: ${format(other, unit)}`, formatRatio(ratio)],
     target: goal && targetOf(comparison),
