@@ -31,7 +31,9 @@ export default class Config extends ClusterCommand {
     this.conclude({ clusterId: cluster.clusterId, nodes, files }, errorOf(reports));
   }
 
-  /** Prints one node's configuration. For a file that cannot be parsed, prints only the error. */
+  /**
+   * Prints one node's configuration. For a file that cannot be parsed, prints its path and error.
+   */
   async #show(cluster: Cluster, { pid, path, error }: ConfigReport): Promise<JsonObject[]> {
     this.output.line(`# ${path}${error === undefined ? '' : ': not valid'}`);
     if (error !== undefined) this.output.prose(error.message);

@@ -38,8 +38,9 @@ export function runQuery<State, Value>(query: (state: State) => Value, state: St
 }
 
 /**
- * Creates the error again where the caller awaits, so that its stack shows the call. `failure` is
- * why the node has stopped, if it has.
+ * Creates an `OmnikvError` again where the caller awaits, so that its stack shows the call.
+ * `failure` is why the node has stopped, if it has. It replaces the error, except that an unknown
+ * outcome stays one. Other errors are returned unchanged.
  */
 export function forCaller(error: unknown, failure: OmnikvError | undefined): unknown {
   if (!(error instanceof OmnikvError)) return error;

@@ -206,7 +206,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       this.#failure ?? new OmnikvError('OMNIKV_SHUTTING_DOWN', `node ${this.id} was closed`),
     );
     try {
-      // A fatal error arrives inside one of the replica's turns, which must end first.
+      // A fatal error is reported from within the replica's own code, which must return first.
       await sleep(0);
       await this.#host.stop();
       // The last replies reach the client in a microtask.

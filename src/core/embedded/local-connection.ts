@@ -27,7 +27,10 @@ export class LocalConnection implements NodeConnection, ReplySink {
     return true;
   }
 
-  /** Delivers the reply after the replica's turn, because the client may send the next request. */
+  /**
+   * Delivers the reply in a microtask, because the client may send its next request at once, which
+   * must not re-enter the replica.
+   */
   reply(id: number, body: ServerReply['body']): void {
     if (this.#replies.push({ id, body }) === 1) queueMicrotask(this.#deliver);
   }

@@ -122,7 +122,7 @@ export async function askStatus(
   return new OmnikvError('OMNIKV_UNREACHABLE', `node ${pid} did not tell its status`);
 }
 
-/** A machine has no clients of its own, so over TLS only the certificate of a node is accepted. */
+/** A user's state machine has no outside clients, so TLS accepts only a node's certificate. */
 export function acceptNodes(caller: Caller): GateDecision {
   return caller.isLocal || caller.role === 'node' ? 'accept' : 'revoked';
 }

@@ -4,8 +4,8 @@
  *     data/          the log and the snapshots, as for a node of the store
  *     machine.json   the machine's name, and how the node entered the cluster
  *
- * `machine.json` is durable before the node first votes. A directory without it has never been part
- * of a cluster, and may therefore be given any role.
+ * `machine.json` is durable before the node first votes. A directory that lacks it and has an
+ * unused log has never voted, and may therefore be given any role. One with a used log is rejected.
  */
 
 import { existsSync, readFileSync } from 'node:fs';

@@ -65,7 +65,11 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
    */
   reconfigure(members: readonly number[], options?: CallOptions): Promise<void>;
 
-  /** Yields the current value of `isLeader` and then each change, until the node stops. */
+  /**
+   * Yields the current value of `isLeader`, and then a new one whenever it differs from the last,
+   * until the node stops or `signal` aborts. A change that is undone while the caller is busy is
+   * not reported.
+   */
   leadership(options?: {
     readonly signal?: AbortSignal | undefined;
   }): AsyncGenerator<{ readonly isLeader: boolean }, void>;

@@ -26,7 +26,10 @@ export class Startup {
     setMaxListeners(0, this.signal);
   }
 
-  /** Waits before the next attempt. Throws `OMNIKV_ABORTED`, with `reason` in its message. */
+  /**
+   * Waits before the next attempt. If the signal has aborted, throws `OMNIKV_ABORTED` with `reason`
+   * in its message.
+   */
   async pause(reason: string): Promise<void> {
     if (nodeClock.nowMs() >= this.#reportAtMs) {
       this.#reportAtMs = Infinity;

@@ -50,7 +50,7 @@ export class MachineApplication implements Application {
     return this.#state;
   }
 
-  /** The time that the next command sees, unless a clock entry precedes it. */
+  /** The time that the next command sees, unless a log entry advances the clock before it. */
   get time(): LogTime {
     return { nowMs: this.#nowMs, wallMs: this.#wallMs };
   }

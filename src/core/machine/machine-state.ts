@@ -5,7 +5,8 @@
  * The state is a mutable object that cannot be copied cheaply. So this class keeps an encoded
  * checkpoint and a journal of the commands since, and undoes a failed command by replaying the
  * journal on the checkpoint. A new checkpoint is taken when the journal has outgrown the last one,
- * which keeps the cost per command constant.
+ * which keeps the average cost of a successful command constant. A failed command costs time in
+ * proportion to the size of the state.
  */
 
 import { OmnikvError, reasonOf } from '../errors.js';
@@ -18,7 +19,7 @@ export type Outcome = Extract<OperationReply, { kind: 'applied' | 'threw' }>;
 
 /** What a command weighs in the journal besides its text, in characters. */
 const JOURNAL_OVERHEAD = 32;
-/** A small state gets a checkpoint when the journal weighs this much. */
+/** A small state gets a checkpoint at the latest when the journal weighs this much. */
 const MIN_JOURNAL_WEIGHT = 32 * 1_024;
 
 export class MachineState {

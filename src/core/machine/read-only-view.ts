@@ -1,10 +1,11 @@
 /**
- * A view of a state that throws on every attempt to change it. A query runs on one node only, so a
+ * A view of a state that throws on an attempt to change it. A query runs on one node only, so a
  * stray `sort()` or `delete()` in it would make that replica differ from the others for good.
  *
  * Objects are wrapped when the query reaches them, so the cost does not depend on the state's size.
  * Instances of the user's classes and frozen objects are not wrapped, and neither is what they
  * contain: a proxy cannot reach private fields, or replace the properties of a frozen object.
+ * Dates and byte arrays are copied, so changing them neither throws nor affects the state.
  */
 
 import { classOf } from './data-codec.js';

@@ -3,7 +3,10 @@
 import type { ByteString } from '../model/byte-string.js';
 import { errorReply, type ErrorReply } from '../model/reply.js';
 
-/** A command fails with this reply, and has no effect. */
+/**
+ * A command fails with this reply. It has had no effect, unless the reply says otherwise, as that
+ * of a partly completed DEL or FLUSHDB does.
+ */
 export class CommandError extends Error {
   readonly reply: ErrorReply;
 

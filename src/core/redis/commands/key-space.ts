@@ -1,7 +1,7 @@
 /**
- * The commands on all keys. They walk the store's rows: a key keeps its row while it exists, and
- * every node has the same rows, so a row number is a cursor that needs no state and survives a
- * change of leader (G4).
+ * The commands on all keys. They walk the store's rows, the numbered slots that hold one key each.
+ * A key keeps its row while it exists, and every node has the same rows, so a row number is a
+ * cursor that needs no state and survives a change of leader (G4).
  */
 
 import { MAX_KEY_BYTES, MAX_SCAN_LIMIT } from '../../limits.js';
@@ -126,7 +126,10 @@ async function* pagesOf(backend: Backend, prefix: string): AsyncGenerator<readon
   } while (fromRow !== 0 && fromRow < endRow);
 }
 
-/** Returns the first key after a random row, so a key after many free rows is more likely. */
+/**
+ * Returns the first key from a random row on, wrapping around, or null if there are no keys. A key
+ * after many free rows is more likely.
+ */
 async function randomKey(backend: Backend): Promise<Reply> {
   let page = await backend.send({ kind: 'rows', fromRow: 0, limit: 0, prefix: '' });
   let fromRow = Math.floor(backend.random() * page.rowCount);

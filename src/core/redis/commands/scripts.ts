@@ -68,7 +68,7 @@ class ScriptCache {
     this.#logger = logger;
   }
 
-  /** Returns the SHA-1 of the text. */
+  /** Caches a known script, and returns its SHA-1. Throws `LimitError` for any other script. */
   load(text: ByteString): string {
     const sha1 = createHash('sha1').update(text, 'latin1').digest('hex');
     if (this.#bySha1.has(sha1)) return sha1;

@@ -22,7 +22,7 @@ export function read(key: string): Statement {
   return { kind: 'read', key, isRequired: true };
 }
 
-/** A TTL of 0 means that the expiry has passed already. */
+/** A TTL of 0 means that the expiry has passed already, so the statement deletes the key. */
 export function put(key: string, value: Value, ttlMs?: TtlChange): Statement {
   return ttlMs === 0 ? remove(key) : { kind: 'put', key, value, condition: undefined, ttlMs };
 }
@@ -80,7 +80,10 @@ export function valueAt(replies: Replies, at: number): ByteString | null {
   return reply.actual === undefined ? null : bytesOf(reply.actual.value);
 }
 
-/** The result of a guard as PTTL gives it: -2 for a missing key, and -1 for a permanent one. */
+/**
+ * The TTL that an `onlyIf` or `unless` found, as PTTL gives it: -2 for a missing key, and -1 for a
+ * permanent one.
+ */
 export function ttlAt(replies: Replies, at: number): number {
   const reply = replies[at]!;
   assert(reply.kind === 'guarded', 'a guard that ran reports on its key');

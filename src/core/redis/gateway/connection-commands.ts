@@ -1,4 +1,7 @@
-/** The commands that act on the connection itself. Their replies and errors are those of Redis 7. */
+/**
+ * The commands that act on the connection itself. Their replies and errors follow Redis 7, except
+ * that names have a length limit and CLIENT LIST has fewer fields.
+ */
 
 import { MAX_REDIS_NAME_BYTES } from '../../limits.js';
 import type { ByteString } from '../model/byte-string.js';
@@ -42,7 +45,7 @@ function auth(args: Arguments, client: ClientState): Reply {
   return authenticate(client, args.length === 3 ? args[1]! : 'default', args.at(-1)!) ?? OK;
 }
 
-/** Without a password, the default user accepts any. A failure changes nothing. */
+/** If the gateway has no password, the default user accepts any. A failure changes nothing. */
 function authenticate(
   client: ClientState,
   user: ByteString,

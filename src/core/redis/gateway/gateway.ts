@@ -97,7 +97,10 @@ export class Gateway implements GatewayState {
     return leftCount;
   }
 
-  /** Any local user can open TCP connections, which must not keep real clients out. */
+  /**
+   * Closes the oldest connection that has not authenticated, and returns whether there was one. Any
+   * local user can open TCP connections, which must not keep real clients out.
+   */
   #evictUnauthenticated(): boolean {
     for (const connection of this.clients) {
       if (connection.isAuthenticated) continue;

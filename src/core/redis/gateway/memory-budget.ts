@@ -1,6 +1,7 @@
 /**
- * Bounds the memory of all connections together. Limits for each connection are not enough, because
- * ten thousand connections can each stay just below theirs.
+ * Bounds the memory that all connections together use for incomplete commands, unanswered commands
+ * and unread replies. Limits for each connection are not enough, because ten thousand connections
+ * can each stay just below theirs.
  */
 
 import {
@@ -32,7 +33,10 @@ export interface MemoryUser {
   wake(): void;
 }
 
-/** The bytes of one kind that each connection holds beyond its reserve, oldest holder first. */
+/**
+ * The bytes of one kind that each connection holds beyond the `reservedBytes` that it may always
+ * use, oldest holder first.
+ */
 class Ledger {
   readonly holders = new Map<MemoryUser, number>();
   totalBytes = 0;
@@ -62,7 +66,10 @@ export class MemoryBudget {
     this.#unread = new Ledger(limits.reservedBytes);
   }
 
-  /** Records the size of a command that has only partly arrived. */
+  /**
+   * Records the size of a command that has only partly arrived. While the total is over its limit,
+   * the oldest such command is rejected.
+   */
   setIncomplete(user: MemoryUser, bytes: number): void {
     const ledger = this.#incomplete;
     ledger.set(user, bytes);
@@ -81,7 +88,10 @@ export class MemoryBudget {
     this.#waiting.clear();
   }
 
-  /** Records the size of the replies that the client has not read. */
+  /**
+   * Records the size of the replies that the client has not read. While the total is over its
+   * limit, the connection with the most is closed.
+   */
   setUnread(user: MemoryUser, bytes: number): void {
     const ledger = this.#unread;
     ledger.set(user, bytes);

@@ -4,8 +4,8 @@
  * client has too many unread replies.
  *
  * Some clients send their unanswered commands again after a reconnect (G6). A connection therefore
- * answers every command that it has started before it closes, unless the client is gone or does not
- * read its replies.
+ * answers every command that it has started before it closes. The exceptions are a client that is
+ * gone or does not read, a write whose outcome can never be known, and a call of `destroy`.
  */
 
 import type { Duplex } from 'node:stream';
@@ -105,7 +105,10 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     return this.#queue.sizeBytes;
   }
 
-  /** A socket that is below its own high-water mark would never emit the `drain` that resumes. */
+  /**
+   * Whether commands must wait for the client to read. This is false while the socket is below its
+   * own high-water mark, because no `drain` event would then resume them.
+   */
   get isCongested(): boolean {
     if (!this.#socket.writableNeedDrain) return false;
     return this.unreadBytes > this.#context.budget.unreadLimit(this.isAuthenticated);

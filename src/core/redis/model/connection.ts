@@ -33,7 +33,8 @@ export interface CommandSignature {
 
 /**
  * A command that does not need the cluster. It runs when all earlier commands of its connection
- * have been answered, and before any later one starts.
+ * have been answered, and before any later one starts. Inside MULTI it is queued instead, and runs
+ * when the reply to EXEC is built.
  */
 export interface ConnectionCommand<C> extends CommandSignature {
   readonly kind: 'connection';

@@ -25,7 +25,10 @@ export interface RunOwner {
   runFailed(run: Run, error: OmnikvError): void;
 }
 
-/** Consecutive steps of one connection, which take effect in order and at one instant (G3). */
+/**
+ * Consecutive steps of one connection, which take effect in order and at one instant (G3). A step
+ * holds the statements of one command, or of one whole MULTI.
+ */
 export class Run {
   readonly steps: Step[] = [];
   isRead = true;

@@ -58,7 +58,10 @@ export function repliesOf(reply: OperationReply): readonly StatementReply[] | un
   throw errorOfUncommitted(reply);
 }
 
-/** The reply to a command that certainly had no effect. */
+/**
+ * The reply to a command that certainly had no effect. An error that is neither an `OmnikvError`
+ * nor a `CommandError` is thrown again.
+ */
 export function replyOfFailure(
   error: unknown,
   { isRead }: { readonly isRead: boolean },

@@ -1,8 +1,10 @@
 /**
- * Runs commands atomically if some of them are updates, whose next value the gateway must compute.
+ * Runs commands atomically if keys are watched, or if some of the commands are updates, whose next
+ * value the gateway must compute.
  *
  * It reads the keys that the updates depend on, computes the new values, and sends one transaction
- * that checks that those keys have not changed. If one has, it starts again.
+ * that checks that those keys have not changed. If one has, it starts again, and throws a TRYAGAIN
+ * error once the command timeout has passed.
  */
 
 import { executeTransaction } from '../../kv/execute/execute-transaction.js';
@@ -110,7 +112,10 @@ async function readSnapshot(cluster: Cluster, keys: readonly string[]): Promise<
   return new Map(keys.map((key, at) => [key, found[at]]));
 }
 
-/** Turns each update into a put. The store's own executor shows what earlier steps will do. */
+/**
+ * Turns each update into a put, or into a fixed reply if it fails or changes nothing. The store's
+ * own executor shows what earlier steps will do.
+ */
 function resolveUpdates(
   parts: readonly (Step | Update)[],
   inputs: ReadonlySet<Step>,

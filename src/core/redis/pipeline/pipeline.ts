@@ -1,9 +1,13 @@
 /**
  * Executes the commands of one connection, and delivers their replies in order.
  *
+ * Most commands become steps: statements that can share a transaction. A run is a series of
+ * consecutive steps that is sent in one request. A task is a command that sends its own requests.
+ *
  * Invariant: the commands take effect in the order in which they arrived (G3). A connection has one
- * run or task in progress at a time, and what arrives meanwhile forms its next run. A run that mixes
- * reads and writes is one transaction, so a pipelining client pays one round trip for all of it.
+ * run or task in progress at a time, and what arrives meanwhile forms its next run. A run that
+ * mixes reads and writes is one transaction, so a pipelining client pays one round trip for all of
+ * it.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -30,7 +34,7 @@ export interface PipelineContext<C> {
 }
 
 const MAX_RUN_STEPS = MAX_TRANSACTION_KEYS;
-/** What a rejected command counts while it waits. */
+/** The bytes that a rejected command adds to `#waitingBytes`. */
 const REJECTED_BYTES = 256;
 
 export class Pipeline<C extends Connection> implements RunOwner {
@@ -43,7 +47,10 @@ export class Pipeline<C extends Connection> implements RunOwner {
   #waitingBytes = 0;
   /** Plans that come before the waiting commands. The next one to start is the last element. */
   #planned: (Plan | LocalPlan)[] = [];
-  /** Halved whenever a run is rejected for its content, until the command at fault is alone. */
+  /**
+   * The most steps in one run. A run that is rejected for its content is retried in halves, until
+   * the command at fault is alone. The limit grows again as full runs succeed.
+   */
   #maxSteps = MAX_RUN_STEPS;
   #isBusy = false;
   #isStarting = false;

@@ -57,7 +57,10 @@ export class Planner<C extends Connection> {
     this.#connection = connection;
   }
 
-  /** Unless the result is a step, it must have finished before the next command is planned. */
+  /**
+   * A step is a list of statements that can share a transaction with other steps. Any other plan
+   * must have finished before the next command is planned.
+   */
   plan(args: Arguments): Plan | LocalPlan {
     const command = this.#table.find(args[0]!);
     if (command === undefined) return this.reject(errorReply(`ERR ${unknownCommand(args)}`));

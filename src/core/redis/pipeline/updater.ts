@@ -1,6 +1,7 @@
 /**
- * Runs updates outside MULTI. Concurrent updates of one key would keep invalidating each other's
- * reads, so they wait in a queue, and all that are waiting share one read and one write.
+ * Runs updates outside MULTI. An update is a command such as APPEND, for which the gateway reads
+ * the key and computes its next value. Concurrent updates of one key would keep invalidating each
+ * other's reads, so they wait in a queue, and all that are waiting share one read and one write.
  */
 
 import { replyOfError } from '../commands/errors.js';

@@ -42,7 +42,7 @@ export class GatewayServer {
     return this.#tcp && this.#gateway.port;
   }
 
-  /** False if the socket's file has been removed or replaced. */
+  /** False before `listen`, and if the socket's file has been removed or replaced. */
   get hasSocket(): boolean {
     const unix = this.#unix;
     return unix !== undefined && nodeSocketFiles.identityOf(unix.path) === unix.identity;
@@ -59,7 +59,10 @@ export class GatewayServer {
     logger.info('listening', { socket: path, port: this.port, osPid: process.pid });
   }
 
-  /** Accepts no more connections or commands, and answers the commands that it has accepted. */
+  /**
+   * Accepts no more connections or commands, and answers the commands that it has accepted.
+   * Connections that are still open after `SHUTDOWN_GRACE_MS` are cut off.
+   */
   async close(): Promise<void> {
     const { client, logger } = this.#options;
     this.#unix?.server.close();

@@ -27,7 +27,10 @@ export interface RunGatewayOptions extends RedisConfig {
   readonly onWarning: (text: string) => void;
 }
 
-/** Resolves when `signal` has aborted and the commands in progress have been answered. */
+/**
+ * Resolves when `signal` has aborted and the commands in progress have been answered, or cut off
+ * after the shutdown grace period.
+ */
 export async function runGateway(
   location: ClusterLocation,
   options: RunGatewayOptions,

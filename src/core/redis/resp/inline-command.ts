@@ -12,7 +12,7 @@ const UNQUOTED_ENDS = ' \t\r"\'';
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 const HEX_ESCAPE = /^x[0-9a-fA-F]{2}$/;
 
-/** Returns undefined if the quotes are unbalanced. */
+/** Returns undefined if a quote is not closed, or if a closing quote does not end its word. */
 export function splitInline(line: ByteString): ByteString[] | undefined {
   const words: ByteString[] = [];
   for (let at = 0; at < line.length; at++) {

@@ -20,8 +20,8 @@ export type Request = ByteString[];
 
 export interface RequestError {
   /**
-   * `skipped`: the command is valid but too large. The parser discards it and continues with the
-   * next one. `protocol`: the stream is malformed, and the parser returns nothing more.
+   * `skipped`: the command is too large or was abandoned. The parser discards it and continues with
+   * the next one. `protocol`: the stream cannot be followed, and the parser returns nothing more.
    */
   readonly kind: 'skipped' | 'protocol';
   /** The text of the error reply. */
@@ -135,8 +135,9 @@ export class RequestParser {
   }
 
   /**
-   * A shortcut for the usual case: a well-formed command that ends within this chunk. For anything
-   * else it consumes nothing and returns undefined, and the slower states decide.
+   * A shortcut for the usual case: an authenticated client's well-formed array that ends within
+   * this chunk and has no empty argument. For anything else it consumes nothing and returns
+   * undefined, and the slower states decide.
    */
   #readWhole(): Request | undefined {
     if (!this.isAuthenticated) return undefined;
@@ -266,7 +267,10 @@ export class RequestParser {
     this.#partial = '';
   }
 
-  /** Redis skips these two bytes unread, so a client's wrong length can store a truncated value. */
+  /**
+   * Checks the CRLF after a bulk string. Redis skips these two bytes unread, which lets a client's
+   * wrong length store a truncated value.
+   */
   #readTerminator(): Request | RequestError | undefined {
     if (this.#state === 'cr') {
       if (this.#chunk.charCodeAt(this.#at++) !== CR) return this.#fail('invalid CRLF in request');
