@@ -3,7 +3,8 @@
  *
  * One lane runs for each node that may be out at the same time. A lane is a loop that waits,
  * injects a fault, holds it, and brings the node back. However the run ends, every node is resumed
- * and recovered. If a node exits on its own or does not come back, the run ends and reports it.
+ * and recovered as far as possible. If a node exits on its own or does not come back, the run ends
+ * and reports it.
  */
 
 import { OmnikvError } from '../errors.js';
@@ -68,8 +69,8 @@ const ASK_MS = 250;
 const LOCK_RETRY_MS = 100;
 
 /**
- * Throws `OMNIKV_NODE_DOWN` if a node is not running, and `OMNIKV_USAGE` if the quorum cannot spare
- * any node.
+ * Throws `OMNIKV_NODE_DOWN` if a node is not running, and `OMNIKV_USAGE` if `atOnce` is `minority`
+ * and the quorum cannot spare any node.
  */
 export async function runChaos(cluster: LocalCluster, options: ChaosOptions): Promise<ChaosReport> {
   await requireRunning(cluster, (pid, kind) => {
@@ -204,6 +205,7 @@ class Chaos {
 
   /**
    * Retries while another command or lane holds the cluster's lock, which is not a node failure.
+   * Gives up after DEFAULT_START_TIMEOUT_MS.
    */
   async #retryWhileBusy<Result>(work: () => Promise<Result>): Promise<Result> {
     const deadlineMs = nowMs() + DEFAULT_START_TIMEOUT_MS;

@@ -1,5 +1,6 @@
 /**
- * Removes the files that `init` and the nodes created, and leaves all other files alone.
+ * Removes the files that `init` and the nodes created, and leaves all other files alone. Data that
+ * was moved aside is kept, too.
  *
  * Before the first node is stopped, a check makes sure that everything can be removed.
  * `finishDestroy` completes a destroy that was interrupted.

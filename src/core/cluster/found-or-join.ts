@@ -3,8 +3,9 @@
  * (M14). `founding/decisions.ts` decides which.
  *
  * The process may be killed at any point. It creates `config/founding` before it writes anything
- * else. Only that file, or the key of an unfinished join, allows a later call to move the files of a
- * node aside. Otherwise they may be real data, and are reported.
+ * else. If `config/cluster.toml` is missing, only `config/founding` or the key of an unfinished
+ * join allows a later call to move the files of a node aside. Otherwise they may be real data, and
+ * are reported.
  */
 
 import { existsSync } from 'node:fs';

@@ -110,7 +110,7 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
 
 /**
  * Creates the default cluster for `start` if the directory is empty, apart from dotfiles such as
- * `.git`. Returns undefined if it is not empty.
+ * `.git`. Returns undefined if it holds unrelated files.
  *
  * Throws `OMNIKV_CLUSTER_EXISTS` if the directory holds files of an earlier cluster: a cluster that
  * has lost data must never be silently replaced by an empty one.

@@ -2,8 +2,9 @@
  * Redeems an invitation, and creates the directory of a new node or of a client from the response.
  *
  * The private key is stored before it is used, and the marker file `config/cluster.toml` is written
- * last. An interrupted call can therefore be repeated with the same invitation. Nothing that the
- * directory held is moved before the cluster has accepted the invitation, and nothing is deleted.
+ * last. A call that is interrupted before then can therefore be repeated with the same invitation.
+ * Nothing that the directory held is moved before the cluster has accepted the invitation, and
+ * nothing is deleted.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -115,7 +116,8 @@ export async function joinCluster(options: JoinOptions): Promise<JoinReport> {
 
 /**
  * Joins again with the invitation of a node that never became a member, because a node with a
- * higher id entered first (M5). Returns undefined if the directory holds no such node.
+ * higher id entered first (M5). Returns undefined if the directory holds no such node. It also does
+ * so if the directory holds several nodes, or if the cluster rejects the invitation.
  */
 export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport | undefined> {
   const { layout } = cluster;

@@ -1,4 +1,7 @@
-/** Asks the nodes that an invitation names for a certificate, until one of them answers. */
+/**
+ * Asks the nodes that an invitation names for a certificate, until one of them issues it or rejects
+ * the invitation, or the timeout expires.
+ */
 
 import {
   pskNameOf,

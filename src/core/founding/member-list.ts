@@ -22,8 +22,9 @@ export function parseMemberList(text: string): readonly TcpEndpoint[] {
 }
 
 /**
- * Returns this node's entry: the one that `advertise` names, or else the one whose name starts with
- * the name of this host, as a pod's does in a StatefulSet. Throws `OMNIKV_USAGE`.
+ * Returns this node's entry: the one that `advertise` names, or else the one whose name has the
+ * same first label as the name of this host, as a pod's does in a StatefulSet. Throws
+ * `OMNIKV_USAGE`.
  */
 export function findOwnEntry(
   members: readonly TcpEndpoint[],
@@ -42,8 +43,9 @@ export function findOwnEntry(
 }
 
 /**
- * Where a node listens by default. A name means every interface, because a host often resolves its
- * own name to a loopback address, and a pod's name may not resolve yet.
+ * Where a node listens by default. A name other than `localhost` means every IPv4 interface,
+ * because a host often resolves its own name to a loopback address, and a pod's name may not
+ * resolve yet.
  */
 export function defaultListen(own: TcpEndpoint): TcpEndpoint {
   const isFixed = /^[\d.]+$|:|^localhost$/.test(own.host);

@@ -1,9 +1,10 @@
 /**
- * Receives clients' requests and sends the responses, with one socket write per client and event
- * loop turn.
+ * Receives clients' requests and sends the responses. The replica's responses are sent with one
+ * socket write per client and event loop turn.
  *
  * Reads and writes go to the replica; requests such as ping and status are answered here. Every
- * request gets exactly one response, which the connection relies on to count requests in flight.
+ * request on an open connection gets exactly one response, which the connection relies on to count
+ * requests in flight.
  */
 
 import { unreachable } from '../assert.js';
@@ -130,7 +131,10 @@ export class ClientGateway {
     return false;
   }
 
-  /** Watches and lock waiters are not timed, because they wait on purpose. */
+  /**
+   * Watches and lock waiters are not timed, because they wait on purpose. Nor are snapshot
+   * requests.
+   */
   #metered(sink: ReplySink, { body }: ReceivedRequest): ReplySink {
     const { meter } = this.#options;
     if (body.kind === 'execute') return meter.writes.begin(sink);

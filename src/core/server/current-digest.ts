@@ -29,7 +29,10 @@ export class CurrentDigest {
     this.#clock = clock;
   }
 
-  /** Undefined if the state is too large or still loading, or the last digest is too recent. */
+  /**
+   * Undefined if the state is too large or still loading, or if the node is busy (not `isAtRest`)
+   * and the last digest is too recent.
+   */
   read(isAtRest: boolean): string | undefined {
     if (this.#stateMachine.isLoading) return undefined;
     const { appliedIdx, store } = this.#stateMachine;

@@ -119,7 +119,10 @@ function checkOpenFileLimit(): void {
   throw new OmnikvError('OMNIKV_PROCESS_LIMIT', message);
 }
 
-/** During startup a signal exits at once, which is safe because a kill loses nothing (S1, S2). */
+/**
+ * Until the node is open, a signal exits at once, which is safe because a kill loses nothing (S1,
+ * S2).
+ */
 let stop = (_reason: string): void => process.exit(EXIT.done);
 let isStopping = false;
 

@@ -45,7 +45,7 @@ import {
 /** How the host informs its owner. No handler is called during the constructor. */
 export interface NodeHostHandlers extends Pick<PeerLinksHandlers, 'onAnnouncement' | 'onRejected'> {
   readonly onEvent: (event: ProtocolEvent) => void;
-  /** Called after the last response of each of the replica's turns. */
+  /** Called after the last response of each turn, in which the replica handles a batch of input. */
   readonly onTurnEnd: () => void;
   readonly onPeerUp?: (peer: number) => void;
   /** Called with the delay of each tick that a timer delivered. */

@@ -137,7 +137,7 @@ export class ServerNode {
     this.#replica.start();
     // Load the faults before listening, so that a restart does not bypass an injected fault (N11).
     this.#faults.reload();
-    // Open the port first, because commands take an answer on the socket for a successful start.
+    // Open the port first, because commands treat an answer on the socket as a successful start.
     await this.#network?.listen();
     await this.#host.socketServer.listen();
     if (this.#isStopping) return;

@@ -20,7 +20,8 @@ const ADVICE: Partial<Record<ErrorId, readonly string[]>> = {
 };
 
 /**
- * Replaces the suggestions of an error with those for tests. Other values are returned unchanged.
+ * Replaces the suggestions of an error with those for tests. An error whose code has none, and any
+ * other value, is returned unchanged.
  */
 export function withTestSuggestions(thrown: unknown): unknown {
   if (!(thrown instanceof OmnikvError)) return thrown;

@@ -1,9 +1,10 @@
 /**
  * Watches the global sources of time, randomness and asynchrony while a machine's code runs.
  *
- * Inside `watch`, a clock or a random number has a different value at every call, drawn from the
- * seed. A machine that uses one therefore diverges at once and reproducibly, however fast the
- * computer is. Outside `watch`, and for all other code, the globals behave as usual.
+ * Inside `watch`, each of `Math.random()`, `Date.now()`, `new Date()`, `performance.now()` and
+ * `process.hrtime.bigint()` has a different value at every call, drawn from the seed. A machine
+ * that uses one therefore diverges at once and reproducibly, however fast the computer is. Outside
+ * `watch`, and for all other code, the globals behave as usual.
  */
 
 import type { Prng } from '../simulator/index.js';

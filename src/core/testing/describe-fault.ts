@@ -1,4 +1,4 @@
-/** Words a fault that the simulator has found in a user's machine. */
+/** Builds the error for a fault that the simulator has found in a user's machine. */
 
 import { inspect, isDeepStrictEqual } from 'node:util';
 

@@ -227,7 +227,7 @@ export class RunningTestCluster implements TestCluster {
   /**
    * Runs a call and tracks it, because `close` must wait for calls that may be starting a node. A
    * call that fails after `close` still rejects, so that the test runner reports the missing
-   * `await`.
+   * `await`, unless `#inBackground` has dropped its error.
    */
   async #track<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#isClosed()) refuse('the cluster is closed', AWAIT_ALL);

@@ -29,7 +29,7 @@ export interface SeededRandom {
 export interface SimulateOptions<State, Command> {
   /** Returns the next command of a simulated client. A seed repeats only if it uses `random` alone. */
   readonly command: (random: SeededRandom) => Command;
-  /** Called with a copy of every state. It throws if the state is wrong. */
+  /** Called with a copy of every state. It throws or returns false if the state is wrong. */
   readonly check?: ((state: State) => void) | undefined;
   /** How many seeds to run. Default: 1 if `seed` is given, and otherwise 10. */
   readonly seeds?: number | undefined;
@@ -55,7 +55,8 @@ const SAFETY_MS = 3_000;
 /**
  * Runs the machine on whole clusters in virtual time, under crashes, power cuts, partitions, disk
  * faults and membership changes. Rejects with a `SimulationError` if two replicas differ after a
- * command, or if `check` throws.
+ * command, if `check` fails, or if the machine would stop a node or uses a clock, a timer or
+ * `Math.random()`.
  */
 export async function simulate<State extends object, Command, Result, Saved>(
   machine: Machine<State, Command, Result, Saved>,

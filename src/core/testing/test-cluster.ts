@@ -70,6 +70,8 @@ export interface TestCluster extends AsyncDisposable {
   moveLeader(): Promise<number>;
   /**
    * Repeatedly kills and pauses a minority of the nodes. Afterwards every node is running again.
+   * Rejects if a node is not running at the start, exits on its own or does not come back, or if
+   * the cluster cannot spare a node.
    */
   chaos(options: ChaosOptions): Promise<void>;
   /**
@@ -77,8 +79,9 @@ export interface TestCluster extends AsyncDisposable {
    */
   waitFor(what: WaitTarget): Promise<void>;
   /**
-   * Rejects if two nodes hold different states. With `record`, it also rejects if the responses are
-   * not linearizable, for example after a stale read or a lost or duplicated write.
+   * Rejects if two nodes hold different states, or if the nodes cannot be compared, for example
+   * because one is down or paused. With `record`, it also rejects if the responses are not
+   * linearizable, for example after a stale read or a lost or duplicated write.
    */
   verify(): Promise<void>;
   /** Kills the nodes and removes the directory, unless `verify` has found a violation. */

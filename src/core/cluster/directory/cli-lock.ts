@@ -51,7 +51,11 @@ export interface CliLockOptions {
   readonly onStep?: OnStep | undefined;
 }
 
-/** Throws `OMNIKV_CLUSTER_BUSY` or `OMNIKV_WRONG_USER`. */
+/**
+ * Runs `work` under the lock. It runs without the lock in another user's cluster that has no
+ * `run/`, and on a full disk unless `needsSpace` is set. Throws `OMNIKV_CLUSTER_BUSY`,
+ * `OMNIKV_WRONG_USER` or `OMNIKV_IO`.
+ */
 export async function withCliLock<Result>(
   cluster: LockedCluster,
   options: CliLockOptions,

@@ -101,8 +101,8 @@ export function removeIfThere(fileSystem: FileSystem, path: string): void {
 }
 
 /**
- * Removes an empty directory. If the path is a symbolic link, both the link and its target are
- * removed. Failures are ignored.
+ * Removes a directory if it is empty. If the path is a symbolic link to one, both the link and its
+ * target are removed. Failures are ignored.
  */
 export function removeIfEmpty(directory: string): void {
   try {

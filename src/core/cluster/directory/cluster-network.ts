@@ -22,7 +22,7 @@ export function networkOf(location: ClusterLocation): ClusterNetwork {
 
 /**
  * The members as they were last seen, with majority quorums. Undefined unless one of them is on
- * another host, because the files of local nodes say more.
+ * another host, because the files of local nodes say more. Joining nodes are left out.
  */
 export function knownMembership(location: ClusterLocation): Membership | undefined {
   if (networkOf(location).remotePids.length === 0) return undefined;

@@ -45,7 +45,10 @@ export interface Cluster {
   readonly fileSystem: FileSystem;
 }
 
-/** A cluster without a node here, which a URL or a guest directory names. */
+/**
+ * A cluster without a node here. It is named by a URL or by a guest directory, which holds only
+ * seed addresses and credentials.
+ */
 export interface RemoteCluster {
   readonly isRemote: true;
   readonly clusterId: string;

@@ -21,8 +21,9 @@ export interface GuestDirectoryOptions {
 }
 
 /**
- * Writes a guest directory, and returns the paths of its two files. The marker file is written
- * last, so an interrupted call can be repeated. Throws `OMNIKV_CLUSTER_EXISTS` or `OMNIKV_IO`.
+ * Writes a guest directory, and returns the paths of its two files. `config/cluster.toml` is
+ * written last, so an interrupted call can be repeated. Throws `OMNIKV_CLUSTER_EXISTS` or
+ * `OMNIKV_IO`.
  */
 export function writeGuestDirectory(options: GuestDirectoryOptions): readonly string[] {
   const { directory, clusterId, seeds, credentials } = options;

@@ -1,6 +1,7 @@
 /**
  * The members that a command knows before it has reached a node. A node's host has them from its
- * nodes. A guest directory keeps them in `run/members.json`, so that it outlives its seeds.
+ * nodes. A guest directory (a cluster directory without nodes) keeps them in `run/members.json`, so
+ * that it still finds the cluster after its seed addresses have left.
  */
 
 import type { MemberList } from '../../client/dispatch/address-book.js';

@@ -1,9 +1,11 @@
 /**
- * Moves the data of some or all nodes aside, either completely or not at all (P10).
+ * Moves the data of some or all nodes aside (P10). Unless the process dies halfway, either
+ * everything is moved or nothing.
  *
- * The marker file `config/cluster.toml`, which makes a directory a cluster, moves first, so that a
- * half-moved directory does not count as one. If a step fails, the earlier steps are undone. Data
- * behind a symbolic link stays on its disk, because a rename cannot cross file systems.
+ * If the marker file `config/cluster.toml`, which makes a directory a cluster, is among the files,
+ * it moves first, so that a half-moved directory does not count as one. If a step fails, the
+ * earlier steps are undone. Data behind a symbolic link stays on its disk, because a rename cannot
+ * cross file systems.
  */
 
 import {

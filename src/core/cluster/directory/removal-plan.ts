@@ -2,7 +2,7 @@
  * Plans what `destroy` removes, and checks the plan before anything is changed.
  *
  * Files are selected by name, and directories are removed only if they end up empty. Symbolic links
- * are followed, because data on another disk still belongs to the cluster.
+ * to directories are followed, because data on another disk still belongs to the cluster.
  */
 
 import { accessSync, constants, lstatSync, realpathSync } from 'node:fs';

@@ -31,8 +31,8 @@ export interface ForegroundOptions extends StartOptions {
 }
 
 /**
- * Resolves when all nodes have been stopped, by `signal` or by `omnikv stop`. Throws
- * `OMNIKV_NODE_EXITED` if the last node to exit failed.
+ * Resolves when the processes that this call spawned have been stopped, by `signal` or by `omnikv
+ * stop`. Throws `OMNIKV_NODE_EXITED` if the last node to exit failed.
  */
 export async function runInForeground(cluster: Cluster, options: ForegroundOptions): Promise<void> {
   const { onStep, signal } = options;

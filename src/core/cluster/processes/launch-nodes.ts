@@ -2,8 +2,8 @@
  * Spawns the nodes that are down while holding the cluster's lock, and explains startup failures.
  *
  * Each new process is recorded in a spawn file in `run/`, so a concurrent command finds it and
- * waits for the same processes. An invalid configuration prevents all spawns, whereas a missing
- * data directory affects only its node (P10).
+ * waits for the same processes. An invalid configuration of any node to be spawned prevents all
+ * spawns, whereas a missing data directory affects only its node (P10).
  */
 
 import { OmnikvError } from '../../errors.js';

@@ -3,7 +3,7 @@
  *
  * Two files name a node's process: the spawn file, written by the command that spawns it, and the
  * run file, written by the node itself. `stop` and `crash` remove both. So if either file names a
- * process that no longer exists, the node died on its own.
+ * process that no longer exists, the node exited without those commands.
  */
 
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
@@ -67,6 +67,7 @@ export async function findFailure(
 
 /**
  * Records why a process has just exited, for later commands, and removes its run and spawn files.
+ * They stay if the reason cannot be written.
  */
 export async function recordExit(
   cluster: Cluster,

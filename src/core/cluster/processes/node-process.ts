@@ -98,8 +98,9 @@ interface FoundNode {
 }
 
 /**
- * Returns undefined if the process is gone, or if its command line is not that of this node. Waits
- * for a process that is exiting, so that `omnikv start` directly after `kill -9` starts the node.
+ * Returns undefined if the process is gone, or if its command line is neither that of this node nor
+ * `omnikv run`. Waits briefly for a process that is exiting, so that `omnikv start` directly after
+ * `kill -9` starts the node.
  */
 async function findLive(
   { osPid, startTime, bootId }: ProcessIdentity,

@@ -2,7 +2,8 @@
  * Finds a node's process by its data lock and its working directory, without the files in `run/`.
  *
  * Those files can be removed, damaged or copied while a node runs, but the kernel's lock on the
- * data directory cannot (D29). Only the process that holds this lock is treated as the node (S5).
+ * data directory cannot (D29). Only the process that holds this lock is treated as the node (S5),
+ * or, if the data directory is gone, the process that was started as that node.
  */
 
 import { join } from 'node:path';

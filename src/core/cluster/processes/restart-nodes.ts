@@ -1,9 +1,9 @@
 /**
  * Stops and starts nodes, either all at once or one at a time.
  *
- * A rolling restart preserves an existing quorum. It handles nodes that are down first and the
- * leader last, and each node catches up before the next one stops. If it is interrupted, it still
- * restarts the node that it has stopped.
+ * A rolling restart preserves an existing quorum, unless that quorum needs every member. It handles
+ * nodes that are down first and the leader last, and each node catches up before the next one
+ * stops. If it is interrupted, it still restarts the node that it has stopped.
  */
 
 import { OmnikvError } from '../../errors.js';
@@ -40,7 +40,8 @@ export async function restartNodes(
   // Validate first, so that a typo in a configuration file does not take a running node down.
   await requireValid(cluster, pids);
   await requireUnsupervised(cluster, pids);
-  // Hosts are restarted one after another, so there a single node is a step of a rolling restart.
+  // A cluster on several hosts is restarted host by host, so even a single node is then a step of a
+  // rolling restart.
   const isAlone = pids.length < 2 && manage(cluster).network.remotePids.length === 0;
   if (options.mode === 'atOnce' || isAlone) {
     await stopNodes(cluster, { pids, onStep, onStopping, needsSpace: true });

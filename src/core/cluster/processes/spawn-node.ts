@@ -46,10 +46,10 @@ export const NODE_ARGUMENTS = [
 /** A single malloc arena uses less memory than one arena per thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
 /**
- * The only environment variables that a node inherits, besides `OMNIKV_*`. Some builds of Node.js
- * need LD_LIBRARY_PATH to start. Other variables are meant for the command and could affect the
- * node for its whole life: NODE_OPTIONS=--inspect opens a port, and LD_PRELOAD can disable syncs
- * (eatmydata).
+ * The only environment variables that a node inherits, besides `OMNIKV_*` (except the Redis
+ * password). Some builds of Node.js need LD_LIBRARY_PATH to start. Other variables are meant for
+ * the command and could affect the node for its whole life: NODE_OPTIONS=--inspect opens a port,
+ * and LD_PRELOAD can disable syncs (eatmydata).
  */
 const INHERITED = new Set([
   'PATH',

@@ -1,4 +1,7 @@
-/** Spawns nodes and waits until a leader serves. Nodes that are already running are left alone. */
+/**
+ * Spawns nodes and, by default, waits until a leader serves if enough nodes run to elect one. Nodes
+ * that are already running are left alone.
+ */
 
 import { OmnikvError } from '../../errors.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
@@ -32,12 +35,15 @@ export interface StartedNode {
 
 export interface StartReport {
   readonly nodes: readonly StartedNode[];
-  /** Undefined with `readiness: none`, or if there is no quorum. */
+  /** Undefined with `readiness: none`, if there is no quorum, or if an abort came first. */
   readonly leader: number | undefined;
   readonly runningCount: number;
   readonly nodeCount: number;
   readonly hasQuorum: boolean;
-  /** Set if there is no quorum. Says how many nodes run and which command to run next. */
+  /**
+   * Set if the command waited and found no leader. Says how many nodes run and which command to run
+   * next.
+   */
   readonly note: string | undefined;
 }
 

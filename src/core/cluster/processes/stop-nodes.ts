@@ -118,7 +118,7 @@ async function findTargets(cluster: Cluster, options: StopOptions): Promise<read
   return targets;
 }
 
-/** Sends SIGKILL, and resolves when the processes are gone. */
+/** Sends SIGKILL, and resolves when the processes are gone. Throws `OMNIKV_IO` if one stays. */
 export async function killProcesses(identities: readonly ProcessIdentity[]): Promise<void> {
   await Promise.all(identities.map((identity) => signalProcess(identity, 'SIGKILL')));
   for (const identity of identities) {

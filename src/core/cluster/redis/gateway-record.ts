@@ -23,8 +23,8 @@ export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
 }
 
 /**
- * Returns the directory that holds a gateway's files, or undefined for a URL. A guest directory
- * serves as a cluster directory without nodes.
+ * Returns the directory that holds a gateway's files, or undefined for a URL. A guest directory,
+ * which has only seed addresses and credentials, is returned as a cluster without nodes.
  */
 export function gatewayDirectoryOf(location: ClusterLocation): Cluster | undefined {
   if (!isRemote(location)) return location;

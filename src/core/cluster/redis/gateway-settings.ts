@@ -16,7 +16,9 @@ export interface GatewaySettings {
 const MAX_PASSWORD_BYTES = 1_024;
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
 
-/** Throws `OMNIKV_INVALID_CONFIG` for a port without a password, and `OMNIKV_IO`. */
+/**
+ * Throws `OMNIKV_INVALID_CONFIG` for a malformed password or a port without one, and `OMNIKV_IO`.
+ */
 export function gatewaySettings(
   config: RedisConfig = {},
   flags: RedisConfig = {},

@@ -1,9 +1,10 @@
 /**
  * What a node knows about the other nodes and their addresses (N12).
  *
- * The log is the source. Its cached copy counts until the node has applied as much again, and the
- * address that a peer announced itself counts until the log changes that peer's address. An address
- * is only a hint: the certificate says which node answered.
+ * The source is the roster: the list of nodes and addresses in the replicated state. Its cached
+ * copy counts until the node has applied as much again, and the address that a peer announced
+ * itself counts until the log changes that peer's address. An address is only a hint: the
+ * certificate says which node answered.
  */
 
 import type { KnownRoster } from '../../config/addresses-file.js';

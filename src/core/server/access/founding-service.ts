@@ -86,7 +86,7 @@ export class FoundingService implements PskService {
 
   /**
    * A node asks several members, and asks again after a restart. All of those requests get the same
-   * invitation, until a node redeems one or half of its time has passed.
+   * invitation, until a node id is given out or the next 12-hour period of the wall clock begins.
    */
   #invitationId(address: string): string {
     const { stateMachine, wallMs } = this.#options;

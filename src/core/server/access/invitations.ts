@@ -63,7 +63,9 @@ export class Invitations implements PskService {
     this.#options = options;
   }
 
-  /** Repeating a call with the same id returns the same invitation. */
+  /**
+   * Repeating a call with the same id returns the same key and expiry, while the log has the id.
+   */
   async create({ id, offer, validForMs }: NewInvitation): Promise<Invited> {
     const { requests, wallMs, logger } = this.#options;
     if (validForMs < 1 || validForMs > MAX_INVITATION_MS) {
@@ -134,7 +136,7 @@ export class Invitations implements PskService {
     const authority = this.#readAuthority();
     const certificate = await issueCertificate(authority, { identity, publicKey });
     logger.info('invitation-redeemed', { invitation: id, by: describeIdentity(identity) });
-    // The roster is the leader's, because this node may lag.
+    // The roster (the nodes and their addresses) is the leader's, because this node may lag.
     const nodes = state.nodes.map((node) => {
       return { ...node, address: node.address ?? book.addressOf(node.pid) };
     });
@@ -159,7 +161,7 @@ export class Invitations implements PskService {
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message);
   }
 
-  /** The addresses of some members, starting with this node. */
+  /** The addresses of some members, starting with this node if it has one. Throws if none has. */
   #seeds(except: number | undefined): readonly TcpEndpoint[] {
     const { pid, replica, book } = this.#options;
     const others = (replica.configuration?.members ?? []).filter((member) => {

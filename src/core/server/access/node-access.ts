@@ -106,7 +106,10 @@ export class NodeAccess {
     });
   }
 
-  /** Undefined for a node in this directory, which has a Unix socket, or with no known address. */
+  /**
+   * Undefined for a node in this directory, which has a Unix socket, for one with no valid known
+   * address, and for every node if this one opens no port.
+   */
   endpointOf(pid: number): TcpEndpoint | undefined {
     const { config, layout } = this.#options;
     const address = config.network && this.#book.addressOf(pid);
@@ -134,7 +137,8 @@ export class NodeAccess {
     const { configuration, appliedIdx, leaderHint } = this.#options.replica;
     const { members = [], lastPid = 0 } = configuration ?? {};
     const { roster } = this.#book;
-    // Either the roster or the configuration may be the more recent one.
+    // Either the roster (the replicated list of nodes and addresses) or the configuration may be
+    // the more recent one.
     const listed = new Map<number, boolean>();
     for (const { pid, standing } of roster.nodes) {
       if (pid > lastPid) listed.set(pid, standing !== 'member');
@@ -179,7 +183,7 @@ export class NodeAccess {
     this.#schedulePoll();
   }
 
-  /** Called at the end of each of the replica's turns. */
+  /** Called at the end of each turn, in which the replica handles one batch of input. */
   onTurnEnd(): void {
     const { stateMachine, replica, onChange } = this.#options;
     const { access, appliedIdx, isLoading } = stateMachine;

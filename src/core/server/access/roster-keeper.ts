@@ -1,9 +1,10 @@
 /**
  * Keeps the replicated roster (the nodes and their addresses) true, and admits invited nodes.
  *
- * Every node announces its address until its log has it. An invited node keeps announcing until it
- * is a member, and says whether it has caught up (M17). The leader records addresses, proposes the
- * stop sign for the nodes that have caught up, and removes the nodes that have left (N18).
+ * Every node that opens a port announces its address until its log has it. An invited node keeps
+ * announcing until it is a member, and says whether it has caught up (M17). The leader records
+ * addresses, proposes the stop sign for the nodes that have caught up, and removes the nodes that
+ * have left (N18).
  */
 
 import { errorIdOf } from '../../errors.js';
@@ -58,7 +59,7 @@ export class RosterKeeper {
     if (address !== undefined) send(peer, { address, hasCaughtUp: false });
   }
 
-  /** Call this regularly, between the replica's turns. */
+  /** Call this regularly, but never from inside a callback of the replica. */
   poll(): void {
     const { replica, stateMachine, book } = this.#options;
     const { isServing, decidedIdx } = replica.status();

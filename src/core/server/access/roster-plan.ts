@@ -1,4 +1,7 @@
-/** Pure functions that decide the leader's next change of the roster or of the members. */
+/**
+ * Pure functions that decide the leader's next change of the members or of the roster (the
+ * replicated list of nodes and their addresses).
+ */
 
 import { invitationOf, type AccessState, type RosterNode } from '../../kv/model/access.js';
 import type { AccessChange } from '../../kv/operations/access.js';
