@@ -12,6 +12,7 @@ import { keysOf, mayGrow, type Operation, type Statement } from '../../kv/operat
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Proposal, Refusal } from './request.js';
+import { MAX_TRANSACTION_BYTES } from '../../kv/model/format-constants.js';
 
 /** A generous bound for a key's fixed-size record and the headers of its key and value. */
 const WRITE_OVERHEAD_BYTES = 192;
@@ -106,9 +107,13 @@ export class MemoryGuard {
       replyBytes > 0 ? this.#freeReplyBytes : Infinity,
     );
     if (this.#reservedBytes > 0 && this.#reservedBytes >= reservableBytes) return 'wait';
+    const writes = operation.kind === 'transaction' ? operation.statements : undefined;
+    // The source of a copy may be written by an unapplied entry, so assume the most that a
+    // transaction can copy.
+    const copiedBytes = writes?.some(({ kind }) => kind === 'copy') ? MAX_TRANSACTION_BYTES : 0;
+    const overheadBytes = (writes?.length ?? 1) * WRITE_OVERHEAD_BYTES;
     // One character above U+00FF doubles the size of a string.
-    const writeCount = operation.kind === 'transaction' ? operation.statements.length : 1;
-    const sizeBytes = 2 * proposal.sizeBytes + writeCount * WRITE_OVERHEAD_BYTES + replyBytes;
+    const sizeBytes = 2 * (proposal.sizeBytes + copiedBytes) + overheadBytes + replyBytes;
     this.#reservedBytes += sizeBytes;
     this.#turnBytes += sizeBytes;
     this.#lastAdmitted = proposal;
