@@ -104,7 +104,13 @@ describe('start', () => {
 
   it('spawns nodes whose memory is bounded, and which inherit no more than they need (S10)', async () => {
     const { cluster } = await create();
-    const foreign = ['NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS', 'NODE_V8_COVERAGE', 'LD_PRELOAD'];
+    const foreign = [
+      'OMNIKV_TOKEN',
+      'NODE_OPTIONS',
+      'NODE_EXTRA_CA_CERTS',
+      'NODE_V8_COVERAGE',
+      'LD_PRELOAD',
+    ];
     for (const name of [...foreign, 'UV_THREADPOOL_SIZE', 'ANY']) vi.stubEnv(name, 'x');
     vi.stubEnv('OMNIKV_NODE_OPTIONS', '--max-old-space-size=512');
     const osPids = await run(cluster, [1]).finally(() => vi.unstubAllEnvs());

@@ -130,10 +130,12 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   }
 }
 
+/** A node needs neither of these, so they stay out of its environment. */
+const SECRETS: ReadonlySet<string> = new Set(['OMNIKV_REDIS_PASSWORD', 'OMNIKV_TOKEN']);
+
 export function nodeEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
-    ([name]) =>
-      INHERITED.has(name) || (name.startsWith('OMNIKV_') && name !== 'OMNIKV_REDIS_PASSWORD'),
+    ([name]) => INHERITED.has(name) || (name.startsWith('OMNIKV_') && !SECRETS.has(name)),
   );
   return {
     ...Object.fromEntries(inherited),
