@@ -160,7 +160,7 @@ export const MAX_PENDING_HANDSHAKES = 256;
  */
 export const RESERVED_FILES = 64;
 export const RESERVED_FILES_PER_PEER = 4;
-/** A node does not start if its limit on open files is lower than this (R9). */
+/** A node process needs at least this limit on open files; `replicate` does not check it (R9). */
 export const MIN_OPEN_FILES = 256;
 /** How long a closing connection waits for its remaining bytes to be sent. */
 export const CLOSE_TIMEOUT_MS = 1_000;

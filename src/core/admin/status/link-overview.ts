@@ -78,7 +78,11 @@ function stateOf({ from, to, fault, back: backFault }: Ends): LinkState {
   return heard.includes(false) || forth === undefined ? 'unknown' : 'works';
 }
 
-/** Whether `to` replies to the heartbeats of `from` (H15). */
+/**
+ * `couldBeHeard` is true if neither direction is cut or down. `isHeard` also requires that `from`
+ * reports heartbeat replies from `to`. Without that report, the report of `to` is used; without
+ * either, replies are assumed unless a direction is `unknown`.
+ */
 export function isHeard(
   from: NodeView,
   to: NodeView,

@@ -2,7 +2,8 @@
  * A seeded random number generator (sfc32, 128 bits of state) that can be split by name.
  *
  * A split stream depends only on the seed and its name, so an extra draw in one place does not
- * shift the draws elsewhere. Each node, link, disk and client has its own stream.
+ * shift the draws elsewhere. Each node, disk, client and link between nodes has its own stream, but
+ * all client connections share one.
  */
 
 import type { Random } from '../../platform/ports/index.js';
