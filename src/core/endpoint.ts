@@ -13,7 +13,7 @@ export interface UnixEndpoint {
   readonly path: string;
 }
 
-/** A TCP port, which always speaks TLS. */
+/** A TCP port. A node's port for peers and clients always speaks TLS. */
 export interface TcpEndpoint {
   readonly kind: 'tcp';
   /** A name or an IP address, in lower case. An IPv6 address has no brackets here. */

@@ -16,7 +16,10 @@ export interface OmnikvErrorOptions {
   readonly cause?: unknown;
 }
 
-/** The base class of all omnikv errors. Distinguish errors by `code`, which is stable. */
+/**
+ * The base class of the errors that omnikv reports to callers. `AssertionError` does not extend it.
+ * Distinguish errors by `code`, which is stable.
+ */
 export class OmnikvError extends Error {
   override readonly name: string = 'OmnikvError';
   readonly code: ErrorId;

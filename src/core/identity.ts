@@ -13,8 +13,9 @@ interface Issued {
   /** The cluster id, as 32 hexadecimal digits. */
   readonly clusterId: string;
   /**
-   * The index of the log entry that granted the certificate. It is 0 if no entry did: for the nodes
-   * that `init` created, for the Unix socket, and for a certificate that another tool issued.
+   * The index of the log entry that granted the certificate. It is 0 if no entry did: for example
+   * for a cluster's first nodes, for embedded nodes, for the Unix socket, and for a certificate
+   * that another tool issued.
    */
   readonly serial: number;
 }
@@ -32,9 +33,9 @@ export interface ClientIdentity extends Issued {
 export type Identity = NodeIdentity | ClientIdentity;
 
 /**
- * The identity of an accepted connection. `isLocal` is true for the Unix socket, whose clients are
- * the admin `local` (N7). A client can have the role `node`: commands on a node's host present that
- * node's certificate.
+ * The identity of an accepted connection. `isLocal` is true for the Unix socket, on which a client
+ * is the admin `local` and a peer is the node that it claims to be (N7). Over TCP, a client can
+ * have the role `node`: commands on a node's host present that node's certificate.
  */
 export type Caller = Identity & { readonly isLocal: boolean };
 

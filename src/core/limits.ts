@@ -57,7 +57,7 @@ export const MAX_WAITING_READS = 100_000;
 /** The largest frame between nodes, and the largest record of a segment (N5, D11). */
 export const MAX_PEER_FRAME_BYTES = 16 * MiB;
 export const MAX_RECORD_BYTES = 16 * MiB;
-/** The largest frame that a client may send (N5). */
+/** The largest frame between a client and a node, in either direction (N5). */
 export const MAX_CLIENT_FRAME_BYTES = 2 * MiB;
 export const MAX_HANDSHAKE_BYTES = 4 * KiB;
 export const HANDSHAKE_TIMEOUT_MS = 2_000;
@@ -84,13 +84,15 @@ export const MAX_RECEIVING_BYTES = 64 * MiB;
 /** The most requests of one connection that may be waiting for a response. */
 export const MAX_CLIENT_INFLIGHT_REQUESTS = 4_096;
 /**
- * The most requests that a node holds while they wait to be proposed or for a read confirmation.
+ * The most writes that may wait on a node to be proposed. The same limit applies separately to the
+ * reads that it holds.
  */
 export const MAX_WAITING_REQUESTS = 100_000;
 export const MAX_WAITING_REQUEST_BYTES = 16 * MiB;
 /**
- * The timeouts below that wait for another node are those of a local network. Each grows by the
- * round trips that it spans, of which one counts as at most this long (E9).
+ * The timeouts below are chosen for a local network. Some, such as those of forwarding, relaying
+ * and hand-over, grow by the round trips that they span. One round trip counts as at most this long
+ * (E9).
  */
 export const MAX_ROUND_TRIP_MS = 750;
 /**
@@ -344,7 +346,7 @@ export const DISK_RESERVE_SEGMENTS = 5;
  */
 export const LOG_RESERVE_SEGMENTS = 3;
 
-/** How often a node checks that its socket and its files in `run/` still exist (S12). */
+/** How often a server process checks that its socket and its files in `run/` still exist (S12). */
 export const RUN_FILE_CHECK_MS = 500;
 
 /** Linux silently truncates a longer socket path (N2). */
@@ -355,7 +357,10 @@ export const RECONNECT_BACKOFF_MIN_MS = 10;
 export const RECONNECT_BACKOFF_MAX_MS = 1_000;
 /** If a connection lasted this long, its reconnect backoff restarts from the minimum. */
 export const STABLE_LINK_MS = 1_000;
-/** The time for a name lookup, the TCP and TLS handshakes and the hello together. */
+/**
+ * The time that the dialling side allows for a name lookup, the TCP and TLS handshakes and the
+ * hello together. A listener allows as long for the TLS handshake.
+ */
 export const NETWORK_HANDSHAKE_TIMEOUT_MS = 5_000;
 /** How often a new TCP connection is attempted while a host does not answer (N17). */
 export const TCP_RETRY_MS = 250;
@@ -366,10 +371,13 @@ export const DEAD_LINK_MS = 10_000;
 /** The largest request or response under a pre-shared key, and the time for both. */
 export const MAX_PSK_FRAME_BYTES = 64 * KiB;
 export const PSK_TIMEOUT_MS = 30_000;
-/** How often a node checks whether its certificate files have changed. */
+/** How often a server process checks whether its certificate files have changed. */
 export const CREDENTIALS_CHECK_MS = 60_000;
 
-/** The most nodes that `init` creates. The protocol itself has no such limit. */
+/**
+ * The most nodes that a new cluster of server processes can have. The protocol itself has no such
+ * limit.
+ */
 export const MAX_INIT_NODES = 9;
 export const MAX_PID = 2 ** 32 - 1;
 
@@ -391,10 +399,13 @@ export const DEFAULT_COMMAND_TIMEOUT_MS = 5_000;
 export const DEFAULT_START_TIMEOUT_MS = 30_000;
 /** A snapshot of several GiB can take this long on a busy machine. */
 export const DEFAULT_SNAPSHOT_TIMEOUT_MS = 300_000;
-/** How long a joining node runs at low CPU priority after it starts (S13). */
+/**
+ * The longest time that a joining node runs at low CPU priority after it starts. Only a server
+ * process that shares its cluster directory with other nodes lowers its priority (S13).
+ */
 export const LOW_PRIORITY_MS = 2_000;
 export const LOW_PRIORITY_RETRY_MS = 100;
-/** The time that a node has from SIGTERM until it exits (S1). */
+/** The time that a server process or the Redis gateway has to stop after SIGTERM (S1). */
 export const SHUTDOWN_GRACE_MS = 5_000;
 /** The part of the grace period in which requests in flight may still complete. */
 export const SHUTDOWN_DRAIN_MS = 300;
@@ -439,7 +450,9 @@ export const MAX_REDIS_MULTI_BYTES = 2 * MiB;
 export const MAX_REDIS_REPLY_BYTES = 64 * MiB;
 /** Commands share a request to the cluster up to about this size. */
 export const REDIS_BATCH_BYTES = 256 * KiB;
-/** The gateway remembers the SHA-1 of this many scripts. */
+/**
+ * The gateway remembers the SHA-1 of at most this many scripts, and forgets all when it is full.
+ */
 export const MAX_REDIS_SCRIPTS = 1_024;
 
 /** A client on another host downloads a snapshot in pieces of this size. */
@@ -451,5 +464,5 @@ export const MAX_SNAPSHOT_PIECES_IN_FLIGHT = 8;
 /** A node closes a snapshot file that a client has not read from for this long. */
 export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
 
-/** The log lines that a node keeps in memory, for `why` and `top` on other hosts. */
+/** The log lines that a server process keeps in memory, for `why` and `top` on other hosts. */
 export const MAX_RECENT_EVENTS = 200;

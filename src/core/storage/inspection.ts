@@ -1,5 +1,6 @@
 /**
- * Reads a log without taking the directory lock, for `omnikv entries` and `omnikv verify --files`.
+ * Reads a log without taking the directory lock, for commands such as `omnikv entries` and
+ * `omnikv verify --files`.
  *
  * Inspection never repairs, removes or creates anything (D31). It shares its scan, decision table
  * and replay with recovery, so both reach the same result. While a node is writing, the end of the

@@ -87,7 +87,9 @@ export class PersistentStorage<T> implements Storage<T> {
   #failure: Error | undefined;
   #closed: Promise<void> | undefined;
 
-  /** Creates a log. Throws OMNIKV_STORAGE_EXISTS if there is one already. */
+  /**
+   * Creates a log. Throws OMNIKV_STORAGE_EXISTS if anything but an empty directory is at the path.
+   */
   static async create<T>(options: PersistentStorageOptions<T>): Promise<PersistentStorage<T>> {
     return new PersistentStorage(options, await createData(options));
   }

@@ -1,6 +1,6 @@
 /**
  * The real `Random`. `bytes` is cryptographically secure, so that the nonces of different processes
- * do not collide. `fraction` is used only for jitter.
+ * do not collide. `fraction` is not secure.
  */
 
 import process from 'node:process';

@@ -1,6 +1,7 @@
 /**
- * Clocks and timers that keep running when a test runner installs fake ones. Code that runs inside
- * a user's process (the client, and everything behind `omnikv/testing`) must use these.
+ * Clocks and timers that keep running when a test runner installs fake ones. The client and
+ * everything behind `omnikv/testing` must use these. Embedded nodes and the library's storage use
+ * the ordinary timers.
  *
  * Vitest, Jest and `node:test` replace the global timers, the exports of `node:timers`, `Date`,
  * `performance` and `process.hrtime`, and may do so before this module is loaded.

@@ -174,7 +174,7 @@ export interface Scheduler {
 
 export interface Random {
   bytes(count: number): Uint8Array;
-  /** Returns a uniform number in [0, 1). Use it for jitter, never for secrets. */
+  /** Returns a uniform number in [0, 1). Never use it for secrets. */
   fraction(): number;
 }
 

@@ -52,6 +52,9 @@ export interface ProcessTable {
   inspect(identity: ProcessIdentity): Promise<LivingProcess | undefined>;
   /** Returns undefined if the process has exited or is not a node. */
   nodeOf(osPid: number): Promise<NodeCommand | undefined>;
-  /** Lists the nodes of all clusters that are visible to this user. */
+  /**
+   * Lists the node processes of all clusters that are visible to this user. Nodes that are embedded
+   * in a program are not found.
+   */
   nodes(): Promise<readonly NodeCommand[]>;
 }

@@ -56,7 +56,9 @@ export interface StoragePorts {
   readonly random: Random;
   readonly scheduler: Scheduler;
   readonly logger?: Logger | undefined;
-  /** Decides when a flush may block the calling thread. By default no flush does. */
+  /**
+   * Decides when a sync may block the calling thread. By default no flush waits for the disk there.
+   */
   readonly syncPace?: SyncPace | undefined;
   /** Direct I/O for the segments of one log. By default they go through the page cache. */
   readonly directFiles?: DirectFiles | undefined;
