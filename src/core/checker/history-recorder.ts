@@ -1,7 +1,7 @@
 /**
  * Records operations as they begin and end, with strictly increasing timestamps.
  *
- * All callers in a process share one recorder. Two events in the same microsecond get different
+ * All callers of one history share one recorder. Two events in the same microsecond get different
  * times, in their real order, so a response that preceded a call never looks concurrent with it.
  */
 

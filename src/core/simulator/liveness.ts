@@ -4,9 +4,8 @@
  *
  * One node of the core reaches an accept quorum and a prepare quorum. Every other link may be cut,
  * and every other node may be down, stopped or isolated. OmniPaxos needs no more than that, so a
- * new entry must be decided within the election budget of docs/internals/rules.md, plus an
- * allowance for repairing connections and logs. Otherwise the run fails as it would for a broken
- * invariant.
+ * new entry must be decided within a few election timeouts, plus an allowance for repairing
+ * connections and logs. Otherwise the run fails as it would for a broken invariant.
  */
 
 import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../limits.js';

@@ -3,7 +3,7 @@
  * repaired cluster must make progress, and the final checks.
  *
  * The run is synchronous and deterministic. The same options give an identical report in any
- * process.
+ * process, provided that a user's `workload` is deterministic too.
  */
 
 import { checkHistory } from '../checker/index.js';

@@ -2,9 +2,9 @@
  * The types of a history: which client called what, when, and with which result.
  *
  * Times come from one monotonic clock, and are in microseconds if the history has a TTL. An
- * operation that certainly had no effect is omitted. An operation with an unknown outcome has no
- * `return`: it may take effect at any time after its call, or never (C4). Every key starts without
- * a value.
+ * operation that certainly had no effect is omitted, unless its response says something about a
+ * key. An operation with an unknown outcome has no `return`: it may take effect at any time after
+ * its call, or never (C4). Every key starts without a value.
  */
 
 import type { Value } from '../../kv/model/value.js';
@@ -154,7 +154,10 @@ export type HistoryEvent =
   | { readonly kind: 'failed'; readonly id: number };
 
 export type Verdict =
-  /** Some order of the operations explains every response. */
+  /**
+   * No violation was found. For a key with only basic operations, some order explains every value.
+   * The replay of other keys may excuse a wrong response (replay/replay-key.ts).
+   */
   | { readonly kind: 'valid' }
   /** No order explains the operations on this key. `window` holds those that conflict. */
   | { readonly kind: 'invalid'; readonly key: string; readonly window: readonly HistoryEntry[] }

@@ -3,9 +3,9 @@
  * index, and a read the index of the state that it saw.
  *
  * The log order must agree with real time. Given that, a transaction is one step on each of its
- * keys at the same index, so the keys can be replayed one by one, and the history is strictly
- * serializable if every replay succeeds. An operation of unknown outcome gets its index from a
- * version that only it can have written, because a key's version is the log index of its write.
+ * keys at the same index, so the keys can be replayed one by one, and the history is not strictly
+ * serializable if any replay fails. An operation of unknown outcome gets its index from a version
+ * that only it can have written, because a key's version is the log index of its write.
  */
 
 import type { HeldValue, HistoryEntry, Verdict } from '../data/history.js';

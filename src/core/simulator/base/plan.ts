@@ -44,8 +44,9 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const clientCount = prng.split('clients').int(1, 3);
   return {
     /**
-     * Undefined if the run stays at feature level 1, the basic reads and writes. Level 2 adds TTLs,
-     * transactions, locks, watches and the quota.
+     * Undefined if the clients use only feature level 1, the basic reads and writes. Level 2 adds
+     * TTLs, transactions, locks, watches and the quota. A run with a user's machine has no clients
+     * of these features, even if this is set.
      */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     cluster,

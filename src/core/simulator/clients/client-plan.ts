@@ -42,7 +42,7 @@ export function drawClientPlan(prng: Prng) {
      * pending.
      */
     closeEveryMs: prng.split('closing').pick([Infinity, Infinity, 200, 2_000]),
-    /** A confined client knows only one node, which relays its requests to the leader (X7). */
+    /** A confined client's callers know only one node, which relays to the leader (X7). */
     isConfined: prng.split('confined').pick([false, false, false, true]),
   };
 }

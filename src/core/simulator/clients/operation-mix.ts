@@ -1,7 +1,7 @@
 /**
- * Chooses a simulated client's next operation. No value is written twice, by any client.
+ * Chooses a simulated caller's next operation. No value is written twice, by any caller.
  *
- * A compare-and-set expects the value that this client saw last, so that some succeed. Written
+ * A compare-and-set expects the value that this caller saw last, so that some succeed. Written
  * numbers are so far apart that increments never lead from one to the next.
  */
 

@@ -55,7 +55,7 @@ export interface CoordinationOptions {
 }
 
 export class CoordinationCheck {
-  /** Every change of a key, in log order. */
+  /** Every put and delete of a key, including expiries, in log order. */
   readonly changes: KeyChange[] = [];
   readonly #machine: KvStateMachine;
   readonly #options: CoordinationOptions;

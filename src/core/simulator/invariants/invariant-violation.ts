@@ -1,8 +1,8 @@
 /**
  * The numbered invariants, and the error that reports a broken one.
  *
- * A violation is a bug in omnikv or in the simulator, except that 30 blames a user's machine. Disk and network faults never excuse
- * one, because omnikv must survive them.
+ * A violation is a bug in omnikv or in the simulator, unless a user's machine causes it, as with
+ * 30. Disk and network faults never excuse one, because omnikv must survive them.
  */
 
 /** The invariants, by number. */

@@ -2,9 +2,9 @@
  * One node's end of its link to one peer, for one run of its process. This models
  * `transport/peer-link.ts` without sockets.
  *
- * It must report state changes exactly as the table in that file specifies: `onDown` after every
- * loss of a link that was reported up, and `onUp` after every repair. It redials with the same
- * backoff.
+ * State changes follow the table in that file: `onDown` after every loss of a link that was
+ * reported up, and `onUp` after every repair. Redials use the same backoff. The replacement of a
+ * silent connection (N17) is not modelled.
  */
 
 import {

@@ -1,6 +1,6 @@
 /**
- * One node of the simulated cluster: the components of a real server, with a simulated clock, disk
- * and network.
+ * One node of the simulated cluster: the real storage, consensus, replica and state machine, with a
+ * simulated clock, disk and network. There is no TLS, and no check of a client's role.
  *
  * The disk outlives the process. Each run of the process (a "life") begins with the real recovery
  * on whatever the previous one left, and ends with a kill, a power cut or a fail-stop (D17). No
@@ -302,7 +302,7 @@ export class SimulatedNode implements ObservedNode {
       ports: { clock: life, scheduler: life, logger },
       diskRoom: () => opened.diskRoom(),
       tickMs: cluster.tickMs,
-      // Only a user's machine reads the Unix time. The nodes' clocks drift apart.
+      // Only runs with a user's machine simulate the Unix time. The nodes' clocks drift apart.
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.coordination && { historySizes: plan.coordination.historySizes }),
       ...(plan.coordination?.knowsVersions === true && { versionOf: () => Infinity }),
