@@ -1,7 +1,7 @@
 /**
  * omnikv bench: runs a closed loop of puts, gets or incrs against the running cluster.
  *
- * Each concurrent caller has its own session, and waits for each response before its next call.
+ * The concurrent callers share one client, and each waits for a response before its next call.
  */
 
 import { custom, option, string } from '@oclif/core/flags';

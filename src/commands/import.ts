@@ -1,8 +1,8 @@
 /**
  * omnikv import: stores the keys of a JSON, CSV, .env, etcd or Consul file.
  *
- * A list of operations runs line by line, exactly as in `batch`. Every other format is validated
- * completely before the first key is written.
+ * A list of operations runs line by line, as in `batch`, unless --prefix, --dry-run or --encoding
+ * is given. All other input is validated completely before the first key is written.
  */
 
 import { string as stringArgument } from '@oclif/core/args';

@@ -1,5 +1,5 @@
 /**
- * omnikv simulate: runs whole clusters in one thread, under faults that are derived from a seed.
+ * omnikv simulate: runs whole clusters, each in one thread, under faults derived from a seed.
  *
  * The same seed and flags replay a run bit for bit.
  */

@@ -1,7 +1,7 @@
 /**
  * The base class and helpers of the commands that act on a cluster.
  *
- * The cluster module is loaded here and no earlier, so that help and usage errors stay fast.
+ * BaseCommand leaves the cluster module to this file, so that other commands need not load it.
  */
 
 import { string } from '@oclif/core/args';
@@ -71,8 +71,8 @@ export abstract class ClusterCommand extends BaseCommand {
 
   /**
    * Opens the cluster for a command that needs the processes or files of its nodes. Throws
-   * `OMNIKV_NOT_HERE` if no node is on this host, or if the command injects link faults and any
-   * node is on another host. That error calls the command `name`.
+   * `OMNIKV_NOT_HERE` if no node is on this host, or if the command is listed in
+   * `COMMAND_PLACES.oneHost` and any node is on another host. That error calls the command `name`.
    */
   protected findCluster(flags: DirectoryFlags, name = this.commandName): LocalCluster {
     const cluster = this.reachCluster(flags);

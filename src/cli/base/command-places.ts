@@ -12,18 +12,27 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'check', 'clusters', 'completion', 'demo', 'explain', 'init', 'join', 'restore', 'simulate',
     'token',
   ],
-  /** These need only a connection, so they also work with a URL or in a guest directory. */
+  /**
+   * These need only a connection, so they also work with a URL or in a guest directory.
+   * `verify --files` is an exception: it needs a node on this host.
+   */
   anyHost: [
     'access list', 'access revoke', 'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
     'redis', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
   ],
-  /** These act on the processes and files of the nodes in the cluster directory. */
+  /**
+   * These act on the processes and files of the nodes in the cluster directory. When they act only
+   * on the Redis gateway, a guest directory is enough. `run --members` can create its directory.
+   */
   nodeHost: [
     'config', 'crash', 'destroy', 'entries', 'heal', 'logs', 'member add', 'pause', 'recover',
     'restart', 'resume', 'run', 'start', 'stop',
   ],
-  /** These inject faults through a file that all nodes must share. */
+  /**
+   * These need all nodes on one host: `chaos` signals their processes, and the others inject link
+   * faults through a file that all nodes share.
+   */
   oneHost: ['chaos', 'cut', 'link', 'scenario'],
 };

@@ -1,4 +1,4 @@
-/** The flags of the commands that create nodes with a port. */
+/** The flags with which `init`, `join` and `restore` give new nodes a port. */
 
 import { string } from '@oclif/core/flags';
 import { parseNetwork, type NetworkConfig } from '../../core/config/network-config.js';

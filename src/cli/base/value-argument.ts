@@ -2,8 +2,8 @@
  * Parses values and numbers from the command line.
  *
  * A value reads back exactly as it was typed: a canonical decimal integer is a number (or an error,
- * if it exceeds 64 bits), and everything else is text, including `007` and `3.14`. A value that a
- * node would reject is rejected here, before anything is sent (R5).
+ * if it exceeds 64 bits), and everything else is text, including `007` and `3.14`. A value that is
+ * malformed or too large is rejected here, before anything is sent (R5).
  */
 
 import { MAX_U64, checkValue, parseU64 } from '../../core/client/index.js';

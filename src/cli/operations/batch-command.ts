@@ -1,6 +1,6 @@
 /**
- * The base class of `batch` and `import`, which run a list of operations and print one result per
- * line.
+ * The base class of `batch` and `import`, whose `runBatch` runs a list of operations and prints one
+ * result per line. `import` does not use that method for input that it validates first.
  *
  * The input is read no faster than the cluster responds and the output is consumed. Ctrl-C or a
  * closed output pipe stops the run between operations: operations that were sent are awaited, and

@@ -68,7 +68,7 @@ export async function* readLines(
 function toLine(number: number, bytes: Buffer | undefined, end: keyof typeof ENDS): NumberedLine {
   if (bytes === undefined) return { kind: 'tooLong', number };
   try {
-    // A leading byte-order mark has already been removed. Anywhere else, U+FEFF is data.
+    // U+FEFF is data here. In newline mode, `utf8Of` has already removed a leading byte-order mark.
     const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
     const text = decoder.decode(end === 'zero' ? withZeros(bytes) : bytes);
     const isCrLf = end === 'newline' && text.endsWith('\r');

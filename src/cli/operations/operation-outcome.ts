@@ -4,7 +4,8 @@
  * An interactive write is sent with a request id (an idempotency key), so that an unknown outcome
  * comes with a line that retries it without a second effect (C5). Bulk writes are instead numbered
  * within client sessions, so that they do not evict the stored replies of other clients' request
- * ids (K6). Only errors that are not an operation's outcome are thrown.
+ * ids (K6). A bulk write that names a request id or a node is sent like an interactive one. Only
+ * errors that are not an operation's outcome are thrown.
  */
 
 import type { Client } from '../../core/client/index.js';

@@ -1,10 +1,10 @@
 /**
- * The base class of the commands on keys: it opens a client, and reports whether the operation
- * succeeded, failed or has an unknown outcome (C4).
+ * The base class of most commands on keys, locks and access rights: it opens a client, and reports
+ * whether the operation succeeded, failed or has an unknown outcome (C4).
  *
- * If a write's outcome is unknown, including after Ctrl-C, the error has its request id and the
- * exact command that retries it so that it takes effect at most once (C5). There is no such command
- * for a write without a request id, or with an expired one.
+ * If the outcome of a write in `answerTo` is unknown, including after Ctrl-C, the error has its
+ * request id and the exact command that retries it so that it takes effect at most once (C5). There
+ * is no such command for a write without a request id, or with an expired one.
  */
 
 import type { Client } from '../../core/client/index.js';

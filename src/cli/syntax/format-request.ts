@@ -1,4 +1,7 @@
-/** Formats an operation as a line that `batch` and `shell` can parse, and that `entries` shows. */
+/**
+ * Formats an operation as a line, as `entries` shows it. `batch` and `shell` can parse the line if
+ * it is an operation that users can type.
+ */
 
 import type { Value } from '../../core/client/index.js';
 import { formatSize, formatTtl } from '../base/units.js';

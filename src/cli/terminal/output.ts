@@ -4,8 +4,8 @@
  * Standard output carries only the result; notes, progress and errors go to standard error. Under
  * --json, the result is one object, the envelope, which includes the notes: {"ok":true,…} or
  * {"ok":false,"error":{code,message,exit,suggestions},…}. Streaming commands also print one object
- * per item. u64 values are strings in JSON. Colour never carries information on its own, and is
- * used only on a terminal.
+ * per item; of these, `logs` and `watch` print an envelope only for an error. u64 values are
+ * strings in JSON. Colour never carries information on its own, and is used only on a terminal.
  */
 
 import { parseClusterUrl } from '../../core/cluster-url.js';

@@ -1,4 +1,4 @@
-/** The terminal width that all human-readable output is designed for. */
+/** The default width of `wrapText`, and the width of the output of `omnikv explain`. */
 export const SCREEN_WIDTH = 80;
 
 /**

@@ -20,7 +20,7 @@ export { keysOf, type KeyOperation } from '../syntax/verb.js';
 /** An operation that users cannot type has only a printed form, for `omnikv entries`. */
 type Row = Verb | PrintedForm<KeyOperation>;
 
-/** An operation that has no row here does not compile. Help lists the verbs in this order. */
+/** An operation without a row here does not compile. The shell's `help` uses this order. */
 const ROWS: Record<Operation['kind'] | Exclude<KeyOperation['kind'], 'change'>, Row> = {
   put: PUT,
   get: GET,

@@ -52,7 +52,7 @@ function describeCommand(command: Command): string {
   }
 }
 
-/** Formats an operation as the user would type it. */
+/** Formats an operation in the line syntax, even one that users cannot type. */
 function describeOperation(operation: Operation): string {
   return formatOperation({ kind: 'change', operation, requestId: undefined, node: undefined });
 }

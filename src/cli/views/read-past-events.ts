@@ -7,7 +7,7 @@ import { pastEventsOf, type Past } from '../../core/admin/events/past-events.js'
 import { fetchRemoteLines } from '../../core/admin/events/remote-events.js';
 import { parseLogLine } from './render-log-line.js';
 
-/** The number of lines to read per node, which is enough for the latest events. */
+/** The default number of lines to read from the log of each node on this host. */
 const LAST_LINES = 400;
 
 /**

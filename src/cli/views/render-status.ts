@@ -105,8 +105,8 @@ function unappliedFaultNotes({ faults, nodes }: ClusterStatus): string[] {
 }
 
 /**
- * A node that is not a member is left over from a `member` command that is still running or was
- * interrupted.
+ * A node that is not a member is still joining, by invitation or through a `member` command that
+ * may have been interrupted, or else it has been removed.
  */
 function nonMemberNote({ pid, standing, isRemote }: ClusterStatus['nodes'][number]): string {
   const remove = `omnikv member remove ${pid}`;
