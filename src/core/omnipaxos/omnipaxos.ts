@@ -361,8 +361,9 @@ export class OmniPaxos<T> {
   }
 
   /**
-   * Returns the leader that this server is synchronised with, or undefined if there is none.
-   * `isReady` can be true only on the leader itself.
+   * Returns this server if it leads, even in the Prepare phase, or else the leader that it is
+   * synchronised with, or undefined if there is none. `isReady` can be true only on the leader
+   * itself.
    */
   getCurrentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
     return this.#part.currentLeader;

@@ -11,9 +11,9 @@
  *     a client, and this node is full   tooManyConnections
  *     otherwise                         accepted, with the highest common version
  *
- * After a membership change, peers need a protocol version that can decode a stop sign (M6). Any
- * node of the cluster may connect, even if it is not a member. The dialling node checks the
- * membership in the reply (M12).
+ * After a membership change, peers need a protocol version that can decode a stop sign (M6).
+ * Membership is not checked here, but the node's `AccessGate` may reject a former member. The
+ * dialling node checks the membership in the reply (M12).
  */
 
 import { hasEqualBytes } from '../bytes.js';

@@ -111,7 +111,7 @@ export class ClientGatewayConnection {
   }
 
   /**
-   * Whether all clients together have so much unread data that large responses are rejected (R9).
+   * Whether all clients together have so much unread data that large reads are rejected (R9).
    */
   get areAllClogged(): boolean {
     return this.#shares.unread.isHigh;

@@ -1,7 +1,7 @@
 /** Why a connection closed. Every close has a reason, so that it can be counted and logged. */
 
 export type CloseReason =
-  /** The other end closed the connection or its process died. This is not an error. */
+  /** The other end closed the connection or stopped answering probes, or the socket failed. */
   | { readonly kind: 'disconnected'; readonly detail: string | undefined }
   /** The other end sent a malformed frame, or a kind of frame that is not allowed here (N5). */
   | { readonly kind: 'protocolError'; readonly detail: string }
@@ -9,7 +9,7 @@ export type CloseReason =
   | { readonly kind: 'sendBufferFull'; readonly detail: string }
   /** The client began a request and did not finish it (R4). */
   | { readonly kind: 'requestStalled'; readonly detail: string }
-  /** The handshake timed out or was rejected (N6). */
+  /** No hello arrived within the handshake timeout (N6). */
   | { readonly kind: 'handshakeFailed'; readonly detail: string }
   /** A newer connection from the same peer replaced this one (N8). */
   | { readonly kind: 'replaced' }

@@ -40,7 +40,10 @@ export interface DialOptions {
   /** Default: the system's resolver. */
   readonly resolver?: HostResolver | undefined;
   readonly hello: Hello;
-  /** The membership that the remote node must also have (M12). Undefined for clients. */
+  /**
+   * The membership that the remote node must also have (M12). Undefined for a client, and for a
+   * node that joined a running cluster.
+   */
   readonly membership?: Membership | undefined;
   readonly scheduler: Scheduler;
   readonly timeoutMs?: number | undefined;
@@ -182,7 +185,7 @@ function checkReply(
   if (reply.version < hello.lowestVersion || reply.version > hello.highestVersion) {
     return { kind: 'protocolError', detail: `protocol version ${reply.version} was not offered` };
   }
-  // An older node does not report its membership, and is accepted without the check.
+  // An older node, or one that joined later, reports no membership and is not checked.
   const theirs = reply.membership ?? membership;
   const difference = membership && theirs && differenceOf(membership, theirs);
   if (difference === undefined) return reply;

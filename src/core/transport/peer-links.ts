@@ -9,8 +9,8 @@
  * which all outgoing frames pass through. Each node applies them to what it sends, so the two ends
  * of a link cover both directions.
  *
- * `keepWith()` names the nodes to stay connected to. Any other node of the cluster may connect, and
- * this node dials it back for as long as it stays connected.
+ * `keepWith()` names the nodes to stay connected to. Any other peer whose handshake is accepted is
+ * dialled back for as long as it stays connected.
  */
 
 import type { Endpoint } from '../endpoint.js';
@@ -98,7 +98,7 @@ export class PeerLinks {
     return this.#options.lowestVersion();
   }
 
-  /** Starts dialling. Lost connections are redialled until `close()`. */
+  /** Starts dialling the nodes of `keepWith()`, and redials them until `close()`. */
   start(): void {
     this.#isStarted = true;
     this.#dialKept();

@@ -2,8 +2,8 @@
  * Tracks the total size of the responses that a node's clients have not read, so that slow clients
  * cannot exhaust its memory (R9).
  *
- * Above half of the limit (`isHigh`), large responses are rejected and small ones are still sent.
- * Above the limit, the client with the most unread bytes is disconnected.
+ * Above half of the limit (`isHigh`), the gateway rejects reads whose responses are large. Above
+ * the limit, the client with the most unread bytes is disconnected.
  */
 
 import { MAX_UNREAD_ANSWER_BYTES } from '../limits.js';

@@ -3,7 +3,7 @@
  * the leader to admit it (M17). It has no response: the sender repeats it until its own log shows
  * the result.
  *
- *     announcement: address | 1 if the sender has applied what it has fetched, otherwise 0
+ *     announcement: address | 1 if the sender reports that it has caught up, otherwise 0
  */
 
 import { decodeAll, type Decoded } from '../codec/decoded.js';

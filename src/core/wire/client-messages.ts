@@ -179,7 +179,10 @@ export type ServerReplyBody =
    */
   | { readonly kind: 'changes'; readonly changes: Uint8Array; readonly next: number }
   | { readonly kind: 'ticket'; readonly state: TicketState }
-  /** `json` is a serialised `NodeStatus`. JSON is acceptable because this is not a hot path. */
+  /**
+   * `json` is a serialised `NodeStatus`, or a `MachineStatus` if the node is embedded. JSON is
+   * acceptable because this is not a hot path.
+   */
   | { readonly kind: 'status'; readonly json: string }
   /** `text` is in the Prometheus text format. */
   | { readonly kind: 'metrics'; readonly text: string }

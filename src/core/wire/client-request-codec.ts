@@ -6,7 +6,8 @@
  *     request: id | deadline in ms | (8, if it may be relayed) | code | fields
  *
  * requests.ts defines the code and the fields of each kind. The bytes of a command are canonical
- * and go into the log unchanged, so an entry is encoded only once, by the client.
+ * and go into the log unchanged, unless the node binds the command's nonce to the client's
+ * certificate and encodes it again.
  */
 
 import type { ByteReader } from '../codec/byte-reader.js';
@@ -41,7 +42,8 @@ export interface ReceivedRequest<
   readonly body: Body;
   /**
    * The encoded command of an `execute` request, identical to the output of `encodeCommand`. The
-   * bytes are a copy, so the caller may keep them.
+   * bytes are a copy, so the caller may keep them. Undefined for other kinds, and for a request
+   * that did not arrive in a frame.
    */
   readonly commandBytes: Uint8Array | undefined;
 }

@@ -27,7 +27,9 @@ export interface ConnectionHandlers {
    * never called synchronously. If `opened` was not called first, no request was sent.
    *
    * `cause` is `OMNIKV_UNREACHABLE`, `OMNIKV_WRONG_CLUSTER`, `OMNIKV_PROTOCOL`,
-   * `OMNIKV_CERTIFICATE`, `OMNIKV_NOT_ALLOWED`, `OMNIKV_TOO_MANY_CLIENTS` or `OMNIKV_SHUTTING_DOWN`.
+   * `OMNIKV_CERTIFICATE`, `OMNIKV_NOT_ALLOWED`, `OMNIKV_TOO_MANY_CLIENTS` or
+   * `OMNIKV_SHUTTING_DOWN`, or the error from looking up the node's address or the client's
+   * credentials.
    */
   closed(cause: OmnikvError): void;
   /** Called when the connection can accept requests again after `send()` returned false. */

@@ -1,6 +1,6 @@
 /**
- * The status that a running node reports, as the JSON of a `status` response. Fields may be added
- * but never removed. Ballots are formatted as human-readable strings.
+ * The status that a running key-value server reports, as the JSON of a `status` response. Fields
+ * may be added but never removed. Ballots are formatted as human-readable strings.
  */
 
 import type { Configuration } from '../membership.js';
@@ -15,7 +15,9 @@ export interface NodeStatus {
   readonly phase: 'none' | 'prepare' | 'accept' | 'recover';
   /** The node that this node follows, or null if it knows of no leader. */
   readonly leader: number | null;
-  /** True if this node is a leader that is ready and has an accept quorum. */
+  /**
+   * True if this node is a leader that is ready, has an accept quorum and has no stop sign pending.
+   */
   readonly isServing: boolean;
   /** The highest ballot that the node has promised to follow. */
   readonly ballot: string;
@@ -71,8 +73,8 @@ export interface NodeStatus {
   /** The event loop delay during the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
   /**
-   * A hash of the state at `appliedIdx`, reported only for small states. It is equal on all nodes
-   * with the same applied index, whatever their version.
+   * A hash of the state at `appliedIdx`, reported only for small states, and not always by a busy
+   * node. It is equal on all nodes with the same applied index, whatever their version.
    */
   readonly digest?: string;
   /** The digests of recent snapshots. Older nodes omit this field. */

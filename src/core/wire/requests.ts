@@ -506,7 +506,7 @@ export function reachOfRequest(body: ClientRequestBody): Reach {
   return spec.reachOf(body);
 }
 
-/** Whether only the leader can answer. Any other node responds with a redirect. */
+/** Whether only the leader can answer. Any other node redirects or relays the request. */
 export function isForLeader(body: ClientRequestBody): boolean {
   const { route } = REQUESTS[body.kind];
   if (route !== 'byConsistency') return route === 'leader';

@@ -14,7 +14,7 @@ export type Flavored<Name extends string> = number & { readonly [flavor]?: Name 
 export type Pid = Flavored<'Pid'>;
 /** A position in the log, or a length: a `decidedIdx` of 3 means entries 0, 1 and 2. */
 export type LogIndex = Flavored<'LogIndex'>;
-/** The number of a submitted storage batch: 1, 2, 3 … within one process. */
+/** The number of a submitted storage batch: 1, 2, 3 … within one open storage. */
 export type StoragePosition = Flavored<'StoragePosition'>;
 /** The id of a configuration. It is at least 1, and increases with each membership change. */
 export type ConfigurationId = Flavored<'ConfigurationId'>;

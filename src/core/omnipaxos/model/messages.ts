@@ -175,7 +175,7 @@ export interface HandOver {
 }
 
 /**
- * Starts a round of leader election. Every server sends it to all peers once per election timeout.
+ * Starts a round of leader election. Every member sends it to all peers once per round.
  */
 export interface HeartbeatRequest {
   readonly kind: 'heartbeatRequest';

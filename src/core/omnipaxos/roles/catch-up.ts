@@ -2,9 +2,9 @@
  * Lets a server fetch decided entries that it missed, and serve them to others, including
  * non-members (M7).
  *
- * Decided entries and snapshot offers are the only messages that cross configurations (X8). Their
- * effect beyond the log depends on the server's role: a leader may have to step down, and a
- * follower must tell its leader where its log now ends.
+ * Decided entries, requests for them and snapshot offers are the only messages that cross
+ * configurations (X8). Their effect beyond the log depends on the server's role: a leader may have
+ * to step down, and a follower must tell its leader where its log now ends.
  */
 
 import type { Configuration } from '../../membership.js';

@@ -1,5 +1,5 @@
 /**
- * The acceptor role, which every server has: it promises ballots, accepts entries, and requests the
+ * The acceptor role, which every member has: it promises ballots, accepts entries, and requests the
  * entries that it lacks.
  *
  * AcceptSync is accepted only if its ballot equals the promise. AcceptDecide and Decide also

@@ -39,7 +39,9 @@ export interface ParticipantStatus {
     readonly acceptedIdx: LogIndex | undefined;
     /** The peer's reply in the last completed heartbeat round, or undefined if it sent none. */
     readonly lastReply: ElectionStatus | undefined;
-    /** How long the peer took to answer a heartbeat, or undefined if it has answered none. */
+    /**
+     * The peer's last heartbeat round trip, or undefined if none was measured since it connected.
+     */
     readonly roundTripTicks?: number | undefined;
   }[];
 }

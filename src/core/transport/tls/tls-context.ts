@@ -5,7 +5,7 @@ import type * as Tls from 'node:tls';
 import { identityOfCertificate } from '../../certificates/certificate-fields.js';
 import { describeIdentity, type Credentials, type Identity } from '../../identity.js';
 
-/** Loads `node:tls` on first use, so that a local cluster never pays for it. */
+/** Loads `node:tls` on first use, so that a process that uses no TCP never pays for it. */
 export function loadTls(): typeof Tls {
   return process.getBuiltinModule('node:tls');
 }
