@@ -1,5 +1,5 @@
 /**
- * Reads the state of one stopped node, for disaster recovery when a majority is lost.
+ * Reads the key-value state of one stopped node, for disaster recovery when a majority is lost.
  *
  * The state includes every entry that the node accepted, because an entry may have been
  * acknowledged without this node learning that it was decided. The directory may be the last copy,

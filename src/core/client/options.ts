@@ -22,7 +22,10 @@ export interface HandleOptions extends CallOptions {
   readonly ports?: ClientPorts;
   /** Replaces the socket transport, for tests. */
   readonly connector?: Connector;
-  /** The maximum number of sessions, and therefore of writes that are in flight at once. */
+  /**
+   * The maximum number of sessions, and therefore of ordinary writes in flight. Renewals and
+   * releases of locks have their own sessions, and `isOneShot` writes need none.
+   */
   readonly maxSessions?: number;
 }
 

@@ -4,8 +4,8 @@
  * Two layouts are supported, both from the Rust crate `omnipaxos`. In the flat layout of version
  * 0.1, all protocol keys are at the top level; the timing and protocol keys may instead be in
  * `[timing]` and `[protocol]`, as `init` writes them. The nested layout of version 0.2 uses
- * `[cluster_config]` and `[server_config]`. The server's own settings (`[storage]`, `[network]`
- * and `tick_ms`) work with both.
+ * `[cluster_config]` and `[server_config]`. The server's own settings (`[storage]`, `[network]`,
+ * `[http]` and `tick_ms`) work with both.
  */
 
 import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';

@@ -10,11 +10,11 @@ export interface OmniPaxosConfigOptions {
   readonly peers: readonly number[];
   /** Default: majorities. */
   readonly flexibleQuorum?: FlexibleQuorum | undefined;
-  /** Among the servers that could lead, the one with the highest priority is elected. Default 0. */
+  /** Among ballots with the same number, the one with the highest priority wins. Default 0. */
   readonly leaderPriority?: number | undefined;
   /** An unresponsive leader is replaced after about this many ticks. Default 30. */
   readonly electionTickTimeout?: number | undefined;
-  /** An unanswered message is resent after this many ticks. Default 20. */
+  /** An unanswered message is resent after this many ticks plus a round trip. Default 20. */
   readonly resendMessageTickTimeout?: number | undefined;
   /** An incomplete batch is proposed after this many ticks. Default 1. */
   readonly flushBatchTickTimeout?: number | undefined;

@@ -1,6 +1,6 @@
 /**
- * Problems in a configuration. One error reports all of them, so that the user can fix the file in
- * a single pass.
+ * Problems in a configuration. One error reports all that were found, so that the user can fix them
+ * together.
  */
 
 import { OmnikvError } from '../errors.js';

@@ -23,19 +23,22 @@ export interface NodeConfig {
   /** The duration of one protocol tick. */
   readonly tickMs: number;
   readonly segmentBytes: number;
-  /** `never` skips fdatasync: a power cut then loses acknowledged data. */
+  /** `never` skips fdatasync: a power cut can then lose acknowledged data. */
   readonly sync: 'always' | 'never';
   /**
    * Whether the data may be on a network disk. The user promises that no other machine opens it.
    */
   readonly isNetworkDiskAllowed: boolean;
-  /** Undefined if the node opens no port. */
+  /** Undefined if the node accepts no TLS connections. */
   readonly network: NetworkConfig | undefined;
   /** Where the node serves metrics and health checks, if anywhere. */
   readonly http: HttpAddress | undefined;
   /** The absolute path of the node's log file (Z8). */
   readonly loggerFile: string;
-  /** A checksum of the effective settings, in hex. Comments in the file do not affect it. */
+  /**
+   * A checksum of the effective settings except `isNetworkDiskAllowed`, in hex. Comments in the
+   * file do not affect it.
+   */
   readonly digest: string;
 }
 

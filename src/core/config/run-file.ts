@@ -1,9 +1,9 @@
 /**
  * The files in `run/` through which commands find the processes of the nodes (S5).
  *
- * A running node writes a run file, `run/nodeN.json`, which identifies its process by its OS pid,
- * start time and boot id, and its data by `dirId`. A reader checks all four before it treats the
- * process as this node. The parsers never throw: a damaged file reads as absent.
+ * A node's server process writes a run file, `run/nodeN.json`, which identifies its process by its
+ * OS pid, start time and boot id, and its data by `dirId`. A reader checks all four before it
+ * treats the process as this node. The parsers never throw: a damaged file reads as absent.
  */
 
 import { EXIT, isErrorId } from '../errors.js';

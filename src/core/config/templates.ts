@@ -1,5 +1,6 @@
 /**
- * Renders the files that `init` writes, by replacing each `{{name}}` in `templates/`.
+ * Renders the configuration files of a new cluster, node or guest directory, by replacing each
+ * `{{name}}` in `templates/`.
  *
  * A TOML library would lose the comments. A placeholder without a value fails an assertion, so it
  * never leaves a gap in a user's file.

@@ -7,7 +7,7 @@
  * | leader                        | quorum-connected     | diagnosis                             |
  * |-------------------------------|----------------------|---------------------------------------|
  * | a node with its quorum        |                      | leads, with remarks on the others     |
- * | (any)                         | no node runs         | stopped                               |
+ * | (any)                         | all nodes are down   | stopped                               |
  * | (any)                         | too few are reached  | tooFewReached                         |
  * | (any)                         | too few nodes run    | tooFewRun                             |
  * | a node, not serving yet       | that node            | takingOver                            |

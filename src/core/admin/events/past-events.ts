@@ -66,7 +66,7 @@ interface Entry {
 
 /** Log lines this close together are merged, because nodes log one event at different times. */
 const TOGETHER_MS = 1_000;
-/** A leader notices a lost quorum within this time, from missing heartbeat replies. */
+/** A leader is assumed to notice a lost quorum within this time, from missing heartbeat replies. */
 const NOTICED_WITHIN_MS = 2_000;
 /** If both ends log a closed connection within this time, neither of them has crashed. */
 const BOTH_ENDS_MS = 100;

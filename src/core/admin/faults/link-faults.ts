@@ -48,14 +48,14 @@ export interface UnreachedNode {
 export interface LinksReport {
   /** The faults that were injected, or the faults that were healed. */
   readonly changed: readonly DirectedFault[];
-  /** All faults that are in effect after the change. */
+  /** All faults that are in effect on this host after the change. */
   readonly faults: readonly DirectedFault[];
   readonly unreached: readonly UnreachedNode[];
 }
 
 const RELOAD_TIMEOUT_MS = 1_000;
 
-/** Returns the faults in effect. This works even if no node is running. */
+/** Returns the faults in effect on this host. This works even if no node is running. */
 export function linkFaultsOf(cluster: ManagedCluster): readonly DirectedFault[] {
   return withoutExpired(cluster.readLinks(), epochMs()).faults;
 }

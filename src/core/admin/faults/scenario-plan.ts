@@ -30,7 +30,7 @@ export interface ScenarioPlan {
 }
 
 export interface ScenarioNodes {
-  /** All nodes of the cluster, ascending. */
+  /** The nodes to partition, ascending. `runScenario` passes those on this host. */
   readonly pids: readonly number[];
   /** The current leader, which is one of `pids`. */
   readonly leader: number;

@@ -2,8 +2,8 @@
  * Determines the current members and the quorum size, for messages and to decide whether waiting
  * makes sense. The protocol does not rely on this.
  *
- * The nodes' reports take precedence. The files list only the initial members (M12), and are used
- * only if no node reports a configuration.
+ * The nodes' reports take precedence. The files may list only the initial members (M12) or an
+ * outdated set, and are used only if no node reports a configuration.
  */
 
 import type { Configuration, FlexibleQuorum, Membership } from '../../membership.js';

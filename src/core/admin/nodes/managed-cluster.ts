@@ -36,7 +36,9 @@ export interface NodeFailure {
   readonly suggestions: readonly string[];
 }
 
-/** What the host of a node knows about it. */
+/**
+ * What this host knows about a node. The files of a node on another host are assumed to be fine.
+ */
 export interface NodeDetails {
   readonly osPid: number | undefined;
   /** ISO 8601. */
@@ -78,7 +80,7 @@ export interface ManagedCluster {
   readonly detailsOf: (answer: NodeAnswer) => Promise<NodeDetails>;
   /** The members to assume when no node reports a configuration. */
   readonly storedMembership: () => Promise<Membership>;
-  /** The injected link faults, including expired ones. */
+  /** The link faults that were injected on this host, including expired ones. */
   readonly readLinks: () => LinksFile;
   /** Changes the stored link faults atomically. The nodes still have to be told to reload them. */
   readonly updateLinks: (change: (file: LinksFile) => LinksFile, onStep?: OnStep) => Promise<void>;

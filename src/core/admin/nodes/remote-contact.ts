@@ -1,8 +1,8 @@
 /**
  * Finds the nodes on other hosts, and requests their status.
  *
- * A dead host costs a full timeout, so it is waited for only once. After that it is reported as
- * unreachable immediately, and is pinged in the background until it responds again.
+ * A dead host costs a full timeout, so a `RemoteContact` waits for it only once. After that it is
+ * reported as unreachable immediately, and is pinged in the background until it responds again.
  */
 
 import type { Client } from '../../client/index.js';

@@ -1,6 +1,6 @@
 /**
  * Resolves node selectors (`2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down`)
- * to pids. The nodes are contacted only if a selector requires it.
+ * to pids. The nodes are contacted only if a selector or the `cluster` scope requires it.
  */
 
 import { nearest } from '../../text.js';

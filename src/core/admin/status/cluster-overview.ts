@@ -50,7 +50,7 @@ export interface NodeOverview {
   /** The ballot that the node follows or leads with. */
   readonly ballot: Ballot | undefined;
   readonly isHappy: boolean | undefined;
-  /** The peers that reply to this node's heartbeats. */
+  /** The peers that this node reaches, as `isHeard` infers from heartbeats and link states. */
   readonly reaches: readonly number[];
   /** Whether the node, counting itself, reaches a quorum. A leader needs only a write quorum. */
   readonly isQuorumConnected: boolean;

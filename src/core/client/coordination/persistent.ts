@@ -1,6 +1,9 @@
 import type { SendOptions } from '../options.js';
 
-/** Options for a request that is retried through any outage, until it is answered or aborted. */
+/**
+ * Options for a request that is retried through any outage, until it is answered, rejected for
+ * good, or aborted.
+ */
 export function persistent(signal: AbortSignal, attemptMs = 2_000): SendOptions {
   return { signal, attemptMs, deadlineMs: Infinity, isPersistent: true };
 }

@@ -88,8 +88,8 @@ export class Call {
 }
 
 /**
- * The calls of a handle that have not ended, oldest first. The calls themselves are the nodes of a
- * linked list, so adding one allocates nothing.
+ * A list of calls that have not ended, oldest first. The calls themselves are the nodes of a linked
+ * list, so adding one allocates nothing.
  */
 export class CallList {
   #first: Call | undefined;

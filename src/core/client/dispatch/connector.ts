@@ -22,8 +22,8 @@ export interface ClientPorts {
 export interface NodeConnection {
   /**
    * Queues a request on an open connection. A result of false means that the request was queued,
-   * but the caller must wait for `drained` before it sends more. Requests from one turn of the
-   * event loop are sent in one write.
+   * but the caller must wait for `drained` before it sends more. Over a socket, requests from one
+   * turn of the event loop are sent in one write.
    */
   send(request: ClientRequest): boolean;
   /** The bytes received so far, which grow while a response is still incomplete. */

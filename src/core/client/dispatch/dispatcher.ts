@@ -31,7 +31,8 @@ const LONG_POLL_TICK_MS = 50;
 const MAX_HOPS = 4;
 /**
  * A call that was told "no quorum" fails early if a majority refuses connections and it has waited
- * this long, unless it is persistent or may have taken effect. This is longer than an election.
+ * this long, unless it is persistent or may have taken effect. This is longer than an election with
+ * the default timeouts.
  */
 const NO_QUORUM_TIMEOUT_MS = 1_500;
 

@@ -106,7 +106,10 @@ export class NodeLink {
     return unsent;
   }
 
-  /** Checks the timeouts. The owner calls this every few milliseconds while calls are pending. */
+  /**
+   * Checks the timeouts. The owner calls this on each of its ticks, which run while calls are
+   * pending.
+   */
   tick(nowMs: number): void {
     if (this.#connection === undefined) return;
     const timeoutMs = this.#isRemote ? REMOTE_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;

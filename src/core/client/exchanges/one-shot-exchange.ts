@@ -111,7 +111,7 @@ export class OneShotExchange implements Exchange {
   }
 }
 
-/** The only unknown outcome that a retry cannot resolve (C4). */
+/** An unknown outcome that a retry with the request id cannot resolve (C4). */
 function expired(requestId: string | undefined): UnknownOutcomeError {
   return new UnknownOutcomeError(
     `the cluster no longer remembers whether request ${requestId ?? ''} took effect; it was not executed now`,

@@ -34,7 +34,7 @@ export type KvValue = string | bigint | Uint8Array;
 export interface Entry<V> {
   readonly key: string;
   readonly value: V;
-  /** Increases with each write to the key. Pass it as `ifVersion` for a conditional write. */
+  /** Increases with each write of the value. Pass it as `ifVersion` for a conditional write. */
   readonly version: number;
 }
 
@@ -65,7 +65,8 @@ export interface WatchOptions {
 }
 
 /**
- * The changes of some keys in log order, without gaps or repeats. Leaving the loop ends the watch.
+ * The changes of some keys in log order, without gaps or repeats, except that a `reset` event
+ * starts over. Leaving the loop ends the watch.
  */
 export interface Watch<T> extends AsyncIterableIterator<T>, AsyncDisposable {
   /**
@@ -85,7 +86,10 @@ export interface LockOptions {
   readonly waitMs?: number;
   /** Identifies the holder in `omnikv lock list`. Default: the process id and the host name. */
   readonly label?: string;
-  /** Aborts the wait. This does not release a lock that is already held. */
+  /**
+   * Aborts the wait. This does not release a lock that is already held, but with `lead` it also
+   * aborts `term.signal`.
+   */
   readonly signal?: AbortSignal;
 }
 
