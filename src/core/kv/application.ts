@@ -3,7 +3,8 @@
  * machine. Sessions, idempotency keys, the feature level, log time and the members are the same for
  * both, and are kept by the state machine that owns the application.
  *
- * An application must depend only on the calls below, which are the same on every node (C2).
+ * An application's content and replies must depend only on the entries that it has applied and the
+ * snapshot that it has loaded, so that all nodes agree (C2).
  */
 
 import { OmnikvError } from '../errors.js';
@@ -23,7 +24,7 @@ export interface LogTime {
 export interface Application {
   /** The name of a user's machine. Undefined for the store. */
   readonly machineName?: string;
-  /** The earliest log time at which something expires; Infinity if nothing does. */
+  /** The earliest deadline in log time, or Infinity. A TTL that has not started sets none yet. */
   readonly nextDeadlineMs: number;
   /** Whether a TTL may be waiting for the clock entry that starts it. */
   readonly hasUnstartedTtls: boolean;
@@ -42,7 +43,7 @@ export interface Application {
 
   /** Returns a view of the content that later operations do not change. */
   freeze(): FrozenContent;
-  /** Discards the content, because the parts of a snapshot follow. */
+  /** Prepares for the parts of a snapshot, which replace the content. */
   beginLoading(head: StateHead): void;
   load(part: ContentPart): void;
   endLoading(appliedIdx: number): void;

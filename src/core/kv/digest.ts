@@ -1,9 +1,9 @@
 /**
- * A fingerprint of the whole state, to compare nodes that have applied the same log prefix.
+ * A fingerprint of the state, to compare nodes that have applied the same log prefix.
  *
  * The input is canonical: every part is hashed in a fixed order with its kind and length, so two
- * states produce the same input exactly when they are equal. The 64-bit hash detects accidental
- * differences, but does not resist an adversary.
+ * states produce the same input exactly when their hashed parts are equal. The 64-bit hash detects
+ * accidental differences, but does not resist an adversary.
  */
 
 import { ByteWriter } from '../codec/byte-writer.js';

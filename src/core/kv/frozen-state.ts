@@ -36,7 +36,7 @@ export interface StateHead {
    * older nodes (O10).
    */
   readonly coordination?: Coordination | undefined;
-  /** Absent if the cluster has never used the network. */
+  /** Absent while the access state is `NO_ACCESS`. */
   readonly access?: AccessState | undefined;
   /** The name of the user's machine whose state this is. Absent for the store. */
   readonly machineName?: string | undefined;

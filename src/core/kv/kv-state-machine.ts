@@ -104,7 +104,7 @@ export class KvStateMachine {
     return this.#application.hasUnstartedTtls;
   }
 
-  /** The earliest log time at which something expires; Infinity if nothing does. */
+  /** The earliest deadline in log time, or Infinity. A TTL that has not started sets none yet. */
   get nextDeadlineMs(): number {
     return this.#application.nextDeadlineMs;
   }
@@ -139,7 +139,9 @@ export class KvStateMachine {
     return this.#tables?.sessions.nonceOf(sessionId);
   }
 
-  /** Canonical fingerprint of the whole state and `appliedIdx`: 16 hex digits. */
+  /**
+   * Canonical fingerprint of `appliedIdx` and the state except its configuration: 16 hex digits.
+   */
   digest(): string {
     const digest = new Digest().number(this.#appliedIdx);
     this.#application.digestContent(digest);
@@ -154,7 +156,7 @@ export class KvStateMachine {
 
   /**
    * Returns a view of the current state that can be read while further entries are applied. Writes
-   * cost more until it is thawed.
+   * to the store cost more until it is thawed. A user's machine is encoded whole in this call.
    */
   freeze(): FrozenState {
     const tables = this.#tables;

@@ -19,7 +19,7 @@ const EXPIRY_MEMORY_BYTES = 40;
 const SLOT_OVERHEAD = 1.125;
 
 export interface MemoryUse {
-  /** The part on the JavaScript heap: long keys, large strings and stored replies. */
+  /** The part on the JavaScript heap: long keys, large strings, locks and sessions' replies. */
   readonly heapBytes: number;
   readonly totalBytes: number;
   /** The part of `heapBytes` and of `totalBytes` that the stored replies of sessions take. */

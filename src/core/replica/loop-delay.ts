@@ -1,11 +1,11 @@
 /**
- * Measures the event loop's delay over the last minute, from the lateness of ticks (R8).
+ * Measures the event loop's delay from the lateness of the most recent tick timers (R8).
  *
  * A tick waits for whatever blocks the loop, so its lateness shows how long the loop was blocked.
  * Recording stores one number; the percentile is computed on demand.
  */
 
-/** One minute of samples at one tick per 10 ms. */
+/** One minute at one tick per 10 ms, and longer if the node sleeps through ticks. */
 const SAMPLE_COUNT = 6_000;
 
 export interface LoopDelaySummary {

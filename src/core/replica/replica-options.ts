@@ -27,7 +27,7 @@ export interface ReplicaHandlers {
   readonly onInput?: () => void;
   /** Called after the last response of an event loop turn, which is the time to flush sockets. */
   readonly onTurnEnd: () => void;
-  /** Called once on a fatal error. The process must then exit (D17). */
+  /** Called once on a fatal error. The replica has stopped, and its host must stop too (D17). */
   readonly onFatal: (error: unknown) => void;
 }
 

@@ -47,7 +47,7 @@ export type Offer = ClientOffer | NodeOffer;
 
 /** The rights of one client certificate. */
 export interface Grant extends ClientOffer {
-  /** The certificate's serial number, which is the log index of the redemption. */
+  /** The log index of the redemption, which is the last part of the certificate's serial number. */
   readonly serial: number;
   /** Unix time. */
   readonly sinceMs: number;
@@ -117,7 +117,7 @@ const DENIALS = {
 
 export type Denial = keyof typeof DENIALS;
 
-/** The state of a cluster that has never used the network. */
+/** The initial state, which lasts until an `access` operation changes it. */
 export const NO_ACCESS: AccessState = { lastPid: 0, nodes: [], grants: [], invitations: [] };
 
 export const INVITATION_ID_BYTES = 8;

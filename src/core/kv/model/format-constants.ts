@@ -15,7 +15,10 @@ const MiB = 1024 * KiB;
 export const BASE_LEVEL = 1;
 /** The level that adds conditions on delete, expiry, transactions, locks and the quota. */
 export const COORDINATION_LEVEL = 2;
-/** The level that adds access control for other hosts, and the operations of the Redis gateway. */
+/**
+ * The level that adds access control for other hosts, the operations of the Redis gateway, and
+ * those of a user's machine.
+ */
 export const NETWORK_LEVEL = 3;
 export const HIGHEST_LEVEL = 3;
 
@@ -73,7 +76,7 @@ export const MAX_GRANT_PREFIX_BYTES = 256;
  * nodes that are still joining.
  */
 export const MAX_INVITATIONS = 64;
-/** No node can join while the cluster has this many members and joining nodes. */
+/** No id is given to a new node while the access state lists this many nodes. */
 export const MAX_ROSTER_NODES = 128;
 /** A host name of 253 characters, a colon and a port. */
 export const MAX_ADDRESS_BYTES = 259;

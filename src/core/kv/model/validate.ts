@@ -1,5 +1,6 @@
 /**
- * Validates keys and values (R5). The client checks them before sending, and so does every encoder.
+ * Validates keys and values (R5). The client checks them before sending, and so do `writeKey` and
+ * `writeValue`.
  *
  * A check reports what is wrong and repairs nothing: no value is truncated, trimmed or replaced.
  */

@@ -1,6 +1,6 @@
 /**
  * The `access` operation changes who may connect to the cluster. Times are Unix times from the
- * clock of the node that proposed the change, so applying it needs no clock.
+ * clock of the node that created the change, so applying it needs no clock.
  */
 
 import { list, oneOf, optional, pid, record, uint, type Field } from '../../codec/fields.js';

@@ -33,7 +33,7 @@ const BACKLOG_ENTRIES = 4;
  * (V10).
  */
 const MAX_QUIET_TICKS = MAX_TICKS_AT_ONCE / 2;
-/** A user's machine sees a time that is at most this old when its command is proposed. */
+/** A user's machine sees a Unix time that is at most this old when its command is proposed. */
 const STAMP_MS = 10;
 
 export interface LogClockOptions {
@@ -87,8 +87,9 @@ export class LogClock {
   }
 
   /**
-   * Called in every turn, before writes are proposed, so that no write sees an overdue key (V9).
-   * `readsClock` says that the result of a write depends on the log time itself (V11).
+   * Called in every turn, before writes are proposed, so that overdue keys are removed first (V9).
+   * Some may remain if more are due than the appended entries remove. `readsClock` says that the
+   * result of a write depends on the log time itself (V11).
    */
   beforeWrites(hasWrites: boolean, readsClock: boolean): void {
     const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;

@@ -1,6 +1,7 @@
 /**
- * Keeps the state within the memory of a node (R12). A decided entry must be applied on every node,
- * and again after every restart, so a write can be rejected safely only before it is proposed.
+ * Keeps the store and the sessions' replies within the memory of a node (R12). The state of a
+ * user's machine is not counted. A decided entry must be applied on every node, and again after
+ * every restart, so a write can be rejected safely only before it is proposed.
  *
  * A write that would grow the state is rejected when the applied state has reached the budget.
  * Proposed writes are not in that state yet, so the guard reserves their worst case and lets

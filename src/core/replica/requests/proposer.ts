@@ -405,8 +405,8 @@ export function refusesWrites(room: DiskRoom, isLeader: boolean): boolean {
 }
 
 /**
- * Only operations that cannot grow the state, and the session registrations that they need, may use
- * the last free space of the disk (D19).
+ * Only session registrations, and operations for which `mayGrow` is false, may use the last free
+ * space of the disk (D19).
  */
 function hasSpaceFor(command: ClientCommand, room: DiskRoom): boolean {
   if (room !== 'forDeletes') return room === 'enough';

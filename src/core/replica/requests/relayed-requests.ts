@@ -1,6 +1,6 @@
 /**
  * The relayed requests that have no response yet, by the id under which they were sent. The table
- * is bounded in count and in the bytes of its writes (R1).
+ * is bounded in count and in the bytes of the writes that arrived in frames (R1).
  */
 
 import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
@@ -63,7 +63,10 @@ export class RelayedRequests {
   }
 }
 
-/** Reads count as zero bytes, because they hold only keys or the bounds of a scan. */
+/**
+ * Only writes that were decoded from a frame count. Reads, and writes that were submitted within
+ * this process, count as zero bytes.
+ */
 function sizeOf({ commandBytes }: ReplicaRequest): number {
   return commandBytes?.length ?? 0;
 }

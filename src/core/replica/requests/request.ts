@@ -1,16 +1,19 @@
 /**
  * The types of a client's request inside the replica, and helpers to answer it.
  *
- * Each request is answered exactly once, by the code that removes it from its last queue. The
- * answer is a result, `refused` (the wire name for "rejected, certainly not applied") or unknown
- * (C4).
+ * Unless the replica has stopped or failed, each request is answered exactly once, by the code that
+ * removes it from its last queue. The answer is a result, `refused` (the wire name for "rejected,
+ * certainly not applied") or unknown (C4).
  */
 
 import type { ErrorId } from '../../errors.js';
 import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
 import type { RequestFor } from '../../wire/requests.js';
 
-/** Sends responses to one client connection. A closed connection discards them. */
+/**
+ * Sends responses to the source of a request: a client, a peer that relayed it, or this node
+ * itself. A closed connection discards them.
+ */
 export interface ReplySink {
   reply(requestId: number, body: ServerReplyBody): void;
 }

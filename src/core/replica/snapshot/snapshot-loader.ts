@@ -1,6 +1,7 @@
 /**
  * Loads a snapshot into the state machine in time slices, so that the node keeps voting and
- * accepting meanwhile (R8). The state must not be read until the last chunk is loaded (D26).
+ * accepting meanwhile (R8). A user's machine is decoded in one step at the end. The state must not
+ * be read until the last chunk is loaded (D26).
  */
 
 import { splitPart, type StatePart } from '../../kv/frozen-state.js';
