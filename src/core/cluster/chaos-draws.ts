@@ -33,7 +33,7 @@ export interface PlannedFault {
 const WAIT_MS = { min: 50, max: 1_000 } as const;
 /**
  * The duration of a fault is log-uniform, so that it is often shorter and often longer than the
- * election timeout (300 ms).
+ * default election timeout (300 ms).
  */
 const HOLD_MS = { min: 40, max: 3_000 } as const;
 const LEADER_SHARE = 0.4;

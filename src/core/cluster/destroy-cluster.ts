@@ -26,7 +26,7 @@ export interface DestroyReport {
   readonly stoppedCount: number;
   /** Files in the cluster's directories that omnikv did not create, and therefore kept. */
   readonly keptPaths: readonly string[];
-  /** Node data that `init --force`, `restore --force` or a membership change moved aside. */
+  /** Node data that was moved aside, such as by `init --force`, `join` or a membership change. */
   readonly setAsidePaths: readonly string[];
 }
 

@@ -1,5 +1,6 @@
 /**
- * Kills the nodes of a throwaway cluster with SIGKILL and deletes its whole directory.
+ * Kills the nodes and the Redis gateway of a throwaway cluster with SIGKILL, and deletes its whole
+ * directory.
  *
  * Use this only on a directory that holds nothing but the cluster. It also works on a cluster that
  * is half created or half removed, and takes no lock because the holder may be dead. A process is

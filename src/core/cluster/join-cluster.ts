@@ -4,7 +4,7 @@
  * The private key is stored before it is used, and the marker file `config/cluster.toml` is written
  * last. A call that is interrupted before then can therefore be repeated with the same invitation.
  * Nothing that the directory held is moved before the cluster has accepted the invitation, and
- * nothing is deleted.
+ * no node's data is deleted.
  */
 
 import { existsSync, readFileSync } from 'node:fs';

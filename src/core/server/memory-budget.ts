@@ -7,7 +7,8 @@ import type { MemoryBudget } from '../replica/requests/memory-guard.js';
 
 const MiB = 1_024 * 1_024;
 /**
- * V8's heap limit includes three semi-spaces, of 8 MiB each in a node. They hold no lasting data.
+ * V8's heap limit includes three semi-spaces, which hold no lasting data. They have 8 MiB each in a
+ * spawned node. Under `omnikv run`, their size depends on the flags of that process.
  */
 const YOUNG_HEAP_BYTES = 24 * MiB;
 /**

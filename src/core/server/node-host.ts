@@ -64,7 +64,7 @@ export interface NodeHostOptions {
   readonly storage: PersistentStorage<Uint8Array>;
   readonly stateMachine: KvStateMachine;
   readonly memoryBudget?: ReplicaOptions['memoryBudget'];
-  /** Where `socketServer.listen` listens. */
+  /** Where `socketServer.listen` listens. Empty for an embedded node that has only a TLS port. */
   readonly socketPath: string;
   /** Whether the owner opens a TLS port, whose handshakes need file descriptors too. */
   readonly hasPort: boolean;

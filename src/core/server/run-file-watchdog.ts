@@ -58,7 +58,7 @@ export class RunFileWatchdog {
     this.#socketDirectory = layout.socketDirectory;
   }
 
-  /** The current address of a node, whose socket may have been moved. */
+  /** The current socket of a node in this directory, which may have been moved. */
   endpointOf(pid: number): UnixEndpoint {
     return unixEndpoint(join(this.#socketDirectory, socketName(pid)));
   }

@@ -49,7 +49,7 @@ import type { ChaosOptions, FaultOptions, TestCluster, WaitTarget } from './test
 export interface TestClusterParts {
   readonly cluster: Cluster;
   readonly reaper: Reaper;
-  /** Whether the calls of all clients from `connect` are recorded for the linearizability check. */
+  /** Whether the clients from `connect` record a history for the linearizability check. */
   readonly isRecorded: boolean;
   readonly redisUrl: string | undefined;
 }

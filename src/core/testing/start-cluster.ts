@@ -26,7 +26,8 @@ export interface StartClusterOptions {
   /** The number of nodes, from 1 to 9. Default: 3. */
   readonly nodes?: number;
   /**
-   * Records every call of the handles from `connect`, so that `verify` can check linearizability.
+   * Records the gets, writes and transactions of the handles from `connect`, so that `verify` can
+   * check linearizability. Scans, watches, locks and local reads are not recorded.
    * No other client may write keys, because an unrecorded write looks like a violation.
    */
   readonly record?: boolean;

@@ -45,7 +45,8 @@ export interface CliLockOptions {
   readonly needsSpace?: boolean | undefined;
   /**
    * Skips the check that this user owns the cluster, unless `needsSpace` is set. For work that
-   * leaves no file in another user's cluster, such as root stopping its nodes.
+   * leaves no file in another user's cluster, such as root stopping its nodes, and for `init`
+   * without `--force` and `join`, which create a cluster directory.
    */
   readonly anyUser?: boolean | undefined;
   readonly onStep?: OnStep | undefined;

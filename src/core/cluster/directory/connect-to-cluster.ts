@@ -1,4 +1,4 @@
-/** Opens a client for the cluster. Every put and get calls this, so it must load few modules. */
+/** Opens a client for the cluster. Every `omnikv get` calls this, so it must load few modules. */
 
 import type { Client, HandleOptions } from '../../client/index.js';
 import { addressBookOf } from './cluster-addresses.js';

@@ -2,7 +2,7 @@
  * Finds a cluster by its URL, or finds its directory the way git finds a repository: at an explicit
  * path, or by searching upwards from the working directory.
  *
- * Every put and get runs this code, so it must stay cheap. It never writes.
+ * Every `omnikv put` and `omnikv get` runs this code, so it must stay cheap. It never writes.
  */
 
 import { existsSync } from 'node:fs';

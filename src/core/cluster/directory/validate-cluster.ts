@@ -1,6 +1,6 @@
 /**
- * Validates each configuration file by itself, against the other files, and against the node's
- * data.
+ * Validates the configuration file of each node in this directory: by itself, against the other
+ * nodes' files, and against the node's data. Nodes on other hosts are not compared.
  *
  * Nodes that disagree on the members could elect no leader, or two. This check belongs to the CLI
  * because a node sees only its own file.

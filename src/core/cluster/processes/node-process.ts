@@ -6,7 +6,7 @@
  * `run/` are the fast path; without them, a node is found by the lock on its data directory.
  *
  * Two of those files name a node's process. The command that spawns the process writes the spawn
- * file, and the node writes the run file once it has locked its data directory.
+ * file, and the node writes the run file once it has locked its data directory and listens.
  */
 
 import { parseRunFile, parseSpawnFile, type RunFile } from '../../config/run-file.js';

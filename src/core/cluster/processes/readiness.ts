@@ -1,9 +1,9 @@
 /**
- * Waits until the launched nodes are up, a leader serves and, for `recover`, they have caught up.
- * A node that joined by invitation is ready only once it votes.
+ * Waits until the launched nodes are up, a leader serves and, for `recover` and a rolling restart,
+ * they have caught up. A node that joined by invitation is ready only once it votes.
  *
  * If a node exits in the meantime, its error is thrown immediately. If too few nodes run for a
- * quorum, there is no leader to wait for, and the nodes only need to be up.
+ * quorum, the wait needs no leader, and the nodes need not catch up.
  */
 
 import { OmnikvError } from '../../errors.js';

@@ -16,7 +16,7 @@ export interface RecoveredNode {
   readonly osPid: number;
   /** `paused` means that the node was already paused and was left alone. */
   readonly outcome: 'recovered' | 'alreadyRunning' | 'paused';
-  /** The length of the log on the node's disk, and its decided index after it caught up. */
+  /** The length of the log that the node found on disk, capped at `toIdx`, its decided index. */
   readonly fromIdx: number;
   readonly toIdx: number;
   /** The size of the incomplete, unacknowledged write that was truncated from the log. */

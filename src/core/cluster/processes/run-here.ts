@@ -39,7 +39,7 @@ interface Founding {
 /** The node handles these itself. */
 const NODE_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 
-/** Rejects if the node cannot be started. Otherwise the node ends the process. */
+/** Rejects if a check before the start fails. After that, the node itself exits on an error. */
 export async function runHere(cluster: Cluster, options: RunHereOptions): Promise<never> {
   const { http, founding } = options;
   const pid = chooseNode(cluster, options.pid);

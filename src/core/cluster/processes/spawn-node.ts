@@ -24,7 +24,7 @@ import {
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
-/** The V8 flags of a node. `npm run bench:memory` measures their effect. */
+/** The V8 flags of a spawned node. `npm run bench:memory` measures their effect. */
 export const NODE_ARGUMENTS = [
   // By default, V8 grows the young generation to 2 × 16 MB and does not release that memory.
   '--max-semi-space-size=8',
@@ -46,10 +46,10 @@ export const NODE_ARGUMENTS = [
 /** A single malloc arena uses less memory than one arena per thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
 /**
- * The only environment variables that a node inherits, besides `OMNIKV_*` (except the Redis
- * password). Some builds of Node.js need LD_LIBRARY_PATH to start. Other variables are meant for
- * the command and could affect the node for its whole life: NODE_OPTIONS=--inspect opens a port,
- * and LD_PRELOAD can disable syncs (eatmydata).
+ * The only environment variables that a spawned node or Redis gateway inherits, besides `OMNIKV_*`
+ * (except SECRETS). Some builds of Node.js need LD_LIBRARY_PATH to start. Other variables are meant
+ * for the command and could affect the process for its whole life: NODE_OPTIONS=--inspect opens a
+ * port, and LD_PRELOAD can disable syncs (eatmydata).
  */
 const INHERITED = new Set([
   'PATH',
@@ -130,7 +130,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   }
 }
 
-/** A node needs neither of these, so they stay out of its environment. */
+/** A spawned node needs neither of these, and a spawned gateway gets its password over IPC. */
 const SECRETS: ReadonlySet<string> = new Set(['OMNIKV_REDIS_PASSWORD', 'OMNIKV_TOKEN']);
 
 export function nodeEnvironment(): NodeJS.ProcessEnv {

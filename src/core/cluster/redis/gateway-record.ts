@@ -18,7 +18,7 @@ export interface GatewayAddress {
 }
 
 export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
-  /** True if `omnikv start` started the gateway, and false for `omnikv redis`. */
+  /** True if `startGateway` spawned the gateway, and false for `omnikv redis`. */
   readonly isManaged: boolean;
 }
 
@@ -69,7 +69,7 @@ export async function findGateway(cluster: PlacedCluster): Promise<GatewayRecord
   return record && (await machine.processes.inspect(record)) && record;
 }
 
-/** Whether `start` and `stop` manage a gateway in this directory. */
+/** Whether `config/redis.toml` exists, so that a plain `omnikv start` also starts a gateway. */
 export function isGatewayConfigured({ layout, fileSystem }: PlacedCluster): boolean {
   return fileSystem.status(layout.redisConfigFile) !== undefined;
 }

@@ -29,7 +29,7 @@ export interface RosterKeeperOptions {
   readonly book: AddressBook;
   readonly requests: Pick<OwnRequests, 'change'>;
   readonly policy: AdmissionPolicy;
-  /** Does nothing if the peer is not connected. */
+  /** Does nothing if the peer is not connected, or is too old to know announcements. */
   readonly send: (to: number, announcement: Announcement) => void;
   readonly clock: Clock;
   readonly logger: Logger;
