@@ -74,7 +74,7 @@ export function Stage(props: StageProps): JSX.Element {
 }
 
 interface MessageProps extends StageProps {
-  /** The links under the line that the user is drawing, or undefined if there is no such line. */
+  /** The links that the line being drawn would cut, or undefined if there is no such line. */
   readonly crossed: readonly string[] | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Handles the keyboard shortcuts that help.tsx lists. */
+/** Handles the shortcuts that help.tsx lists, except Tab, Enter and the arrows (item-list.tsx). */
 
 import { useEffect, useRef } from 'preact/hooks';
 

@@ -4,7 +4,7 @@
  *
  * The cluster does not depend on it. Its writers are a test load: each keeps incrementing one key
  * through one node. If the dashboard is killed, only those keys stay in the store, and the next run
- * deletes them.
+ * deletes them if `run/dashboard.json` lists them. A cluster that a URL names has no such file.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -85,7 +85,10 @@ export class Dashboard {
   readonly #end = new AbortController();
   readonly #run = newSecret();
 
-  /** Throws OMNIKV_DASHBOARD_RUNS if the cluster has a dashboard already, or OMNIKV_PORT_IN_USE. */
+  /**
+   * Throws OMNIKV_DASHBOARD_RUNS if the cluster's directory records a running dashboard, or
+   * OMNIKV_PORT_IN_USE.
+   */
   static async open(options: DashboardOptions): Promise<Dashboard> {
     const last = await readLastRun(options.cluster);
     if (last?.isRunning === true) {

@@ -99,7 +99,7 @@ export interface TokenResponse {
   readonly token: string;
 }
 
-/** The body of every response with a status of 400 or above. The ids are those of the CLI. */
+/** The body of an error response from the guard or the routes. The ids are those of the CLI. */
 export interface ErrorResponse {
   readonly error: { readonly id: string; readonly message: string; readonly hint?: string };
 }

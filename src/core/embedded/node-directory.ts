@@ -26,7 +26,10 @@ export type TextByNode = Readonly<Record<number, string>>;
 export interface Admission {
   /** The id of each initial member's data directory. */
   readonly founders: TextByNode;
-  /** The other initial members. For a node that joined later, the nodes that it first contacted. */
+  /**
+   * The other initial members. For a node that joined later, the other nodes in its `peers` option
+   * and the members that they reported.
+   */
   readonly peers: readonly number[];
   /** For a node that joined later, the addresses that the members had then. */
   readonly addresses?: TextByNode | undefined;

@@ -42,7 +42,7 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
   readonly members: readonly number[];
   /** A hint, and not a lock: for a moment, two nodes may both believe that they lead. */
   readonly isLeader: boolean;
-  /** Resolves when the node has stopped: to undefined after `close`, or else to the cause. */
+  /** Resolves when the node has stopped: to undefined after a clean `close`, or to the failure. */
   readonly stopped: Promise<OmnikvError | undefined>;
 
   /**

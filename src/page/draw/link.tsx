@@ -101,7 +101,7 @@ interface FlowProps {
   readonly from: Point;
   readonly to: Point;
   readonly writesPerSecond: number;
-  /** The position of the rate label, or undefined if there is no space for it. */
+  /** The position of the rate label, or undefined if the link is faulty or has no space for it. */
   readonly labelAt: Point | undefined;
 }
 

@@ -22,9 +22,9 @@ export interface NodeView {
   readonly pid: number;
   readonly kind: NodeKind;
   readonly hasQuorum: boolean;
-  /** The first text line: the node's role or state, in two or three words. */
+  /** The first text line: the node's role or state, in a few words. */
   readonly label: string;
-  /** The second text line: the progress of the node's log. */
+  /** The second text line: the progress of the node's log, or else a non-member's process state. */
   readonly note: string;
 }
 

@@ -19,7 +19,7 @@ export interface Places {
   readonly points: readonly Point[];
   /** The radius of each node. */
   readonly radius: number;
-  /** The nodes are too close for two text lines each. */
+  /** The nodes are too close, or the field is too narrow, for two text lines each. */
   readonly isDense: boolean;
 }
 

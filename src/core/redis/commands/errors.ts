@@ -1,4 +1,4 @@
-/** The errors of commands. Their texts are those of Redis 7, unless they name omnikv. */
+/** The errors of commands. An error that Redis 7 also has uses the text of Redis. */
 
 import type { ByteString } from '../model/byte-string.js';
 import { errorReply, type ErrorReply } from '../model/reply.js';

@@ -1,6 +1,6 @@
 /**
  * Reads and deletes more keys than one request can carry, with several requests. Session stores
- * pass every key of a SCAN to one MGET or DEL, so these commands must not fail at a limit.
+ * pass every key of a SCAN to one MGET or DEL, so a request's limits must not fail these commands.
  */
 
 import { OmnikvError, UnknownOutcomeError } from '../../errors.js';

@@ -20,7 +20,7 @@ import { serveDirectory } from './directory-gateway.js';
 import { GatewayServer } from './gateway-server.js';
 
 export interface RunGatewayOptions extends RedisConfig {
-  /** An absolute path. With it, the gateway writes nothing to the cluster directory. */
+  /** An absolute path. With it, the gateway keeps no record or log in the cluster directory. */
   readonly socket: string | undefined;
   readonly signal: AbortSignal;
   readonly onReady: (address: GatewayAddress) => void;
