@@ -20,7 +20,10 @@ export class LogTail {
     this.#path = path;
   }
 
-  /** Returns the last lines, or none if there is no file. `readNew` continues from there. */
+  /**
+   * Returns the last `lineCount` lines. If the log is shorter or missing, the earlier lines come
+   * from the rotated file, if there is one. `readNew` continues after these lines.
+   */
   readLast(lineCount: number): string[] {
     const lines = this.#readEnd(lineCount);
     if (lines.length >= lineCount) return lines;

@@ -465,7 +465,7 @@ export class Dispatcher implements LinkOwner {
   /**
    * Whether the call should fail early: it is not persistent, none of its attempts may have taken
    * effect, and two connections in a row have failed to each node that could serve it. A rejected
-   * certificate ends any call, because a watch would otherwise wait silently for ever.
+   * certificate ends any call, because a watch would otherwise wait silently forever.
    */
   #isHopeless(call: Call): boolean {
     if (this.#routing.isRejectedSince(call.startedAtMs)) return true;
