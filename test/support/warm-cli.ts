@@ -70,10 +70,14 @@ async function ask(host: Host, request: WarmRequest, timeoutMs: number): Promise
   const kill = setTimeout(() => host.child.kill('SIGKILL'), timeoutMs + LAST_WORDS_MS);
   try {
     return await new Promise((resolve, reject) => {
-      const lost = (status: number | null): void => {
+      const lost = (status: number | null, signal: string | null): void => {
         hostCount -= 1;
         waiting.shift()?.(startHost());
-        reject(new Error(isLate ? tooLong : `${command} ended its host with status ${status}`));
+        reject(
+          new Error(
+            isLate ? tooLong : `${command} ended its host with ${signal ?? `status ${status}`}`,
+          ),
+        );
       };
       host.child.once('exit', lost);
       host.child.once('message', (answer: Answer) => {

@@ -5,8 +5,11 @@ import type { OmnikvError } from '../errors.js';
 
 /** Receives a node's events, such as elections and lost connections. `console` is one. */
 export interface NodeLogger {
+  /** Receives ordinary events. */
   info(event: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** Receives events that may need attention. */
   warn(event: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** Receives failures. */
   error(event: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 

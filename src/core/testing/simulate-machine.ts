@@ -21,7 +21,9 @@ export interface SeededRandom {
   int(min: number, max: number): number;
   /** A number from 0 up to, but not including, 1. */
   fraction(): number;
+  /** True with the given probability, from 0 to 1. */
   chance(probability: number): boolean;
+  /** One of the items, each equally likely. */
   pick<Item>(items: readonly Item[]): Item;
 }
 

@@ -23,6 +23,7 @@ export class SimulationError extends OmnikvError {
   /** The states after the command, as `save` returns them: two if replicas diverged. */
   readonly states: readonly unknown[];
 
+  /** Programs have no need to call this; `simulate` does. */
   constructor(code: ErrorId, message: string, finding: SimulationFinding) {
     const { seed, cause } = finding;
     super(code, `seed ${seed}: ${message}`, {

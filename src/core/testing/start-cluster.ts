@@ -22,6 +22,7 @@ import { spawnReaper, type Reaper } from './spawn-reaper.js';
 import type { TestCluster } from './test-cluster.js';
 import { makeTestDirectory } from './test-directory.js';
 
+/** The options of `startCluster`. */
 export interface StartClusterOptions {
   /** The number of nodes, from 1 to 9. Default: 3. */
   readonly nodes?: number;
