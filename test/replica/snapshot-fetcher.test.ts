@@ -42,7 +42,7 @@ function offerOf(digest: number): SnapshotOffer {
   };
 }
 
-function fetcherOf(send: (to: number) => void): SnapshotFetcher {
+function fetcherOf(send: (to: number) => void, unresponsive = new Set<number>()): SnapshotFetcher {
   return new SnapshotFetcher({
     ...{
       store: STORE,
@@ -53,6 +53,7 @@ function fetcherOf(send: (to: number) => void): SnapshotFetcher {
       send,
     },
     leader: () => leader,
+    isResponsive: (pid) => !unresponsive.has(pid),
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
@@ -80,6 +81,7 @@ it.each([
     ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 109 }, offeredBy: 2 },
     ...{ isFirst: example.isFirst, connected: new Set([2, leader]), send: () => undefined },
     leader: () => leader,
+    isResponsive: () => true,
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
@@ -101,6 +103,7 @@ it('tells how much of the log it has brought, not how much of itself', () => {
   const fetcher = new SnapshotFetcher({
     ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 90 }, isFirst: true },
     ...{ offeredBy: 2, connected: new Set([2]), send: () => undefined, leader: () => 0 },
+    isResponsive: () => true,
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
@@ -141,6 +144,30 @@ it('a node that does not answer is left alone while another one may have the sna
   expect(askedAt(4 * CHUNK_TIMEOUT_MS + 4)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
 });
 
+it('requests no chunk from a peer that has stopped answering heartbeats, unless all have', () => {
+  const askedWithout = (...pids: number[]): readonly number[] => {
+    const asked = new Set<number>();
+    fetcherOf((to) => asked.add(to), new Set(pids)).poll(0);
+    return [...asked];
+  };
+  expect(askedWithout(2)).toEqual([leader]);
+  expect(askedWithout(2, leader)).toEqual([2]);
+});
+
+it('ends a long wait for an unresponsive peer when another peer responds again', () => {
+  const asked: number[] = [];
+  const unresponsive = new Set([2, leader]);
+  const fetcher = fetcherOf((to) => asked.push(to), unresponsive);
+  // Both peers time out, so node 2 is asked again with a doubled timeout.
+  for (const count of [0, 1, 2]) fetcher.poll(count * (CHUNK_TIMEOUT_MS + 1));
+  expect(asked.splice(0).at(-1)).toBe(2);
+  fetcher.poll(3 * (CHUNK_TIMEOUT_MS + 1));
+  expect(asked).toEqual([]);
+  unresponsive.delete(leader);
+  fetcher.poll(3 * (CHUNK_TIMEOUT_MS + 1));
+  expect(asked).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
+});
+
 it('asks the leader for the head of what it has offered, as that keeps it there, and no more (X9)', () => {
   const asked: string[] = [];
   const fetcher = new SnapshotFetcher({
@@ -153,6 +180,7 @@ it('asks the leader for the head of what it has offered, as that keeps it there,
     },
     send: (to, { number }) => asked.push(`${number} of ${to}`),
     leader: () => leader,
+    isResponsive: () => true,
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
@@ -168,6 +196,7 @@ it('asks another node at once for what a node that is gone was to bring', () => 
     ...{ store: STORE, offer: offerOf(7), isFirst: true, offeredBy: 2, connected },
     send: (to) => asked.push(to),
     leader: () => leader,
+    isResponsive: () => true,
     onDone: () => expect.unreachable(),
     onGone: () => expect.unreachable(),
   });
@@ -195,6 +224,7 @@ it('asks over a slow link for no chunk again and again', () => {
       askedCount += 1;
       link.push(number);
     },
+    isResponsive: () => true,
     onDone: () => expect.unreachable(),
     // These chunks have another digest than the offer.
     onGone: () => (isOver = true),
@@ -217,6 +247,7 @@ it('takes no snapshot that it cannot read: once the log names one, there is no w
     ...{ store: STORE, offer: offerOf(7), isFirst: true, offeredBy: 2, connected: new Set([2]) },
     send: () => undefined,
     leader: () => 0,
+    isResponsive: () => true,
     onDone: () => expect.unreachable(),
     onGone: (error) => ends.push(errorIdOf(error)),
   });
@@ -236,6 +267,7 @@ describe('an offer', () => {
     const snapshots = new Snapshots({
       ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2, leader]) },
       settings: { store: STORE, clusterId: '0'.repeat(32) },
+      roundTripMs: () => 0,
       ports: {
         clock: { nowMs: () => 0 },
         scheduler: { defer: (run) => run(), after: () => ({ cancel: () => undefined }) },

@@ -8,6 +8,7 @@ import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { SERVED_SNAPSHOT_HOLD_MS, TICK_MS } from '../../src/core/limits.js';
 import { FetchBackoff } from '../../src/core/replica/snapshot/fetch-backoff.js';
+import { PEER_SILENCE_MS } from '../../src/core/replica/snapshot/peer-responses.js';
 import { MIN_SCRUB_INTERVAL_MS } from '../../src/core/replica/snapshot/snapshot-scrubber.js';
 import { RECLAIM_DELAY_MS } from '../../src/core/replica/snapshot/snapshotter.js';
 import { SERVE } from '../../src/core/replica/requests/leadership.js';
@@ -74,6 +75,35 @@ function damage({ snapshots }: ReplicaNode): void {
 }
 
 const stateOf = (node: ReplicaNode): ReturnType<ReplicaNode['disk']['state']> => node.disk.state();
+
+const SILENCE_TICKS = PEER_SILENCE_MS / TICK_MS;
+
+/** A cluster in which node `pid` has just loaded a snapshot that it fetched from node `giver`. */
+function afterFetch({ readMs = 0 } = {}) {
+  const world = new ReplicaWorld(3, DISTANCES);
+  const [behind] = world.followers(world.elect());
+  const { pid } = behind!;
+  world.crash(pid);
+  fill(world, 100);
+  behind!.snapshots.readMs = readMs;
+  world.restart(pid);
+  world.until(() => world.node(pid).stateMachine.appliedIdx > 0, 3_000);
+  const giver = world.relayed.findLast(({ message }) => message.kind === 'chunk')!.from;
+  const offer = world.posted.findLast(({ body }) => body.kind === 'snapshotOffer')!;
+  if (offer.body.kind !== 'snapshotOffer') expect.unreachable();
+  const [snapshotIdx, from] = [10_000, 6 - pid - giver];
+  const newer = { ...offer.body, snapshot: { ...offer.body.snapshot, snapshotIdx } };
+  /** The third node offers a newer snapshot, and has decided `decidedCount` entries after it. */
+  const acceptsOffer = (decidedCount = 0): boolean => {
+    const body = { ...newer, isAnswer: true, decidedIdx: snapshotIdx + decidedCount };
+    world.node(pid).replica.handleIncoming({ ...offer, to: pid, from, body });
+    world.settle();
+    return world.relayed.some(({ message }) => {
+      return message.kind === 'chunkRequest' && message.snapshotIdx === snapshotIdx;
+    });
+  };
+  return { world, pid, giver, acceptsOffer };
+}
 
 describe('a replica', () => {
   it('H1, L7: makes the same snapshot as the others, and lets go of the log well below it', () => {
@@ -245,31 +275,34 @@ describe('a replica', () => {
   });
 
   it('X9: fetches no other one while whoever gave it sends the log, unless that one is gone', () => {
-    const world = new ReplicaWorld(3, DISTANCES);
-    const [behind] = world.followers(world.elect());
-    const { pid } = behind!;
-    world.crash(pid);
-    fill(world, 200);
     // Loading it takes longer than the log is waited for.
-    behind!.snapshots.readMs = 2_000;
-    world.restart(pid);
-    world.until(() => world.node(pid).stateMachine.appliedIdx > 0, 3_000);
-    const giver = world.relayed.findLast(({ message }) => message.kind === 'chunk')!.from;
-    const offer = world.posted.findLast(({ body }) => body.kind === 'snapshotOffer')!;
-    if (offer.body.kind !== 'snapshotOffer') expect.unreachable();
-    const [snapshotIdx, from] = [10_000, 6 - pid - giver];
-    const snapshot = { ...offer.body.snapshot, snapshotIdx };
-    const body = { ...offer.body, snapshot, isAnswer: true, decidedIdx: snapshotIdx };
-    const isFetched = (): boolean => {
-      world.node(pid).replica.handleIncoming({ ...offer, to: pid, from, body });
-      world.settle();
-      return world.relayed.some(({ message }) => {
-        return message.kind === 'chunkRequest' && message.snapshotIdx === snapshotIdx;
-      });
-    };
-    expect(isFetched()).toBe(false);
+    const { world, pid, giver, acceptsOffer } = afterFetch({ readMs: 2_000 });
+    expect(acceptsOffer()).toBe(false);
+    world.ticks(2 * SILENCE_TICKS);
+    expect(acceptsOffer()).toBe(false);
     world.cut(giver, pid);
-    expect(isFetched()).toBe(true);
+    expect(acceptsOffer()).toBe(true);
+  });
+
+  it.each(['requests', 'responses'])(
+    'X9: stops waiting for the log of a silent source while nothing is decided (lost %s)',
+    (lost) => {
+      const { world, pid, giver, acceptsOffer } = afterFetch();
+      if (lost === 'requests') world.silence(pid, giver);
+      else world.silence(giver, pid);
+      expect(acceptsOffer()).toBe(false);
+      world.ticks(SILENCE_TICKS + 1);
+      expect(acceptsOffer()).toBe(true);
+    },
+  );
+
+  it('X9: keeps waiting for a source that may only be slow, while the others decide entries', () => {
+    const { world, pid, giver, acceptsOffer } = afterFetch();
+    world.silence(giver, pid);
+    for (let decidedCount = 0; decidedCount < 3; decidedCount++) {
+      expect(acceptsOffer(decidedCount)).toBe(false);
+      world.ticks(SILENCE_TICKS + 1);
+    }
   });
 
   it('D26: does not start from a damaged snapshot, and shows nothing of it', () => {

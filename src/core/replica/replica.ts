@@ -42,6 +42,7 @@ import { ProtocolLog } from './protocol-log.js';
 import { Reader } from './requests/reader.js';
 import { Relay } from './requests/relay.js';
 import type { ReplicaOptions } from './replica-options.js';
+import { isResponse } from './snapshot/peer-responses.js';
 import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
 import {
   refuse,
@@ -354,6 +355,7 @@ export class Replica {
 
   handleIncoming(message: Message<Uint8Array>): void {
     this.#input(() => {
+      if (isResponse(message.body)) this.#snapshots?.peerResponded(message.from);
       if (message.body.kind === 'decidedRequest') this.#snapshots?.logAsked(message.body.fromIdx);
       if (message.body.kind === 'heartbeatRequest') {
         this.#peerProgress.heard(message.from, message.body.decidedIdx);
@@ -391,6 +393,7 @@ export class Replica {
     this.#input(() => {
       this.#connected.add(pid);
       this.#levels.linkUp(pid);
+      this.#snapshots?.peerResponded(pid);
       this.#consensus.reconnected(pid);
       // Proposals that were forwarded over the broken link may have been lost (H12).
       if (this.leaderHint === pid) this.#repeatPending();
@@ -537,6 +540,7 @@ export class Replica {
       stateMachine,
       ports,
       connected: this.#connected,
+      roundTripMs: () => this.roundTripMs,
       canSendTo: (to) => this.#connected.has(to) && (canSendChunkTo?.(to) ?? true),
       send: (to, message) => handlers.onRelay(to, message),
       onFailure: (error) => this.#fail(error),

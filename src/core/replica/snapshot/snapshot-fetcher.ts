@@ -27,6 +27,8 @@ export interface SnapshotFetcherOptions {
   /** False if this fetch superseded another one. */
   readonly isFirst: boolean;
   readonly connected: ReadonlySet<number>;
+  /** Returns false for a peer that has not responded to anything lately, not even a heartbeat. */
+  readonly isResponsive: (pid: number) => boolean;
   /** Returns the pid of the presumed leader. */
   readonly leader: () => number;
   readonly send: (to: number, message: ChunkRequest) => void;
@@ -59,7 +61,7 @@ export class SnapshotFetcher {
   /** The chunks that have arrived and wait to be written in order. */
   readonly #early = new Map<number, Uint8Array>();
   readonly #without = new Set<number>();
-  /** The peers that have sent nothing since a timeout, in the order of their latest timeouts. */
+  /** The peers that have sent no chunk since a timeout, in the order of their latest timeouts. */
   readonly #silent = new Set<number>();
   /** The increased timeouts of slow peers. On a slow link, a retry would only add more delay. */
   readonly #timeoutsMs = new Map<number, number>();
@@ -122,7 +124,11 @@ export class SnapshotFetcher {
   poll(nowMs: number): void {
     if (this.#isEnded) return;
     for (const [number, { to, atMs, timeoutMs }] of this.#asked) {
-      if (nowMs - atMs <= timeoutMs && this.#options.connected.has(to)) continue;
+      const waitedMs = nowMs - atMs;
+      // An increased timeout ends early if the peer is unresponsive and another one can be asked.
+      const isOverdue =
+        waitedMs > timeoutMs || (waitedMs > CHUNK_TIMEOUT_MS && !this.#candidates().includes(to));
+      if (!isOverdue && this.#options.connected.has(to)) continue;
       this.#asked.delete(number);
       this.#silent.delete(to);
       this.#silent.add(to);
@@ -178,9 +184,9 @@ export class SnapshotFetcher {
   }
 
   #sourceOfHead(): number | undefined {
-    const { offeredBy, connected } = this.#options;
-    const isResponsive = !this.#without.has(offeredBy) && !this.#silent.has(offeredBy);
-    return isResponsive && connected.has(offeredBy) ? offeredBy : this.#nextSource();
+    const { offeredBy } = this.#options;
+    const isUsable = this.#candidates().includes(offeredBy) && !this.#silent.has(offeredBy);
+    return isUsable ? offeredBy : this.#nextSource();
   }
 
   /** The peer with the fewest outstanding requests, or undefined if all are at their limit. */
@@ -199,17 +205,24 @@ export class SnapshotFetcher {
     return this.#options.connected.size > 0 && this.#sources().length === 0;
   }
 
-  #sources(): readonly number[] {
+  /** The connected peers that may have the snapshot: the responsive ones, or all if none is. */
+  #candidates(): readonly number[] {
     const able = [...this.#options.connected].filter((pid) => !this.#without.has(pid));
+    const responsive = able.filter(this.#options.isResponsive);
+    return responsive.length > 0 ? responsive : able;
+  }
+
+  #sources(): readonly number[] {
+    const able = this.#candidates();
     // Skip silent peers. A paused node keeps its link up, and would always look the least busy.
-    const responsive = able.filter((pid) => !this.#silent.has(pid));
+    const delivering = able.filter((pid) => !this.#silent.has(pid));
     // All peers are silent, so try them one after another, as any of them may have recovered.
-    if (responsive.length === 0) {
+    if (delivering.length === 0) {
       return [...this.#silent].filter((pid) => able.includes(pid)).slice(0, 1);
     }
     const leader = this.#options.leader();
-    const others = responsive.filter((pid) => pid !== leader);
-    return others.length > 0 ? others : responsive;
+    const others = delivering.filter((pid) => pid !== leader);
+    return others.length > 0 ? others : delivering;
   }
 
   #writeNext(): void {

@@ -16,6 +16,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
 import { SNAPSHOT_LAYOUT } from '../../wire/snapshot-codec.js';
 import { FetchBackoff } from './fetch-backoff.js';
+import { PeerResponses } from './peer-responses.js';
 import { SnapshotDigests } from './snapshot-digests.js';
 import { SnapshotFetcher } from './snapshot-fetcher.js';
 import { SnapshotLoader } from './snapshot-loader.js';
@@ -45,6 +46,7 @@ export interface SnapshotsOptions {
   readonly stateMachine: StateMachine;
   readonly ports: ReplicaPorts;
   readonly connected: ReadonlySet<number>;
+  readonly roundTripMs: () => number;
   readonly canSendTo: (to: number) => boolean;
   readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
   readonly onFailure: (error: unknown) => void;
@@ -60,9 +62,12 @@ export interface SnapshotsOptions {
 /** The peer that supplies the log after the last fetched snapshot. */
 interface LogSource {
   readonly pid: number;
-  readonly sinceMs: number;
+  sinceMs: number;
   /** The number of missing entries at `sinceMs`. Undefined until another node offers a snapshot. */
   missingCount: number | undefined;
+  /** The highest decided index in the offers of other nodes, and when it last grew. */
+  offeredIdx: number;
+  advancedAtMs: number;
 }
 
 /** How long `status` still mentions a damaged snapshot after it was replaced. */
@@ -75,6 +80,7 @@ export class Snapshots {
   readonly #source: SnapshotSource;
   readonly #scrubber: SnapshotScrubber;
   readonly #backoff = new FetchBackoff();
+  readonly #responses: PeerResponses;
   #loader: SnapshotLoader | undefined;
   #fetcher: SnapshotFetcher | undefined;
   #loadingIdx = 0;
@@ -87,6 +93,7 @@ export class Snapshots {
     const { settings, onFailure } = options;
     const { store, clusterId, distances = DEFAULT_DISTANCES } = settings;
     this.#options = options;
+    this.#responses = new PeerResponses(options.roundTripMs);
     const onDamage = (reason: string): void => options.input(() => this.#replaceDamaged(reason));
     const { scheduler } = options.ports;
     this.#scrubber = new SnapshotScrubber({ store, scheduler, onDamage, onFailure });
@@ -199,6 +206,11 @@ export class Snapshots {
     }
   }
 
+  /** Notes that a peer has connected, or has responded to a message of this node. */
+  peerResponded(pid: number): void {
+    this.#responses.record(pid, this.#options.ports.clock.nowMs());
+  }
+
   handleEvent(event: ProtocolEvent): void {
     if (event.kind !== 'snapshotOffered') return;
     // Ignore a snapshot from a newer version: the log must not refer to one that cannot be loaded.
@@ -239,18 +251,30 @@ export class Snapshots {
     if (source === undefined || source.pid === from || !connected.has(source.pid)) return false;
     const missingCount = offer.decidedIdx - consensus.getDecidedIdx();
     const nowMs = ports.clock.nowMs();
-    const passedMs = nowMs - source.sinceMs;
+    if (offer.decidedIdx > source.offeredIdx) {
+      source.offeredIdx = offer.decidedIdx;
+      source.advancedAtMs = nowMs;
+    }
+    // A silent source may only be slow, so it keeps its time while the others decide entries. If
+    // they do not, the quorum may need this node, and another fetch would be the last.
+    const isStalled = nowMs - source.advancedAtMs > this.#responses.timeoutMs;
+    if (isStalled && !this.#responses.isResponsive(source.pid, nowMs)) return false;
     source.missingCount ??= missingCount;
-    if (passedMs < LOG_PROGRESS_TIMEOUT_MS) return true;
+    if (nowMs - source.sinceMs < LOG_PROGRESS_TIMEOUT_MS) return true;
     const isLess = missingCount < source.missingCount;
-    this.#logSource = isLess ? { pid: source.pid, sinceMs: nowMs, missingCount } : undefined;
+    source.sinceMs = nowMs;
+    source.missingCount = missingCount;
+    if (!isLess) this.#logSource = undefined;
     return isLess;
   }
 
   handle(from: number, message: ChunkMessage | ChunkRequest): void {
     const nowMs = this.#options.ports.clock.nowMs();
     if (message.kind === 'chunkRequest') this.#source.handle(from, message, nowMs);
-    else this.#fetcher?.handle(from, message, nowMs);
+    else {
+      this.#responses.record(from, nowMs);
+      this.#fetcher?.handle(from, message, nowMs);
+    }
   }
 
   /** Whether the next tick may have work to do, other than checking a full disk. */
@@ -368,6 +392,7 @@ export class Snapshots {
       offeredBy: from,
       isFirst,
       connected,
+      isResponsive: (pid) => this.#responses.isResponsive(pid, ports.clock.nowMs()),
       send,
       // A node that is not a member yet follows no leader, so use the owner of the offer's ballot.
       leader: () => (consensus.getCurrentLeader() ?? offer.decidedRound).pid,
@@ -392,7 +417,13 @@ export class Snapshots {
     this.#load(snapshotIdx, snapshotIdx, () => {
       // Start the timeout for the log only now, because loading a large state can outlast it.
       const sinceMs = ports.clock.nowMs();
-      this.#logSource = { pid: givenBy, sinceMs, missingCount: undefined };
+      this.#logSource = {
+        pid: givenBy,
+        sinceMs,
+        missingCount: undefined,
+        offeredIdx: 0,
+        advancedAtMs: sinceMs,
+      };
       onSkipped();
     });
     this.#scrubber.watch(undefined);
