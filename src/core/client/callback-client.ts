@@ -24,7 +24,7 @@ import type { Query, Request, ResponseTo, Sender } from './client.js';
 import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.js';
 import type { Exchange, Settle } from './exchanges/exchange.js';
 import { OneShotExchange } from './exchanges/one-shot-exchange.js';
-import type { SendOptions } from './options.js';
+import type { Gate, SendOptions } from './options.js';
 import { abortedError } from './dispatch/outcome.js';
 import { ReadExchange } from './exchanges/read-exchange.js';
 import { parseRequestId } from './exchanges/request-id.js';
@@ -52,7 +52,8 @@ export class CallbackClient implements Sender {
   readonly #urgentPool: SessionPool;
   readonly #newNonce: () => Uint8Array;
   readonly #defaults: CallLimits;
-  #gatedCount = 0;
+  /** The writes whose `gate` option has not opened yet. */
+  readonly #gated = new Set<SessionExchange>();
 
   constructor(options: CallbackClientOptions) {
     const { random } = options.ports;
@@ -97,18 +98,38 @@ export class CallbackClient implements Sender {
       settle.reject(error);
       return;
     }
+    if (options.gate !== undefined && !isUrgent) {
+      this.#changeAfter(options.gate, operation, limits, settle);
+      return;
+    }
     const exchange = new SessionExchange(operation, pool, settle, () => {
       this.#dispatcher.send(call);
     });
     const call = this.#dispatcher.admit(exchange, isUrgent ? URGENT_ROUTE : ANY_ROUTE, limits);
-    if (options.gate === undefined || isUrgent) {
-      pool.request(exchange);
-      return;
-    }
-    this.#gatedCount += 1;
-    options.gate(() => {
-      this.#gatedCount -= 1;
-      if (!exchange.isEnded) pool.request(exchange);
+    pool.request(exchange);
+  }
+
+  #changeAfter(
+    gate: Gate,
+    operation: Operation,
+    limits: CallLimits,
+    settle: Settle<OperationReply>,
+  ): void {
+    const leaving: Settle<OperationReply> = {
+      resolve: (reply) => settle.resolve(reply),
+      reject: (error) => {
+        if (this.#gated.delete(exchange)) stopWaiting();
+        settle.reject(error);
+      },
+    };
+    const exchange = new SessionExchange(operation, this.#pool, leaving, () => {
+      this.#dispatcher.send(call);
+    });
+    const call = this.#dispatcher.admit(exchange, ANY_ROUTE, limits);
+    this.#gated.add(exchange);
+    const stopWaiting = gate(() => {
+      this.#gated.delete(exchange);
+      this.#pool.request(exchange);
     });
   }
 
@@ -195,7 +216,9 @@ export class CallbackClient implements Sender {
 
   /** Returns an error if the bounded queue of calls that wait for a session is full (R1). */
   #overload(pool: SessionPool): OmnikvError | undefined {
-    const waitingCount = pool.waitingCount + (pool === this.#pool ? this.#gatedCount : 0);
+    const gatedCount = pool === this.#pool ? this.#gated.size : 0;
+    if (pool.waitingCount + gatedCount >= MAX_CLIENT_WAITING_CALLS) pool.dropEnded();
+    const waitingCount = pool.waitingCount + gatedCount;
     if (waitingCount < MAX_CLIENT_WAITING_CALLS) return undefined;
     return new OmnikvError('OMNIKV_OVERLOADED', `${waitingCount} calls of this handle are waiting`);
   }

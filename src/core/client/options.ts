@@ -115,12 +115,14 @@ export interface SendOptions extends CallOptions {
    */
   readonly awaitsOutcome?: boolean;
   /**
-   * Delays a write under a session: this function is called with `open`, and the write is not sent
-   * until it calls `open`. Its deadline runs meanwhile. Renewals and releases of locks are not
-   * delayed.
+   * Delays a write under a session until the gate opens. Its deadline runs meanwhile. Renewals and
+   * releases of locks are not delayed.
    */
-  readonly gate?: (open: () => void) => void;
+  readonly gate?: Gate;
 }
+
+/** Calls `open` once, now or later, unless the returned function is called first. */
+export type Gate = (open: () => void) => () => void;
 
 /** The result of a write. */
 export interface Written {

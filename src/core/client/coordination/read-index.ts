@@ -19,7 +19,7 @@ const IGNORE: Settle<unknown> = { resolve: () => undefined, reject: () => undefi
 
 interface Batch {
   readonly readers: Set<Settle<number>>;
-  readonly followers: (() => void)[];
+  readonly followers: Set<() => void>;
   readonly controller: AbortController;
 }
 
@@ -45,7 +45,11 @@ export class ReadIndex {
 
   /** Reads an index that is above that of every write acknowledged before this call. */
   read(reader: Settle<number>): void {
-    this.#queued ??= { readers: new Set(), followers: [], controller: new AbortController() };
+    this.#queued ??= {
+      readers: new Set(),
+      followers: new Set(),
+      controller: new AbortController(),
+    };
     this.#queued.readers.add(reader);
     this.#sendQueued();
   }
@@ -56,11 +60,12 @@ export class ReadIndex {
     if (sent?.readers.delete(reader) === true && sent.readers.size === 0) sent.controller.abort();
   }
 
-  /** Runs the task when all current readers have their index. */
-  readonly afterReads = (task: () => void): void => {
+  /** Runs the task when all current readers have their index. The returned function cancels it. */
+  readonly afterReads = (task: () => void): (() => void) => {
     const last = this.#queued ?? this.#sent;
     if (last === undefined) task();
-    else last.followers.push(task);
+    else last.followers.add(task);
+    return () => last?.followers.delete(task);
   };
 
   /**

@@ -70,6 +70,11 @@ export class NodeLink {
   #silenceMs = SILENCE_MS;
   #receivedBytes = 0;
   #hasHeard = false;
+  /**
+   * A call ended without its response, and the node has been silent since. The silence then keeps
+   * counting, because calls with short deadlines may all end before it is long enough.
+   */
+  #isResponseOwed = false;
   #pingId = 0;
 
   constructor(pid: number, connector: Connector, owner: LinkOwner) {
@@ -93,6 +98,7 @@ export class NodeLink {
 
   /** Drops a call that has ended. A late response to it is ignored. */
   forget(call: Call): void {
+    if (call.requestId !== 0) this.#isResponseOwed = true;
     // A queued call stays in the queue, and is skipped later because it has ended.
     this.#sent.remove(call);
     call.link = undefined;
@@ -131,8 +137,9 @@ export class NodeLink {
     const receivedBytes = this.#connection?.receivedBytes?.() ?? 0;
     this.#hasHeard ||= receivedBytes !== this.#receivedBytes;
     this.#receivedBytes = receivedBytes;
-    if (this.#sent.isEmpty || this.#hasHeard) {
+    if (this.#hasHeard || (this.#sent.isEmpty && !this.#isResponseOwed)) {
       this.#hasHeard = false;
+      this.#isResponseOwed = false;
       this.#pingId = 0;
       this.#quietSinceMs = nowMs;
     }

@@ -95,6 +95,7 @@ export class SessionExchange implements Exchange, SessionUser {
     this.#isEnded = true;
     const session = this.#session;
     this.#session = undefined;
-    if (session !== undefined) this.#pool.release(session);
+    if (session === undefined) this.#pool.noteEnded();
+    else this.#pool.release(session);
   }
 }

@@ -30,6 +30,7 @@ export class SessionPool {
   #waiting: SessionUser[] = [];
   #next = 0;
   #isServing = false;
+  #mayHoldEnded = false;
 
   constructor(options: SessionPoolOptions) {
     assert(options.maxSessions >= 1, 'a pool has at least one session');
@@ -40,6 +41,7 @@ export class SessionPool {
     return this.#count;
   }
 
+  /** Includes queued calls that have ended, until they reach the front or `dropEnded` runs. */
   get waitingCount(): number {
     return this.#waiting.length - this.#next;
   }
@@ -49,6 +51,19 @@ export class SessionPool {
     const session = this.waitingCount === 0 ? this.#acquire() : undefined;
     if (session === undefined) this.#waiting.push(user);
     else user.takeSession(session);
+  }
+
+  /** Records that a call has ended without a session, so it may still be in the queue. */
+  noteEnded(): void {
+    this.#mayHoldEnded = true;
+  }
+
+  /** Removes the calls that have ended from the queue. */
+  dropEnded(): void {
+    if (!this.#mayHoldEnded) return;
+    this.#mayHoldEnded = false;
+    this.#waiting = this.#waiting.filter((user, at) => at >= this.#next && !user.isEnded);
+    this.#next = 0;
   }
 
   release(session: Session): void {
