@@ -68,6 +68,20 @@ it.each([
   },
 );
 
+it('reserves memory for the value of a copy, which is not in its entry', () => {
+  const { leader, run } = limited('heapBytes');
+  const copies = Array.from({ length: 40 }, (_, i): Operation => {
+    const statements = [{ kind: 'copy', from: 'source', key: `copy ${i}` }] as const;
+    return { kind: 'transaction', checks: [], statements, onError: 'abort' };
+  });
+  // This copy raises the feature level, so the others are proposed before their source exists.
+  run(copies.slice(0, 1));
+  expect(run([putText('source', LARGE), ...copies])).toContain('OMNIKV_DISK_FULL');
+  const { heapBytes } = leader.stateMachine.memoryUse;
+  expect(heapBytes).toBeGreaterThanOrEqual(BUDGET_BYTES);
+  expect(heapBytes - heapBytes / leader.stateMachine.store.keyCount).toBeLessThan(BUDGET_BYTES);
+});
+
 it('warns first, serves what needs no memory when full, and resumes after a delete', () => {
   const { world, leader, run } = limited('heapBytes');
   run([put('counter', 1n), ...Array.from({ length: 7 }, (_, i) => putText(`k${i}`, LARGE))]);
