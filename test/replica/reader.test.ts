@@ -1,12 +1,16 @@
 /**
  * Scans of a store with many new keys: their order is made in slices, and nobody else waits (R8).
+ * The reads that a node holds are bounded (R1).
  */
 
 import { describe, expect, it } from 'vitest';
 
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import { KEY_SORT_SLICE, IDLE_AFTER_TICKS, SCAN_SLICE } from '../../src/core/limits.js';
+import { KEY_SORT_SLICE, IDLE_AFTER_TICKS, MAX_WAITING_REQUESTS, SCAN_SLICE } from '../../src/core/limits.js';
+import type { Consensus } from '../../src/core/replica/ports/consensus.js';
+import { SERVE } from '../../src/core/replica/requests/leadership.js';
 import { Reader } from '../../src/core/replica/requests/reader.js';
+import { SHUTTING_DOWN } from '../../src/core/replica/requests/request.js';
 import type { RequestFor } from '../../src/core/wire/requests.js';
 import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
 import { ReplicaWorld } from '../support/replica-world.js';
@@ -148,6 +152,54 @@ describe('a scan of many new keys', () => {
     expect(replies.get(2)).toMatchObject({ kind: 'refused', code: 'OMNIKV_SHUTTING_DOWN' });
     expect(reader.hasScans).toBe(false);
     expect(replies.size).toBe(2);
+  });
+});
+
+describe('R1: confirmed reads that wait for their index', () => {
+  const keys = Array<string>(1_024).fill('k'.repeat(1_024));
+  const LARGE = { kind: 'getMany', keys, consistency: 'linearizable', omitsValues: false } as const;
+
+  function heldReads() {
+    const stateMachine = new KvStateMachine();
+    let groupId = 0;
+    const reader = new Reader({
+      consensus: { requestRead: (id: number) => void (groupId = id) } as Consensus,
+      stateMachine,
+      logClock: { isOverdue: () => false, timeLeftMs: () => undefined },
+      isLoading: () => false,
+      roundTripMs: () => 0,
+      makeSnapshot: () => undefined,
+    });
+    /** Submits and confirms `count` reads, and returns how many of them the reader holds. */
+    const hold = (count: number, body: RequestFor<'reader'>): number => {
+      let heldCount = count;
+      const sink = { reply: () => void (heldCount -= 1) };
+      const read = { sink, requestId: 1, arrivedAtMs: 0, deadlineAtMs: 1_000, body };
+      for (let i = 0; i < count; i++) reader.submit(read);
+      reader.admit(SERVE, 0);
+      reader.handleOutcome({ kind: 'ready', id: groupId, readIdx: 1 });
+      return heldCount;
+    };
+    return { stateMachine, reader, hold };
+  }
+
+  it('are bounded in number', () => {
+    const { hold } = heldReads();
+    const get = { kind: 'get', key: 'k', consistency: 'linearizable' } as const;
+    expect([hold(MAX_WAITING_REQUESTS, get), hold(1, get)]).toEqual([MAX_WAITING_REQUESTS, 0]);
+  });
+
+  it('are bounded in bytes, which are released by a response, a deadline and a shutdown', () => {
+    const { stateMachine, reader, hold } = heldReads();
+    expect([hold(20, LARGE), hold(1, LARGE)]).toEqual([15, 0]);
+    reader.expire(1_000);
+    expect(reader.isWaiting).toBe(false);
+    expect(hold(20, LARGE)).toBe(15);
+    reader.refuseAll(SHUTTING_DOWN);
+    expect(hold(20, LARGE)).toBe(15);
+    stateMachine.apply(0, { kind: 'configure', sessionLimit: 1, oneShotLimit: 1 });
+    reader.answerConfirmed(0);
+    expect(hold(20, LARGE)).toBe(15);
   });
 });
 

@@ -51,11 +51,21 @@ describe('relayed requests', () => {
     const fits = MAX_WAITING_REQUEST_BYTES / MiB;
     for (let i = 0; i < fits; i++) expect(requests.add(fields(MiB))).toBeDefined();
     expect(requests.add(fields(1))).toBeUndefined();
-    expect(requests.add(fields(0))).toBeDefined();
     const [first] = requests.all();
     requests.remove(first!);
     requests.remove(first!);
     expect(requests.add(fields(MiB))).toBeDefined();
     expect(requests.add(fields(1))).toBeUndefined();
+  });
+
+  it('count the keys of reads towards those bytes', () => {
+    const requests = new RelayedRequests(1);
+    const keys = Array<string>(1_024).fill('k'.repeat(1_024));
+    const body = { kind: 'getMany', keys, consistency: 'linearizable', omitsValues: false } as const;
+    const read = { ...fields(0), request: { ...fields(0).request, body } };
+    for (let i = 0; i < 20; i++) requests.add(read);
+    expect(requests.count).toBe(MAX_WAITING_REQUEST_BYTES / MiB - 1);
+    requests.remove(requests.all()[0]!);
+    expect(requests.add(read)).toBeDefined();
   });
 });

@@ -14,6 +14,7 @@
 import { unreachable } from '../../assert.js';
 import {
   KEY_SORT_SLICE,
+  MAX_WAITING_REQUEST_BYTES,
   MAX_WAITING_REQUESTS,
   OVERDUE_READ_WAIT_MS,
   SCAN_SLICE,
@@ -22,7 +23,7 @@ import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
 import { isForLeader } from '../../wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
-import { DEADLINE_PASSED, refuse, type Read, type Refusal } from './request.js';
+import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { listLocks, readMany } from './key-reads.js';
 import type { LogClock } from './log-clock.js';
@@ -62,10 +63,12 @@ const LOADING: Refusal = {
 
 export class Reader {
   readonly #options: ReaderOptions;
+  /** The number of reads in all of the queues below, and the size of their keys (R1). */
+  #heldCount = 0;
+  #heldBytes = 0;
   #arrived: Read[] = [];
   /** The groups that await confirmation, oldest first. They are confirmed in that order. */
   #asked: AskedGroup[] = [];
-  #askedCount = 0;
   /** The confirmed groups that wait for their index to be applied, oldest first. */
   #confirmed: ConfirmedGroup[] = [];
   /** Scans that wait only for the keys to be sorted, or for a turn with capacity. */
@@ -91,10 +94,7 @@ export class Reader {
 
   /** Whether any read is unanswered, so that its deadline must be checked. */
   get isWaiting(): boolean {
-    return (
-      this.#arrived.length + this.#askedCount + this.#confirmed.length + this.#overdue.length > 0 ||
-      this.hasScans
-    );
+    return this.#heldCount > 0;
   }
 
   /** Whether scans are waiting for a later turn. */
@@ -103,10 +103,12 @@ export class Reader {
   }
 
   submit(read: Read): void {
-    const heldCount = this.#arrived.length + this.#askedCount + this.#scans.length;
-    if (heldCount >= MAX_WAITING_REQUESTS) refuse(read, TOO_MANY_WAITING);
+    this.#heldCount += 1;
+    this.#heldBytes += keyBytesOf(read.body);
+    const isFull = this.#heldCount > MAX_WAITING_REQUESTS || this.#heldBytes > MAX_WAITING_REQUEST_BYTES;
+    if (isFull) this.#refuse(read, TOO_MANY_WAITING);
     else if (isForLeader(read.body)) this.#arrived.push(read);
-    else if (this.#options.isLoading()) refuse(read, LOADING);
+    else if (this.#options.isLoading()) this.#refuse(read, LOADING);
     else this.#answer(read);
   }
 
@@ -120,16 +122,15 @@ export class Reader {
     this.#arrived = [];
     const asking: Read[] = [];
     for (const read of arrived) {
-      if (read.deadlineAtMs <= nowMs) refuse(read, DEADLINE_PASSED);
+      if (read.deadlineAtMs <= nowMs) this.#refuse(read, DEADLINE_PASSED);
       else if (disposition.kind === 'serve') asking.push(read);
       else if (nowMs - read.arrivedAtMs >= disposition.timeoutMs) {
-        refuse(read, disposition.refusal);
+        this.#refuse(read, disposition.refusal);
       } else this.#arrived.push(read);
     }
     if (asking.length === 0) return;
     this.#lastGroup += 1;
     this.#asked.push({ id: this.#lastGroup, reads: asking });
-    this.#askedCount += asking.length;
     this.#options.consensus.requestRead(this.#lastGroup);
   }
 
@@ -137,7 +138,6 @@ export class Reader {
     const at = this.#asked.findIndex((group) => group.id === outcome.id);
     const [asked] = at < 0 ? [] : this.#asked.splice(at, 1);
     const reads = asked?.reads ?? [];
-    this.#askedCount -= reads.length;
     if (outcome.kind === 'ready') {
       this.#confirmed.push({ readIdx: outcome.readIdx, reads });
       return;
@@ -148,7 +148,7 @@ export class Reader {
     else {
       // If a neighbour hears another leader, the client can have its request relayed (X7).
       const leader = this.#options.consensus.routesToLeader()?.leader ?? 0;
-      for (const read of reads) refuse(read, { code, message: messageOf(code), leader });
+      for (const read of reads) this.#refuse(read, { code, message: messageOf(code), leader });
     }
   }
 
@@ -195,35 +195,40 @@ export class Reader {
    * and those in `#overdue`, whose wait has its own short limit.
    */
   expire(nowMs: number): void {
-    this.#asked = this.#asked.map(({ id, reads }) => {
-      const alive = this.#refuseExpired(reads, nowMs);
-      this.#askedCount += alive.length - reads.length;
-      return { id, reads: alive };
-    });
+    this.#asked = this.#asked.map(({ id, reads }) => ({ id, reads: this.#refuseExpired(reads, nowMs) }));
     this.#confirmed = this.#confirmed.map(({ readIdx, reads }) => ({
       readIdx,
       reads: this.#refuseExpired(reads, nowMs),
-    }));
+    })).filter(({ reads }) => reads.length > 0);
     this.#scans = [...this.#refuseExpired(this.#scans, nowMs)];
   }
 
   refuseAll(refusal: Refusal): void {
     const groups = [...this.#asked, ...this.#confirmed].flatMap((group) => group.reads);
     const all = [...this.#arrived, ...groups, ...this.#overdue, ...this.#scans];
-    for (const read of all) refuse(read, refusal);
+    for (const read of all) this.#refuse(read, refusal);
     this.#arrived = [];
     this.#asked = [];
-    this.#askedCount = 0;
     this.#confirmed = [];
     this.#overdue = [];
     this.#scans = [];
+  }
+
+  #release({ body }: Read): void {
+    this.#heldCount -= 1;
+    this.#heldBytes -= keyBytesOf(body);
+  }
+
+  #refuse(read: Read, refusal: Refusal): void {
+    this.#release(read);
+    refuse(read, refusal);
   }
 
   #refuseExpired(reads: readonly Read[], nowMs: number): readonly Read[] {
     if (!reads.some((read) => read.deadlineAtMs <= nowMs)) return reads;
     return reads.filter((read) => {
       const isAlive = read.deadlineAtMs > nowMs;
-      if (!isAlive) refuse(read, DEADLINE_PASSED);
+      if (!isAlive) this.#refuse(read, DEADLINE_PASSED);
       return isAlive;
     });
   }
@@ -248,6 +253,7 @@ export class Reader {
   }
 
   #reply(read: Read): void {
+    this.#release(read);
     const { requestId, sink, body } = read;
     const { stateMachine } = this.#options;
     const { appliedIdx } = stateMachine;

@@ -1,11 +1,11 @@
 /**
  * The relayed requests that have no response yet, by the id under which they were sent. The table
- * is bounded in count and in the bytes of the writes that arrived in frames (R1).
+ * is bounded in count and in bytes (R1).
  */
 
 import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
 import type { ReplicaRequest } from '../../wire/client-request-codec.js';
-import type { Waiter } from './request.js';
+import { keyBytesOf, type Waiter } from './request.js';
 
 /** A request that this node is relaying. */
 export interface Relayed extends Waiter {
@@ -63,10 +63,7 @@ export class RelayedRequests {
   }
 }
 
-/**
- * Only writes that were decoded from a frame count. Reads, and writes that were submitted within
- * this process, count as zero bytes.
- */
-function sizeOf({ commandBytes }: ReplicaRequest): number {
-  return commandBytes?.length ?? 0;
+/** A write that was submitted within this process is not encoded, and counts as zero bytes. */
+function sizeOf({ commandBytes, body }: ReplicaRequest): number {
+  return commandBytes?.length ?? keyBytesOf(body);
 }

@@ -7,7 +7,7 @@
  */
 
 import type { ErrorId } from '../../errors.js';
-import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
+import type { ClientCommand, ClientRequestBody, ServerReplyBody } from '../../wire/client-messages.js';
 import type { RequestFor } from '../../wire/requests.js';
 
 /**
@@ -40,6 +40,24 @@ export interface Proposal extends Waiter {
 
 export interface Read extends Waiter {
   readonly body: RequestFor<'reader'>;
+}
+
+/** The memory that a key in a list takes besides its characters. */
+const LISTED_KEY_BYTES = 24;
+
+/**
+ * Estimates the memory of the keys in a read, at one byte per character. Returns 0 for all other
+ * requests.
+ */
+export function keyBytesOf(body: ClientRequestBody): number {
+  if (body.kind === 'get') return body.key.length;
+  if (body.kind === 'locks' || body.kind === 'rows') return body.prefix.length;
+  if (body.kind === 'getMany') {
+    return body.keys.reduce((sum, key) => sum + LISTED_KEY_BYTES + key.length, 0);
+  }
+  if (body.kind !== 'scan') return 0;
+  const { prefix, from = '', to = '' } = body.range;
+  return prefix.length + from.length + to.length;
 }
 
 export interface Refusal {
