@@ -11,6 +11,7 @@
 import type { Command } from '../../kv/operations/command.js';
 import { nonceKey } from '../../kv/model/nonce.js';
 import { hasEqualBytes } from '../../bytes.js';
+import { MAX_WAITING_REQUESTS } from '../../limits.js';
 import type { ClientCommand } from '../../wire/client-messages.js';
 import type { Proposal, Waiter } from './request.js';
 
@@ -29,6 +30,8 @@ export class PendingProposals {
   #order: (Proposal | undefined)[] = [];
   #head = 0;
   #count = 0;
+  /** The number of retries that wait for a pending proposal. */
+  #retryCount = 0;
 
   get count(): number {
     return this.#count;
@@ -69,6 +72,15 @@ export class PendingProposals {
     this.#count += 1;
   }
 
+  /** Lets a retry wait for a pending proposal. Returns false if too many retries wait (R1). */
+  attach(proposal: Proposal, { sink, requestId, arrivedAtMs, deadlineAtMs }: Waiter): boolean {
+    if (this.#retryCount >= MAX_WAITING_REQUESTS) return false;
+    this.#retryCount += 1;
+    // Copy the fields, so that the retry's own command and entry can be freed.
+    (proposal.duplicates ??= []).push({ sink, requestId, arrivedAtMs, deadlineAtMs });
+    return true;
+  }
+
   /** Removes and returns the oldest proposal if its entry equals `entry`. */
   takeOldestIf(entry: Uint8Array): Proposal | undefined {
     if (this.#count === 0) return undefined;
@@ -89,6 +101,7 @@ export class PendingProposals {
   settle(proposal: Proposal): void {
     proposal.isSettled = true;
     this.#count -= 1;
+    if (proposal.duplicates !== undefined) this.#retryCount -= proposal.duplicates.length;
     const { command } = proposal;
     if (command.kind === 'request') this.#unlink(proposal, command.sessionId);
     else this.#ofNonce.delete(nonceName(command));
@@ -106,16 +119,20 @@ export class PendingProposals {
   }
 
   /**
-   * Removes the proposals whose waiters (the request and its retries) have all passed their
-   * deadline, and returns the waiters.
+   * Removes and returns the waiters whose deadline has passed. An original request is removed with
+   * its proposal, which stays pending as long as one of its retries waits.
    */
   takeExpired(nowMs: number): readonly Waiter[] {
     const expired: Waiter[] = [];
     for (const proposal of this.all()) {
-      const waiting = waitersOf(proposal).filter((waiter) => waiter.deadlineAtMs > nowMs);
-      // One waiter with a later deadline keeps the proposal pending, and the others wait with it.
-      if (waiting.length > 0) continue;
-      expired.push(...waitersOf(proposal));
+      proposal.duplicates &&= proposal.duplicates.filter((retry) => {
+        if (retry.deadlineAtMs > nowMs) return true;
+        this.#retryCount -= 1;
+        expired.push(retry);
+        return false;
+      });
+      if (proposal.deadlineAtMs > nowMs || (proposal.duplicates?.length ?? 0) > 0) continue;
+      expired.push(proposal);
       this.settle(proposal);
     }
     return expired;
