@@ -6,7 +6,12 @@
 import { describe, expect, it } from 'vitest';
 
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import { KEY_SORT_SLICE, IDLE_AFTER_TICKS, MAX_WAITING_REQUESTS, SCAN_SLICE } from '../../src/core/limits.js';
+import {
+  KEY_SORT_SLICE,
+  IDLE_AFTER_TICKS,
+  MAX_WAITING_REQUESTS,
+  SCAN_SLICE,
+} from '../../src/core/limits.js';
 import type { Consensus } from '../../src/core/replica/ports/consensus.js';
 import { SERVE } from '../../src/core/replica/requests/leadership.js';
 import { Reader } from '../../src/core/replica/requests/reader.js';

@@ -61,7 +61,12 @@ describe('relayed requests', () => {
   it('count the keys of reads towards those bytes', () => {
     const requests = new RelayedRequests(1);
     const keys = Array<string>(1_024).fill('k'.repeat(1_024));
-    const body = { kind: 'getMany', keys, consistency: 'linearizable', omitsValues: false } as const;
+    const body = {
+      kind: 'getMany',
+      keys,
+      consistency: 'linearizable',
+      omitsValues: false,
+    } as const;
     const read = { ...fields(0), request: { ...fields(0).request, body } };
     for (let i = 0; i < 20; i++) requests.add(read);
     expect(requests.count).toBe(MAX_WAITING_REQUEST_BYTES / MiB - 1);

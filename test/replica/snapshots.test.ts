@@ -2,11 +2,11 @@
  * A log that ends: replicas make snapshots, start from them, and give them to who lags behind.
  */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { SERVED_SNAPSHOT_HOLD_MS, TICK_MS } from '../../src/core/limits.js';
+import { SCAN_SLICE, SERVED_SNAPSHOT_HOLD_MS, TICK_MS } from '../../src/core/limits.js';
 import { FetchBackoff } from '../../src/core/replica/snapshot/fetch-backoff.js';
 import { PEER_SILENCE_MS } from '../../src/core/replica/snapshot/peer-responses.js';
 import { MIN_SCRUB_INTERVAL_MS } from '../../src/core/replica/snapshot/snapshot-scrubber.js';
@@ -193,6 +193,48 @@ describe('a replica', () => {
     world.until(() => node.replies.has(change) && node.replies.has(read));
     expect(node.replies.get(read)).toMatchObject({ kind: 'value', found: { value } });
     expect(node.replies.get(change)?.kind).toBe('executed');
+  });
+
+  it('does not spin on queued scans while it loads a snapshot, and answers them afterwards', () => {
+    const world = new ReplicaWorld(3, DISTANCES);
+    const { pid, snapshots } = world.followers(world.elect())[0]!;
+    world.crash(pid);
+    fill(world, 100);
+    snapshots.readMs = 50;
+    world.restart(pid);
+    const node = world.node(pid);
+    const bounds = { prefix: '', from: undefined, to: undefined };
+    const range = { ...bounds, limit: 1, isReverse: false, isKeysOnly: true };
+    const install = node.omniPaxos.installSnapshot.bind(node.omniPaxos);
+    let lastScan = 0;
+    vi.spyOn(node.omniPaxos, 'installSnapshot').mockImplementation((...args) => {
+      // The last scan exceeds the slice of this turn, so it is queued when the load begins.
+      for (let i = 0; i <= SCAN_SLICE; i++)
+        lastScan = node.ask({ kind: 'scan', consistency: 'local', range });
+      return install(...args);
+    });
+    // The world throws if a replica keeps scheduling turns.
+    world.until(() => node.replica.isLoading);
+    expect(node.replies.has(lastScan)).toBe(false);
+    world.until(() => node.replies.has(lastScan));
+    expect(node.replies.get(lastScan)).toMatchObject({ items: [{ key: 'key 0' }] });
+  });
+
+  it('drops the chunk requests of a peer that has disconnected, so that it can sleep', () => {
+    const world = new ReplicaWorld(3, DISTANCES);
+    fill(world, 60);
+    world.ticks(10);
+    const leader = world.elect();
+    const { pid } = world.followers(leader)[0]!;
+    const { body } = world.posted.findLast((each) => each.body.kind === 'snapshotOffer')!;
+    if (body.kind !== 'snapshotOffer') expect.unreachable();
+    const { snapshotIdx, digest } = body.snapshot;
+    // The second request is queued while the first chunk is read.
+    for (const number of [0, 1])
+      leader.replica.handleSideMessage(pid, { kind: 'chunkRequest', snapshotIdx, digest, number });
+    world.crash(pid);
+    world.until(() => leader.replica.quietTicks > 0, 100);
+    expect(world.relayed.map(({ message }) => message)).toMatchObject([{ number: 0 }]);
   });
 
   it('gives who lags behind the log its snapshot, from the followers first', () => {

@@ -404,6 +404,7 @@ export class Replica {
     this.#input(() => {
       this.#connected.delete(pid);
       this.#consensus.disconnected(pid);
+      this.#snapshots?.linkDown(pid);
       this.#relay.linkDown(pid, this.#options.ports.clock.nowMs());
     });
   }
@@ -600,9 +601,9 @@ export class Replica {
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
     const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting);
-    const hasPolls = this.#longPolls.hasDue && !this.isLoading;
-    if (hasNext || hasAppended || hasPolls || this.#reader.hasScans || this.#logClock.hasWork)
-      this.#scheduleTurn();
+    // Reads must wait while a snapshot is loading. The end of the load schedules a turn.
+    const hasReads = (this.#longPolls.hasDue || this.#reader.hasScans) && !this.isLoading;
+    if (hasNext || hasAppended || hasReads || this.#logClock.hasWork) this.#scheduleTurn();
   }
 
   /**

@@ -344,7 +344,8 @@ export class Proposer {
     const same = this.#pending.find(command);
     if (same === undefined) return false;
     // A rejection would claim that the write has no effect, but the original may be decided (C4).
-    if (!this.#pending.attach(same, proposal)) answerUnknown(proposal, 'too many retries are waiting');
+    if (!this.#pending.attach(same, proposal))
+      answerUnknown(proposal, 'too many retries are waiting');
     return true;
   }
 

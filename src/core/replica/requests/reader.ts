@@ -105,7 +105,8 @@ export class Reader {
   submit(read: Read): void {
     this.#heldCount += 1;
     this.#heldBytes += keyBytesOf(read.body);
-    const isFull = this.#heldCount > MAX_WAITING_REQUESTS || this.#heldBytes > MAX_WAITING_REQUEST_BYTES;
+    const isFull =
+      this.#heldCount > MAX_WAITING_REQUESTS || this.#heldBytes > MAX_WAITING_REQUEST_BYTES;
     if (isFull) this.#refuse(read, TOO_MANY_WAITING);
     else if (isForLeader(read.body)) this.#arrived.push(read);
     else if (this.#options.isLoading()) this.#refuse(read, LOADING);
@@ -195,11 +196,16 @@ export class Reader {
    * and those in `#overdue`, whose wait has its own short limit.
    */
   expire(nowMs: number): void {
-    this.#asked = this.#asked.map(({ id, reads }) => ({ id, reads: this.#refuseExpired(reads, nowMs) }));
-    this.#confirmed = this.#confirmed.map(({ readIdx, reads }) => ({
-      readIdx,
+    this.#asked = this.#asked.map(({ id, reads }) => ({
+      id,
       reads: this.#refuseExpired(reads, nowMs),
-    })).filter(({ reads }) => reads.length > 0);
+    }));
+    this.#confirmed = this.#confirmed
+      .map(({ readIdx, reads }) => ({
+        readIdx,
+        reads: this.#refuseExpired(reads, nowMs),
+      }))
+      .filter(({ reads }) => reads.length > 0);
     this.#scans = [...this.#refuseExpired(this.#scans, nowMs)];
   }
 

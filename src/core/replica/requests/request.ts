@@ -7,7 +7,11 @@
  */
 
 import type { ErrorId } from '../../errors.js';
-import type { ClientCommand, ClientRequestBody, ServerReplyBody } from '../../wire/client-messages.js';
+import type {
+  ClientCommand,
+  ClientRequestBody,
+  ServerReplyBody,
+} from '../../wire/client-messages.js';
 import type { RequestFor } from '../../wire/requests.js';
 
 /**

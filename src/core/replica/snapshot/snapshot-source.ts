@@ -77,6 +77,11 @@ export class SnapshotSource {
     this.poll();
   }
 
+  /** Drops the queued requests of a disconnected peer, which repeats them if it comes back. */
+  dropRequestsOf(pid: number): void {
+    this.#waiting = this.#waiting.filter(({ from }) => from !== pid);
+  }
+
   /** Whether a request is queued, for example because its link's send queue is full. */
   get isWaiting(): boolean {
     return this.#waiting.length > 0;

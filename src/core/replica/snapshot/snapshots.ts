@@ -211,6 +211,10 @@ export class Snapshots {
     this.#responses.record(pid, this.#options.ports.clock.nowMs());
   }
 
+  linkDown(pid: number): void {
+    this.#source.dropRequestsOf(pid);
+  }
+
   handleEvent(event: ProtocolEvent): void {
     if (event.kind !== 'snapshotOffered') return;
     // Ignore a snapshot from a newer version: the log must not refer to one that cannot be loaded.
