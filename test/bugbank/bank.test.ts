@@ -8,16 +8,12 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { ROOT } from '../style/sources.js';
-import { sweep } from '../support/sweep.js';
 import { loaderOf } from './loader.js';
 import { applyEdits } from './mutant-plugin.js';
 import { INCIDENT_COUNT, MUTANTS, NOT_APPLICABLE } from './mutants.js';
 
 /** What goes wrong where a change does not even run proves nothing. */
 const BROKEN = /^(?:TypeError|ReferenceError|SyntaxError)$/;
-
-/** Each mutant loads its own copy of many modules, so `npm test` leaves the older ones to CI. */
-const NEWEST = MUTANTS.toSorted((a, b) => a.id - b.id).slice(-sweep({ part: 10, whole: Infinity }));
 
 describe('the bug bank', () => {
   it('has every incident once: as a mutant, or with the reason why it cannot be', () => {
@@ -31,7 +27,7 @@ describe('the bug bank', () => {
     for (const edit of edits) files.set(edit.file, applyEdits(files.get(edit.file)!, [edit]));
   });
 
-  it.each(NEWEST)('mutant $id is killed: $title', async ({ id, kill }) => {
+  it.each(MUTANTS)('mutant $id is killed: $title', async ({ id, kill }) => {
     await kill(loaderOf(''));
     const failure = await Promise.resolve()
       .then(() => kill(loaderOf(`?mutant=${id}`)))

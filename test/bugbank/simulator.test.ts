@@ -5,13 +5,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { sweep } from '../support/sweep.js';
 import { MUTANTS } from './mutants.js';
 import { isNoticedBySimulator } from './noticed-by-simulator.js';
 import { SEEDS } from './seeds.js';
 
 /** One each of replication, leader election and durability. */
-const CANARIES = [30, 21, 1].slice(0, sweep({ part: 1, whole: 3 }));
+const CANARIES = [30, 21, 1];
 
 describe('the simulator', () => {
   it('has a seed for every mutant that it can see, and no other', () => {

@@ -16,10 +16,10 @@ import { anySmallHistory, barrierHistory, COUNTER, goodHistory, text, u64 } from
 import { isOrderable } from './reference.js';
 
 const KEYS = ['a', 'b', COUNTER];
-const SMALL_HISTORIES = sweep({ part: 1_000, ci: 3_000, whole: 10_000 });
-const GOOD_HISTORIES = sweep({ part: 50, ci: 200, whole: 1_000 });
-const BROKEN_HISTORIES = sweep({ part: 15, ci: 40, whole: 200 });
-const LARGE_HISTORIES = sweep({ part: 5, ci: 20, whole: 200 });
+const SMALL_HISTORIES = sweep({ part: 1_000, whole: 10_000 });
+const GOOD_HISTORIES = sweep({ part: 50, whole: 1_000 });
+const BROKEN_HISTORIES = sweep({ part: 15, whole: 200 });
+const LARGE_HISTORIES = sweep({ part: 5, whole: 200 });
 
 function relax(entry: BasicEntry): BasicEntry[] {
   const { operation, result } = entry;

@@ -17,7 +17,7 @@ import { sweep } from '../support/sweep.js';
 
 const SECTOR_BYTES = 512;
 /** Each log begins at another byte, so that together they lose most bytes that they all have. */
-const BYTE_STEP = sweep({ part: 11, ci: 3, whole: 1 });
+const BYTE_STEP = sweep({ part: 11, whole: 1 });
 let openedCount = 0;
 let residualCount = 0;
 

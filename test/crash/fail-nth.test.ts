@@ -80,7 +80,7 @@ function checkAfter({ run, failure, callsAfter }: Attempt, label: string): numbe
 }
 
 /** A part of the sweep takes every STEP-th call, starting at another one for each way to fail. */
-const STEP = sweep({ part: 16, ci: 2, whole: 1 });
+const STEP = sweep({ part: 16, whole: 1 });
 
 describe.each([
   ['EIO', 'once', 0],

@@ -66,7 +66,7 @@ function explore(model: Model, faultCount: number, faults: (state: State) => rea
 
 describe('three empty hosts, in every order of their steps', () => {
   const model = sameList('a', 'b', 'c');
-  const faultCount = sweep({ part: 1, ci: 1, whole: 2 });
+  const faultCount = sweep({ part: 1, whole: 2 });
 
   it('found one cluster and all enter it, with a kill at any step', LONG, () => {
     const states = explore(model, faultCount, (state) => model.kills(state));
@@ -91,7 +91,7 @@ describe('three empty hosts, in every order of their steps', () => {
 it('five hosts form one cluster through many kills and two lost disks', LONG, () => {
   const model = sameList('a', 'b', 'c', 'd', 'e');
   let completeCount = 0;
-  const seedCount = sweep({ part: 30, ci: 60, whole: 5_000 });
+  const seedCount = sweep({ part: 30, whole: 5_000 });
   for (let seed = 0; seed < seedCount; seed++) {
     const prng = new Prng(`five/${seed}`);
     let state = model.start;

@@ -10,9 +10,7 @@ import { sourceFiles } from '../style/sources.js';
 import { sweep } from '../support/sweep.js';
 import { fuzzFrames } from './fuzz-frames.js';
 
-const FRAMES = Number(
-  process.env.OMNIKV_FUZZ_FRAMES ?? sweep({ part: 30_000, ci: 200_000, whole: 1_000_000 }),
-);
+const FRAMES = Number(process.env.OMNIKV_FUZZ_FRAMES ?? sweep({ part: 30_000, whole: 1_000_000 }));
 /** This many frames reach every check of every decoder. */
 const ENOUGH_FRAMES = 200_000;
 const SEED = process.env.OMNIKV_FUZZ_SEED ?? '1';

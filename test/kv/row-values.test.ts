@@ -19,7 +19,7 @@ const bytes = (size: number, mark: number): TextOrBytes => {
   return { kind: 'bytes', value: new Uint8Array(Buffer.alloc(size, `${mark},`)) };
 };
 
-const SEEDS = [1, 2, 3].slice(0, sweep({ part: 1, ci: 1, whole: 3 }));
+const SEEDS = [1, 2, 3].slice(0, sweep({ part: 1, whole: 3 }));
 
 it.each(SEEDS)('holds what a Map holds, while slabs fill and empty: seed %i', (seed) => {
   let state = seed;

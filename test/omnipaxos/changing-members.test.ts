@@ -10,7 +10,7 @@ import type { ClusterNode } from '../support/cluster-node.js';
 import { sweep } from '../support/sweep.js';
 
 /** More of them: `OMNIKV_SEEDS=5000 OMNIKV_FIRST_SEED=100`. */
-const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 8, ci: 40, whole: 200 }));
+const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 8, whole: 200 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);
 const FAULTY_MS = 10_000;
 const MAX_NODES = 14;

@@ -27,7 +27,7 @@ import {
 } from '../support/scenarios.js';
 import { sweep } from '../support/sweep.js';
 
-const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 80, ci: 80, whole: 300 }));
+const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 80, whole: 300 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);
 
 const PATTERNS = { hub, chain, constrained, quorumLoss } as const;

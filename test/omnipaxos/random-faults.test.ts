@@ -12,7 +12,7 @@ import { sweep } from '../support/sweep.js';
 import type { Prng } from '../../src/core/simulator/base/prng.js';
 
 /** More of them: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=100`. */
-const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 12, ci: 50, whole: 100 }));
+const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 12, whole: 100 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);
 const FAULTY_MS = 12_000;
 

@@ -95,7 +95,7 @@ describe('a cluster changes its members', () => {
     ['the leader', (cluster: ChangingCluster) => [cluster.leader!.pid]],
     ['a majority', (cluster: ChangingCluster) => [cluster.leader!.pid, follower(cluster).pid]],
   ])('writes pause for less than 15 ms if %s is replaced', (_who, leaving) => {
-    for (let seed = 0; seed < sweep({ part: 2, ci: 4, whole: 10 }); seed++) {
+    for (let seed = 0; seed < sweep({ part: 2, whole: 10 }); seed++) {
       const cluster = settledCluster(`pause/${seed}`, 3);
       const gone = leaving(cluster);
       const joined = gone.map(() => cluster.join().pid);

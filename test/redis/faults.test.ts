@@ -45,7 +45,7 @@ class Ledger {
   }
 }
 
-const SEEDS = Array.from({ length: sweep({ part: 1, ci: 2, whole: 60 }) }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: sweep({ part: 1, whole: 60 }) }, (_, at) => at + 1);
 
 test.each(SEEDS)(
   'lost replies and crashed leaders neither lose nor double a write (seed %i)',

@@ -117,7 +117,7 @@ describe('bad input', () => {
     expect(await harness.ask(socket, `${command.slice(40)}EXEC\n`)).toMatch(/^-EXECABORT/);
   });
 
-  const streamCount = sweep({ part: 1_000, ci: 3_000, whole: 100_000 });
+  const streamCount = sweep({ part: 1_000, whole: 100_000 });
   it(
     `in ${streamCount} mutated streams has no effect on another client`,
     { timeout: 600_000 },

@@ -98,7 +98,7 @@ describe('the request parser', () => {
     }
   });
 
-  const streamCount = sweep({ part: 10_000, ci: 30_000, whole: 1_000_000 });
+  const streamCount = sweep({ part: 10_000, whole: 1_000_000 });
   it(
     `parses ${streamCount} mutated streams independently of their chunks, in bounded memory`,
     { timeout: 600_000 },

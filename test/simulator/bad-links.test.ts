@@ -15,7 +15,7 @@ import { sweep } from '../support/sweep.js';
 import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
 
 /** More of them: `OMNIKV_SEEDS=200`. */
-const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 1, ci: 1, whole: 4 }));
+const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 1, whole: 4 }));
 const TIMEOUT = { timeout: 60_000 + 5_000 * SEEDS };
 const BAD_MS = sweep({ part: 2_000, whole: 4_000 });
 /** Without progress for so long a cluster counts as stopped: five election timeouts, and one more. */

@@ -91,7 +91,7 @@ const disturbances: readonly Disturbance[] = [
   },
 ];
 
-const chosen = disturbances.slice(0, sweep({ part: 1, ci: 2, whole: Infinity }));
+const chosen = disturbances.slice(0, sweep({ part: 1, whole: Infinity }));
 
 test.each(chosen)('the leader keeps the lead over narrow links when $name', (row) => {
   const world = loadedWorld(row.name, 8);

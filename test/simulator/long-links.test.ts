@@ -10,7 +10,7 @@ import { World } from '../../src/core/simulator/world.js';
 import { sweep } from '../support/sweep.js';
 import { calmPlan } from './calm-cluster.js';
 
-const SEEDS = Array.from({ length: sweep({ part: 1, ci: 1, whole: 40 }) }, (_, seed) => seed);
+const SEEDS = Array.from({ length: sweep({ part: 1, whole: 40 }) }, (_, seed) => seed);
 
 interface Layout {
   readonly roundTripMs: number;
