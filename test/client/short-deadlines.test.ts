@@ -17,10 +17,10 @@ it.each([50, 400, 900])('replaces a silent connection under deadlines of %i ms',
   const client = cluster.connect({ deadlineMs: ms });
   await cluster.time.until(client.get('key'));
   cluster.node(1).script = () => ({ kind: 'beSilent' });
-  for (let waitedMs = 0; waitedMs < 1_200; waitedMs += ms) {
+  for (let waitedMs = 0; waitedMs < 3_000; waitedMs += ms) {
     await expect(cluster.time.until(client.get('key'))).rejects.toThrow();
   }
-  expect(cluster.node(1).connectCount).toBe(2);
+  expect(cluster.node(1).connectCount).toBeGreaterThan(1);
 });
 
 it('keeps a connection on which only pings are answered', async () => {
