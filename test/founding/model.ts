@@ -191,14 +191,15 @@ export class Model {
     });
     return [running, remembered].flatMap((heard) => {
       const candidates = heard.map((node) => ({ ...node, hasCaughtUp: true }));
-      const next = heard.length === 0 ? undefined : policy({ members, nodes: roster, candidates });
+      const admission = { members, lastPid: Math.max(...members), nodes: roster, candidates };
+      const next = heard.length === 0 ? undefined : policy(admission);
       return next === undefined ? [] : [withCluster(state, at, { members: next })];
     });
   }
 
   #withServing(state: State): State {
     const clusters = state.clusters.map((cluster, at) => {
-      const isWaiting = isFounding(this.#lists[cluster.nodes[0]!.address]!, cluster.members);
+      const isWaiting = isFounding(this.#lists[cluster.nodes[0]!.address]!, Math.max(...cluster.members));
       return !isWaiting && hasQuorum(state, at) ? { ...cluster, hasServed: true } : cluster;
     });
     return { hosts: state.hosts, clusters };

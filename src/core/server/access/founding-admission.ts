@@ -5,9 +5,12 @@ import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
 /** The id that the founder has, and no later node. */
 const FOUNDER = 1;
 
-/** Whether the founder is still the only member, although the list names other nodes. */
-export function isFounding(listed: readonly string[], members: readonly number[]): boolean {
-  return listed.length > 1 && members.length === 1 && members[0] === FOUNDER;
+/**
+ * Whether no node but the founder has ever been a member, although the list names other nodes.
+ * `lastPid` is the highest id that any member has had.
+ */
+export function isFounding(listed: readonly string[], lastPid: number | undefined): boolean {
+  return listed.length > 1 && lastPid === FOUNDER;
 }
 
 /**
@@ -15,7 +18,7 @@ export function isFounding(listed: readonly string[], members: readonly number[]
  * address. The founder admits all other nodes of the list together.
  */
 export function admitByAddress(listed: readonly string[]): AdmissionPolicy {
-  return ({ members, nodes, candidates: all }) => {
+  return ({ members, lastPid, nodes, candidates: all }) => {
     const memberAt = (address: string): number | undefined => {
       return nodes.find((node) => node.address === address && members.includes(node.pid))?.pid;
     };
@@ -29,7 +32,7 @@ export function admitByAddress(listed: readonly string[]): AdmissionPolicy {
       return memberAt(address) !== undefined || candidates.some((each) => each.address === address);
     };
     const areAllReady = listed.every(isCovered) && candidates.every((each) => each.hasCaughtUp);
-    if (isFounding(listed, members) && !areAllReady) return undefined;
-    return admitInOrder({ members, nodes, candidates });
+    if (isFounding(listed, lastPid) && !areAllReady) return undefined;
+    return admitInOrder({ members, lastPid, nodes, candidates });
   };
 }

@@ -48,7 +48,7 @@ export class FoundingService implements PskService {
   /** Why the node takes no writes yet, or undefined if it is not founding the cluster. */
   get whyWaiting(): string | undefined {
     const { members, replica } = this.#options;
-    if (!isFounding(members, replica.configuration?.members ?? [])) return undefined;
+    if (!isFounding(members, replica.configuration?.lastPid)) return undefined;
     return `the cluster is being founded, and waits until all of ${members.join(', ')} have joined`;
   }
 

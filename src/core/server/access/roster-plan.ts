@@ -18,6 +18,8 @@ export interface Candidate {
 
 export interface Admission {
   readonly members: readonly number[];
+  /** The highest id that any member has ever had. */
+  readonly lastPid: number;
   /** The members and all joining nodes, with their addresses. */
   readonly nodes: readonly RosterNode[];
   /** In order of id, and never empty. */
