@@ -93,16 +93,18 @@ export async function joinCluster(options: JoinOptions): Promise<JoinReport> {
   const before: Cluster = { layout, clusterId: '', pids: [], environment, fileSystem };
   await requireUsable(before, options);
   const keyFile = join(dirname(layout.authorityFile), `join-${token.id}.key`);
-  const isRepeated = existsSync(keyFile);
+  // An existing key is that of an earlier call, whose outcome is unknown.
+  let mayBeAccepted = existsSync(keyFile);
   createKeyFile(keyFile, createKey().privateKey);
   const privateKey = reading(keyFile, () => readFileSync(keyFile, 'utf8'));
   const request = {
     publicKey: publicKeyOf(privateKey),
     address: network && formatEndpoint(network.advertise),
   };
-  const welcome = await redeemInvitation(token, request, timeoutMs).catch((error: unknown) => {
-    // Keep the key only if the cluster may have accepted it.
-    if (!isRepeated && errorIdOf(error) !== 'OMNIKV_UNREACHABLE') {
+  const attempts = { timeoutMs, onDoubt: () => (mayBeAccepted = true) };
+  const welcome = await redeemInvitation(token, request, attempts).catch((error: unknown) => {
+    // Once the cluster has accepted the key, no other key can redeem the invitation.
+    if (!mayBeAccepted) {
       removeIfThere(fileSystem, keyFile);
       removeIfEmpty(dirname(keyFile));
     }

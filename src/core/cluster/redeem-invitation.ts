@@ -11,7 +11,7 @@ import {
   type RedeemRequest,
   type Welcome,
 } from '../certificates/index.js';
-import { OmnikvError, type ErrorId } from '../errors.js';
+import { errorIdOf, OmnikvError, type ErrorId } from '../errors.js';
 import { nowMs, realScheduler, sleep } from '../platform/node/real-time.js';
 import { callWithPsk } from '../transport/port/psk-call.js';
 
@@ -25,13 +25,29 @@ const TRANSIENT: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_OVERLOADED',
   'OMNIKV_SHUTTING_DOWN',
   'OMNIKV_TIMEOUT',
+  'OMNIKV_UNKNOWN_OUTCOME',
 ]);
+
+/** These errors prove that an attempt did not redeem the invitation. After others, it may have. */
+const REJECTIONS: ReadonlySet<ErrorId | undefined> = new Set([
+  'OMNIKV_ACCESS_UNCHANGED',
+  'OMNIKV_CERTIFICATE',
+  'OMNIKV_INVITATION_REJECTED',
+  'OMNIKV_UNKNOWN_NODE',
+  'OMNIKV_USAGE',
+]);
+
+export interface RedeemOptions {
+  readonly timeoutMs: number;
+  /** Called for each failed attempt that may have redeemed the invitation nevertheless. */
+  readonly onDoubt: () => void;
+}
 
 /** A repeated request with the same key gets the same identity, so retrying is safe. */
 export async function redeemInvitation(
   { seeds, id, key }: InvitationToken,
   redemption: RedeemRequest,
-  timeoutMs: number,
+  { timeoutMs, onDoubt }: RedeemOptions,
 ): Promise<Welcome> {
   const call = { name: pskNameOf(id), key, request: redeemRequestCodec.encode(redemption) };
   const untilMs = nowMs() + timeoutMs;
@@ -43,6 +59,7 @@ export async function redeemInvitation(
           await callWithPsk({ ...call, endpoint, scheduler: realScheduler }),
         );
       } catch (error) {
+        if (!REJECTIONS.has(errorIdOf(error))) onDoubt();
         if (!(error instanceof OmnikvError)) throw error;
         // A node of another cluster may have taken over one of the addresses.
         if (!TRANSIENT.has(error.code) && error.code !== 'OMNIKV_CERTIFICATE') throw error;
