@@ -86,7 +86,7 @@ const LEARNED_PERCENT = 90;
 /**
  * Throws `OMNIKV_NO_QUORUM`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_USAGE`, `OMNIKV_CLUSTER_BUSY` or
  * `OMNIKV_DISK_FULL`. Also throws `OMNIKV_WAIT_TIMEOUT` if the new nodes do not catch up in time,
- * and `OMNIKV_UNKNOWN_OUTCOME` if the change was proposed but not confirmed.
+ * and `OMNIKV_UNKNOWN_OUTCOME` if the change may have been proposed but was not confirmed.
  */
 export async function changeMembers(
   cluster: ManagedCluster,
@@ -294,7 +294,7 @@ class Change {
   /** The nodes of `#added` that have been started. */
   readonly #joining: JoiningNode[] = [];
   readonly #applyWatch = new ApplyWatch();
-  #wasProposed = false;
+  #mayBeProposed = false;
   #problem = SILENT;
   /** The highest percentage shown for each new node. The real one can drop as the log grows. */
   readonly #learned = new Map<number, number>();
@@ -402,13 +402,14 @@ class Change {
         members,
         flexibleQuorum: flexibleQuorum && { readQuorumSize, writeQuorumSize },
       });
-      this.#wasProposed = true;
+      this.#mayBeProposed = true;
     } catch (error) {
       const code = errorIdOf(error);
       if (code === undefined || !TRANSIENT.has(code)) throw error;
       this.#problem = (error as OmnikvError).message;
-      // If the response was lost, the change may still have been proposed.
-      if (code === 'OMNIKV_TIMEOUT' || code === 'OMNIKV_UNREACHABLE') this.#wasProposed = true;
+      // The client retries after a lost response, so a rejection may follow an attempt that a dying
+      // leader proposed. Only this rejection comes from a leader without a change in its log.
+      if (code !== 'OMNIKV_MEMBERS_BEHIND') this.#mayBeProposed = true;
     }
   }
 
@@ -417,7 +418,7 @@ class Change {
       const error = await node.failure();
       if (error === undefined) continue;
       // Once the node may be a member, do not suggest repeating `add`, which would add another one.
-      const canResume = !this.#wasProposed || this.#change.leaving.length > 0;
+      const canResume = !this.#mayBeProposed || this.#change.leaving.length > 0;
       if (error.code !== 'OMNIKV_NODE_EXITED' || !canResume) throw error;
       const suggestions = [...error.suggestions, resumeHint(this.#change)];
       throw new OmnikvError(error.code, error.message, { suggestions });
@@ -425,7 +426,7 @@ class Change {
   }
 
   #throwIfDiskFull(answers: readonly NodeAnswer[]): void {
-    for (const { pid } of this.#wasProposed ? [] : this.#joining) {
+    for (const { pid } of this.#mayBeProposed ? [] : this.#joining) {
       const step = snapshotStepOf(answerOf(answers, pid)?.status);
       if (step?.kind !== 'noRoom') continue;
       throw new OmnikvError('OMNIKV_DISK_FULL', describeRemark(step), {
@@ -454,8 +455,8 @@ class Change {
     const when = isInterrupted
       ? 'before this was interrupted'
       : `in ${this.#change.timeoutMs / 1000} s`;
-    if (this.#wasProposed) {
-      const message = `the change was proposed, but was not confirmed ${when}`;
+    if (this.#mayBeProposed) {
+      const message = `the change may have been proposed, but was not confirmed ${when}`;
       return new UnknownOutcomeError(message, {
         requestId: undefined,
         // `replace` and `remove` are safe to repeat, but repeating `add` could add too many nodes.

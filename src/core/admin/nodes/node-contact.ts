@@ -25,8 +25,8 @@ const STATE_POLL_MS = 50;
 const MAX_ASK_MS = 1_000;
 /** The same for a node on another host, whose first response follows a handshake over the network. */
 const MAX_REMOTE_ASK_MS = 2_500;
-/** Even the last poll before a deadline gives a node on another host time for a round trip. */
-const MIN_REMOTE_ASK_MS = 500;
+/** Even the last poll before a deadline gives a node time to respond, because it decides the error. */
+const MIN_ASK_MS = 500;
 
 /**
  * Polls all nodes until `evaluate` returns something other than undefined. Once `isOver` is true,
@@ -81,11 +81,11 @@ export class NodeContact {
 
   /**
    * Like `ask`, with the short timeouts of a repeated poll. `leftMs` shortens them further, but not
-   * below `MIN_REMOTE_ASK_MS` for a node on another host.
+   * below `MIN_ASK_MS`.
    */
   async poll(leftMs = Number.POSITIVE_INFINITY): Promise<readonly NodeAnswer[]> {
-    const remoteMs = Math.max(Math.min(leftMs, MAX_REMOTE_ASK_MS), MIN_REMOTE_ASK_MS);
-    return await this.ask(Math.min(leftMs, MAX_ASK_MS), remoteMs);
+    const allowedMs = Math.max(leftMs, MIN_ASK_MS);
+    return await this.ask(Math.min(allowedMs, MAX_ASK_MS), Math.min(allowedMs, MAX_REMOTE_ASK_MS));
   }
 
   /**
