@@ -25,7 +25,7 @@ export const DEFAULT_MEMORY_LIMITS = {
 export type MemoryLimits = typeof DEFAULT_MEMORY_LIMITS;
 
 export interface MemoryUser {
-  /** Rejects the command that has only partly arrived. */
+  /** Rejects the command that has only partly arrived, or the open transaction if that is larger. */
   abandonCommand(): void;
   /** Closes the connection, and discards its unread replies. */
   evict(): void;
@@ -67,8 +67,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Records the size of a command that has only partly arrived. While the total is over its limit,
-   * the oldest such command is rejected.
+   * Records the size of a command that has only partly arrived, plus that of a transaction without
+   * its EXEC. While the total is over its limit, the oldest holder must abandon one of them.
    */
   setIncomplete(user: MemoryUser, bytes: number): void {
     const ledger = this.#incomplete;

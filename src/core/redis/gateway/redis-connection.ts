@@ -151,7 +151,10 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   abandonCommand(): void {
     const message = 'ERR OMNIKV_OVERLOADED too many large commands are arriving at once';
-    this.#reject(this.#parser.abandon(message));
+    if (this.#pipeline.openTransactionBytes > this.#parser.heldBytes) {
+      this.#context.warn('transaction-abandoned', { client: this.id });
+      this.#pipeline.abandonTransaction();
+    } else this.#reject(this.#parser.abandon(message));
     this.wake();
   }
 
@@ -252,8 +255,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
       this.#commandSizes = this.#commandSizes.slice(this.#answeredCount);
       this.#answeredCount = 0;
     }
-    budget.setUnanswered(this, this.#unansweredBytes);
-    budget.setIncomplete(this, this.#parser.heldBytes);
+    budget.setUnanswered(this, this.#unansweredBytes + this.#pipeline.executingBytes);
+    budget.setIncomplete(this, this.#parser.heldBytes + this.#pipeline.openTransactionBytes);
     if (this.#phase === 'open' && this.#hasInputEnded && !this.#hasUnparsedInput) {
       this.#phase = 'finishing';
     }

@@ -15,7 +15,7 @@ import { MAX_TRANSACTION_KEYS } from '../../kv/model/format-constants.js';
 import type { StatementReply } from '../../kv/operations/replies.js';
 import { MAX_REDIS_WAITING_BYTES } from '../../limits.js';
 import { isTooLarge } from '../commands/in-parts.js';
-import type { Plan, Step, Task } from '../commands/plan.js';
+import type { Plan, Step, Task, Update } from '../commands/plan.js';
 import type { CommandTable } from '../commands/table.js';
 import type { Arguments, Connection } from '../model/connection.js';
 import type { ErrorReply, Reply } from '../model/reply.js';
@@ -52,6 +52,8 @@ export class Pipeline<C extends Connection> implements RunOwner {
    * the command at fault is alone. The limit grows again as full runs succeed.
    */
   #maxSteps = MAX_RUN_STEPS;
+  /** The update that the updater is running or queueing for this connection. */
+  #update: Update | undefined;
   #isBusy = false;
   #isStarting = false;
   #isClosed = false;
@@ -70,6 +72,21 @@ export class Pipeline<C extends Connection> implements RunOwner {
   /** Whether every command has been answered. */
   get isIdle(): boolean {
     return !this.#isBusy && this.#planned.length === 0 && this.#next === this.#waiting.length;
+  }
+
+  /** The memory of the transaction that waits for its EXEC. */
+  get openTransactionBytes(): number {
+    return this.#planner.heldBytes;
+  }
+
+  /** The memory of the transactions whose EXEC has no reply yet. It may be an overestimate. */
+  get executingBytes(): number {
+    return this.#isBusy || this.#planned.length > 0 ? this.#planner.executingBytes : 0;
+  }
+
+  /** Frees `openTransactionBytes`, and makes the EXEC of that transaction fail. */
+  abandonTransaction(): void {
+    this.#planner.abandon();
   }
 
   /** Queues a command, which has at least a name. `run` starts it. */
@@ -113,6 +130,7 @@ export class Pipeline<C extends Connection> implements RunOwner {
     this.#planned = [];
     this.#next = this.#waitingBytes = 0;
     this.#planner.reset();
+    if (this.#update !== undefined) this.#context.updater.cancel(this.#update);
   }
 
   runSucceeded(run: Run, replies: readonly StatementReply[], at: number): void {
@@ -150,11 +168,15 @@ export class Pipeline<C extends Connection> implements RunOwner {
   }
 
   #startNext(): void {
+    if (this.#planned.length === 0) this.#planner.executingBytes = 0;
     const plan = this.#take()!;
     if (plan.kind === 'step') this.#startRun(plan);
     else if (plan.kind === 'local') this.#connection.reply(plan.run());
     else if (plan.kind === 'task') this.#await(plan.run(this.#context.cluster), plan.isRead);
-    else this.#await(this.#context.updater.run(plan), false);
+    else {
+      this.#update = plan;
+      this.#await(this.#context.updater.run(plan), false);
+    }
   }
 
   #take(): Plan | LocalPlan | undefined {
@@ -220,6 +242,7 @@ export class Pipeline<C extends Connection> implements RunOwner {
   }
 
   #continue(): void {
+    this.#update = undefined;
     this.#isBusy = false;
     this.run();
   }

@@ -38,6 +38,7 @@ interface Multi<C> {
 
 const OK_STEP = constant(OK);
 const QUEUED = constant({ kind: 'status', text: 'QUEUED' });
+const OVERLOADED = 'OMNIKV_OVERLOADED too many large transactions are open at once';
 const NO_AUTH = 'NOAUTH Authentication required.';
 /** What an argument occupies in memory, besides its bytes. */
 const ARGUMENT_OVERHEAD_BYTES = 48;
@@ -50,11 +51,21 @@ export class Planner<C extends Connection> {
   readonly #watched = new Map<string, Check>();
   /** A WATCH has failed. EXEC must then not run, because the client may have ignored the error. */
   #isWatchBroken = false;
+  #watchedBytes = 0;
+  /** The queued commands and the watched keys were dropped, so EXEC must fail. */
+  #isAbandoned = false;
+  /** Each EXEC adds what its transaction held. The caller clears this when its plans have ended. */
+  executingBytes = 0;
 
   constructor(table: CommandTable<C>, cluster: Cluster, connection: C) {
     this.#table = table;
     this.#cluster = cluster;
     this.#connection = connection;
+  }
+
+  /** The memory of the queued commands and the watched keys. */
+  get heldBytes(): number {
+    return (this.#multi?.sizeBytes ?? 0) + this.#watchedBytes;
   }
 
   /**
@@ -86,15 +97,29 @@ export class Planner<C extends Connection> {
 
   /** Answers a command with an error before it runs or is queued, which fails an open MULTI. */
   reject(error: ErrorReply): Step {
-    if (this.#multi !== undefined) this.#multi = { queued: [], sizeBytes: 0, hasFailed: true };
+    this.#failMulti();
     return constant(error);
+  }
+
+  /** Frees `heldBytes`, and makes the EXEC of this transaction fail. */
+  abandon(): void {
+    this.#failMulti();
+    this.#watched.clear();
+    this.#watchedBytes = 0;
+    this.#isAbandoned = true;
   }
 
   /** Discards an open MULTI, and forgets the watched keys. */
   reset(): void {
     this.#multi = undefined;
     this.#watched.clear();
+    this.#watchedBytes = 0;
     this.#isWatchBroken = false;
+    this.#isAbandoned = false;
+  }
+
+  #failMulti(): void {
+    if (this.#multi !== undefined) this.#multi = { queued: [], sizeBytes: 0, hasFailed: true };
   }
 
   #rejectCommand(command: Command<C>, message: string, code: string): Step {
@@ -128,6 +153,7 @@ export class Planner<C extends Connection> {
       case 'exec': {
         if (multi === undefined) return constant(errorReply('ERR EXEC without MULTI'));
         const plan = this.#exec(multi);
+        this.executingBytes += this.heldBytes;
         this.reset();
         return plan;
       }
@@ -157,11 +183,13 @@ export class Planner<C extends Connection> {
       omitsValues: true,
     });
     keys.forEach((key, at) => this.#watched.set(key, unchanged(key, found[at])));
+    this.#watchedBytes += memoryOf(keys);
     this.#isWatchBroken = wasBroken;
     return OK;
   }
 
   #exec({ queued, hasFailed }: Multi<C>): Plan {
+    if (this.#isAbandoned) return constant(discarded(OVERLOADED));
     if (hasFailed)
       return constant(errorReply('EXECABORT Transaction discarded because of previous errors.'));
     if (this.#isWatchBroken) return constant(NULL_ARRAY);

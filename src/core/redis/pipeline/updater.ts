@@ -19,7 +19,7 @@ interface Waiter {
 export class Updater {
   readonly #cluster: Cluster;
   /** Has an entry for each key with a write in progress. A connection has at most one waiter. */
-  readonly #queues = new Map<string, Waiter[]>();
+  readonly #queues = new Map<string, Map<Update, Waiter>>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -29,15 +29,24 @@ export class Updater {
     return new Promise((resolve, reject) => {
       const waiter = { update, resolve, reject };
       const queue = this.#queues.get(update.key);
-      if (queue === undefined) void this.#drain(update.key, [waiter]);
-      else queue.push(waiter);
+      if (queue === undefined) void this.#drain(update.key, new Map([[update, waiter]]));
+      else queue.set(update, waiter);
     });
   }
 
-  async #drain(key: string, queue: Waiter[]): Promise<void> {
+  /**
+   * Drops the update if it is still queued, and its promise then never settles. Without a quorum a
+   * queue does not move, and would otherwise keep the updates of every closed connection.
+   */
+  cancel(update: Update): void {
+    this.#queues.get(update.key)?.delete(update);
+  }
+
+  async #drain(key: string, queue: Map<Update, Waiter>): Promise<void> {
     this.#queues.set(key, queue);
-    while (queue.length > 0) {
-      const waiters = queue.splice(0);
+    while (queue.size > 0) {
+      const waiters = [...queue.values()];
+      queue.clear();
       try {
         const [replies] = (await runAtomically(this.#cluster, [chain(key, waiters)], [])) as [
           Reply[],
