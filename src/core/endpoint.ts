@@ -79,7 +79,10 @@ export function readTcpEndpoint(
 
 /** Whether the host means "every interface". A node can listen there, but cannot be dialled. */
 export function isWildcard({ host }: TcpEndpoint): boolean {
-  return host === '0.0.0.0' || host === '::';
+  // The resolver reads one to four decimal, octal or hexadecimal numbers as an IPv4 address.
+  const isZeroIpv4 = /^(?:0x)?0+(?:\.(?:0x)?0+){0,3}$/i.test(host);
+  // The last form is 0.0.0.0, mapped to IPv6.
+  return isZeroIpv4 || host === '::' || host === '::ffff:0:0';
 }
 
 function canonicalName(name: string): string | undefined {
