@@ -25,6 +25,13 @@ let effect: Effect = 'reads';
 let loss: Error | undefined;
 
 /**
+ * A command that must clean up adds a listener here, which is called instead of exiting if the
+ * output fails. It must not listen for SIGPIPE: Node ignores that signal only until a listener has
+ * been added and removed, after which a write to any closed socket kills the process.
+ */
+export const outputFailureListeners = new Set<() => void>();
+
+/**
  * Installs the error handlers of the output streams. Call it before anything is written. Until a
  * command begins, the process counts as read-only, as help and --version are.
  */
@@ -101,9 +108,8 @@ function answerFailed(error: NodeJS.ErrnoException): void {
   // Writing to a closed terminal fails with EIO.
   const isReaderGone = error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY);
   if (!isReaderGone) loss ??= error;
-  // A command that must clean up listens for SIGPIPE (see interruption.ts).
-  if (process.emit('SIGPIPE', 'SIGPIPE')) return;
-  if (effect === 'reads') exit();
+  if (effect === 'reads' && outputFailureListeners.size === 0) exit();
+  for (const listener of outputFailureListeners) listener();
 }
 
 function exit(): never {

@@ -8,17 +8,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { OmnikvError } from '../../core/errors.js';
-import { answerLoss } from './end-process.js';
+import { answerLoss, outputFailureListeners } from './end-process.js';
 
-const SIGNALS = ['SIGTERM', 'SIGHUP', 'SIGPIPE'] as const;
+const SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export class Interruption {
   readonly #abort = new AbortController();
-  readonly #onSignal = (name: NodeJS.Signals, signalNumber?: number): void => {
-    // Ignore a real SIGPIPE, which may come from a socket that a node closed. Only the one that
-    // end-process.ts emits, without a signal number, means that the output is closed.
-    if (name !== 'SIGPIPE' || signalNumber === undefined) this.#abortBy(name);
-  };
+  readonly #onSignal = (name: NodeJS.Signals): void => this.#abortBy(name);
+  readonly #onOutputFailure = (): void => this.#abortBy('SIGPIPE');
   #by = '';
   #isActive = false;
 
@@ -34,12 +31,14 @@ export class Interruption {
     if (this.#isActive) return;
     this.#isActive = true;
     for (const name of SIGNALS) process.on(name, this.#onSignal);
+    outputFailureListeners.add(this.#onOutputFailure);
   }
 
   /** Restores the default handling of signals once the cleanup is complete. */
   end(): void {
     this.#isActive = false;
     for (const name of SIGNALS) process.removeListener(name, this.#onSignal);
+    outputFailureListeners.delete(this.#onOutputFailure);
   }
 
   /** Handles Ctrl-C. Returns false if the command should exit immediately. */
