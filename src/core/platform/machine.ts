@@ -13,7 +13,7 @@ import type { HeldDirectories } from './ports/held-directories.js';
 import { NodeDirectFiles } from './linux/direct-files.js';
 import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.js';
 import { readAbstractGuards } from './linux/guard-holders.js';
-import { closeInheritedFiles } from './linux/inherited-files.js';
+import { closeInheritedFiles, inheritableFiles } from './linux/inherited-files.js';
 import { NodeLargeFiles } from './linux/large-files.js';
 import { readMountPoints } from './linux/mount-points.js';
 import { networkDiskOf } from './linux/network-disk.js';
@@ -49,10 +49,9 @@ export interface Machine {
    * The number of processes killed for lack of memory, or undefined if the system does not tell.
    */
   oomKillCount(): number | undefined;
-  /**
-   * Closes inherited file descriptors, on Linux only. Call it before the program opens any file
-   * itself (S10).
-   */
+  /** The file descriptors that would leak into a child process. Empty except on Linux. */
+  inheritableFiles(): readonly number[];
+  /** Closes the descriptors that the parent has named in `OMNIKV_INHERITED_FILES` (S10). */
   closeInheritedFiles(): void;
   /**
    * Lowers or restores this process's CPU priority. Returns false if the caller should retry soon.
@@ -94,6 +93,7 @@ const linux: Machine = {
   maxSocketPathBytes: MAX_SOCKET_PATH_BYTES,
   openFileLimit: readOpenFileLimit,
   oomKillCount: readOomKillCount,
+  inheritableFiles,
   closeInheritedFiles,
   setLowPriority: (isLowPriority) => setLowPriority(process.pid, isLowPriority),
   lowerOtherThreads: () => lowerOtherThreads(process.pid),
@@ -121,6 +121,7 @@ function createPortable(): Machine {
     oomKillCount: () => undefined,
     // Inherited descriptors cannot be told from Node's own here. On macOS, Node passes none on to
     // its children.
+    inheritableFiles: () => [],
     closeInheritedFiles: () => undefined,
     setLowPriority: () => true,
     lowerOtherThreads: () => undefined,

@@ -142,6 +142,8 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
     ...NODE_ENVIRONMENT,
     // Options for the nodes, such as a larger heap, have their own variable.
     NODE_OPTIONS: process.env.OMNIKV_NODE_OPTIONS,
+    // The child closes these descriptors (S10).
+    OMNIKV_INHERITED_FILES: machine.inheritableFiles().join() || undefined,
     // Node.js passes this variable to every child unless the child's environment lists it.
     NODE_V8_COVERAGE: undefined,
   };

@@ -4,6 +4,10 @@
  * Node sets close-on-exec on its own descriptors, but only on the lowest-numbered inherited ones. A
  * descriptor from a script (`exec 200>lock; flock 200; omnikv start`) therefore leaks through, and
  * a node would hold that lock or keep that pipe open for its whole lifetime.
+ *
+ * The parent names these descriptors, because the child cannot tell them from the files that V8
+ * opens without close-on-exec, as under `--perf-basic-prof`. If one of those were closed, V8 would
+ * write to whichever file got its number next.
  */
 
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
@@ -12,23 +16,27 @@ import { closeSync, readdirSync, readFileSync } from 'node:fs';
 const O_CLOEXEC = 0o2000000;
 const LAST_STANDARD_STREAM = 2;
 
-/** Call this before the program opens any file itself. */
+/** Closes the descriptors that the parent has named in `OMNIKV_INHERITED_FILES`. */
 export function closeInheritedFiles(): void {
-  for (const descriptor of inheritedFiles()) closeSync(descriptor);
+  const named = process.env.OMNIKV_INHERITED_FILES?.split(',').map(Number) ?? [];
+  for (const descriptor of inheritableFiles()) {
+    if (named.includes(descriptor)) closeSync(descriptor);
+  }
 }
 
-function inheritedFiles(): readonly number[] {
+/** The descriptors that a child of this process inherits, besides the standard streams. */
+export function inheritableFiles(): readonly number[] {
   try {
     return readdirSync('/proc/self/fd')
       .map(Number)
-      .filter((descriptor) => descriptor > LAST_STANDARD_STREAM && isInherited(descriptor));
+      .filter((descriptor) => descriptor > LAST_STANDARD_STREAM && isInheritable(descriptor));
   } catch {
     // Without /proc, inherited descriptors cannot be distinguished from Node's own.
     return [];
   }
 }
 
-function isInherited(descriptor: number): boolean {
+function isInheritable(descriptor: number): boolean {
   let info: string;
   try {
     info = readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8');
