@@ -1,5 +1,7 @@
 /** A cluster that nobody needs any more: whatever state it is in, nothing of it stays. */
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -57,6 +59,16 @@ describe('a cluster that is discarded', () => {
     const alive = started.filter(({ osPid }) => existsSync(`/proc/${osPid}/exe`));
     expect(alive).toEqual([]);
     expect(existsSync(fake.directory)).toBe(false);
+  });
+
+  it('S5: leaves a client alone that has --node and --dir on its command line', async () => {
+    const fake = await running({ nodeCount: 1 });
+    const words = ['-c', 'read line', 'get', '--node', '1', '--dir', fake.directory];
+    const client = spawn('sh', words, { cwd: fake.directory });
+    const exited = once(client, 'exit');
+    await discardCluster(fake.directory);
+    client.stdin.on('error', () => undefined).end('\n');
+    expect(await exited).toEqual([0, null]);
   });
 
   it('takes its sockets along, wherever they lie', async () => {

@@ -224,12 +224,12 @@ describe('which process is a node', () => {
     fake.behave({ 3: 'silent' });
     const osPids = await run(cluster, [1]);
     await startNodes(cluster, { pids: [3], readiness: 'none' });
-    process.kill(osPids.get(1) ?? 0, 'SIGSTOP');
+    process.kill(osPids.get(1)!, 'SIGSTOP');
     await untilKind(cluster, 1, 'paused');
     const status = await collectStatus(cluster);
     expect(status.nodes.map((node) => node.state)).toEqual(['paused', 'down', 'starting']);
     expect(status).toMatchObject({ health: 'noQuorum', leader: undefined, runningCount: 0 });
-    process.kill(osPids.get(1) ?? 0, 'SIGKILL');
+    process.kill(osPids.get(1)!, 'SIGKILL');
     await untilKind(cluster, 1, 'down');
   });
 
@@ -387,7 +387,7 @@ describe('stop and crash', () => {
   it('S1: stop ends nodes politely, paused ones too, and is idempotent', async () => {
     const { cluster } = await create();
     const osPids = await run(cluster, [1, 2]);
-    process.kill(osPids.get(2) ?? 0, 'SIGSTOP');
+    process.kill(osPids.get(2)!, 'SIGSTOP');
     const report = await stopNodes(cluster, { pids: [1, 2, 3] });
     expect(report.nodes.map((node) => node.outcome)).toEqual(['stopped', 'stopped', 'alreadyDown']);
     expect([...osPids.values()].some(isAlive)).toBe(false);
@@ -460,7 +460,7 @@ describe('selectors and wait', () => {
     const osPids = await run(cluster, [1, 2]);
     const isDown = { kind: 'node', pid: 2, state: 'down' } as const;
     const wait = waitFor(cluster, { condition: isDown, timeoutMs: 15_000 });
-    process.kill(osPids.get(2) ?? 0, 'SIGKILL');
+    process.kill(osPids.get(2)!, 'SIGKILL');
     await wait;
     expect(isAlive(osPids.get(2))).toBe(false);
     const timeoutMs = 100;

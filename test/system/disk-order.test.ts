@@ -68,7 +68,7 @@ async function tracedRun(
     await vi.waitFor(() => expect(cluster.runFile(1)).toBeDefined(), { timeout: 60_000 });
     const client = cluster.client();
     for (const key of keys) expect(await client.increment(key, 1n)).toBe(1n);
-    process.kill(cluster.runFile(1)?.osPid ?? 0, 'SIGTERM');
+    process.kill(cluster.runFile(1)!.osPid, 'SIGTERM');
     expect(await traced.ended).toBe(0);
   } finally {
     const left = cluster.runFile(1)?.osPid;

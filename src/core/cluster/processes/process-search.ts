@@ -92,12 +92,16 @@ export async function isStartedIn(cluster: PlacedCluster, osPid: number): Promis
   return node !== undefined && placeOf(cluster, node) === 'here';
 }
 
-/** Every process that was started for this cluster directory, also one that holds no data yet. */
+/** The nodes of this cluster directory: those that hold data, and spawned ones that do not yet. */
 export async function processesStartedIn(
   cluster: PlacedCluster,
 ): Promise<readonly ProcessIdentity[]> {
   const nodes = await machine.processes.nodes();
-  return nodes.filter((node) => placeOf(cluster, node) === 'here').map(({ identity }) => identity);
+  const held = await readHeld(cluster);
+  return nodes
+    .filter((node) => placeOf(cluster, node) === 'here')
+    .filter(({ isSpawned, identity }) => isSpawned || held.heldBy(identity.osPid).length > 0)
+    .map(({ identity }) => identity);
 }
 
 /** Returns all node processes that this user may inspect, grouped by their `--dir`. */

@@ -137,6 +137,7 @@ function readNode(osPid: number): NodeCommand | undefined {
   return {
     identity,
     pid,
+    isSpawned: words.includes('--place'),
     directory: isAbsolute(directory) ? directory : `${workingDirectory}/${directory}`,
     place: {
       identity: identityOf(workingDirectory),

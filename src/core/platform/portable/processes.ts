@@ -153,7 +153,7 @@ function nodeIn({ osPid, startTime, state, command }: ProcessRow): NodeCommand |
   const identity = { osPid, startTime, bootId: BOOT_ID };
   if (isRunCommand(command)) {
     const place = { identity: undefined, isCluster: false };
-    return { identity, pid: 'any', directory: undefined, place };
+    return { identity, pid: 'any', isSpawned: false, directory: undefined, place };
   }
   const pid = / --node (\d+)(?= |$)/.exec(command)?.[1];
   const directory = / --dir (.*?)(?= --(?:node|place|recover|ipc)\b|$)/.exec(command)?.[1];
@@ -162,6 +162,7 @@ function nodeIn({ osPid, startTime, state, command }: ProcessRow): NodeCommand |
   return {
     identity,
     pid: Number(pid),
+    isSpawned: place !== undefined,
     directory: directory.startsWith('/') ? directory : undefined,
     place: { identity: place, isCluster: place !== undefined },
   };

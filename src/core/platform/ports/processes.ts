@@ -31,6 +31,11 @@ export interface NodeCommand {
   readonly identity: ProcessIdentity;
   /** The node id, or `any` for `omnikv run`, whose id follows only from the data that it holds. */
   readonly pid: number | 'any';
+  /**
+   * Whether the command line has `--place`, which omnikv passes to the nodes that it spawns. Without
+   * it, the process may be a client command or another program with `--node` and `--dir`.
+   */
+  readonly isSpawned: boolean;
   /** A usable path to the process's cluster directory, or undefined if none is known. */
   readonly directory: string | undefined;
   /**
