@@ -124,8 +124,10 @@ class TypeReader {
   #expand(type: ts.Type): Shape {
     const checker = this.#checker;
     if (type.isUnion()) return { union: type.types.map((part) => this.shapeOf(part)) };
+    const constraint = type.flags & ts.TypeFlags.TypeParameter ? type.getConstraint() : undefined;
+    if (constraint !== undefined) return this.shapeOf(constraint);
     const parts = type.isIntersection() ? type.types : [type];
-    // Type parameters, and types that are computed from them, match anything.
+    // Unconstrained type parameters, and types that are computed from parameters, match anything.
     if (parts.some(({ flags }) => flags & (ts.TypeFlags.Instantiable | ts.TypeFlags.Unknown)))
       return 'any';
     const primitive = parts.find(({ flags }) => !(flags & ts.TypeFlags.Object));
