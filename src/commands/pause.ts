@@ -40,12 +40,13 @@ export default class Pause extends ClusterCommand {
       await this.noteLostQuorum(cluster);
       return;
     }
-    await this.#pauseFor(cluster, pids, flags.for);
+    this.interruption.begin();
+    await this.#pauseFor(cluster, pids, flags.for).finally(() => this.interruption.end());
   }
 
   async #pauseFor(cluster: Cluster, pids: readonly number[], durationMs: number): Promise<void> {
     const { interruption } = this;
-    interruption.begin();
+    // If this throws, it has already resumed the nodes that it paused.
     const paused = await pauseNodes(cluster, { pids });
     let resumed: ResumeReport;
     try {
@@ -55,7 +56,6 @@ export default class Pause extends ClusterCommand {
       });
     } finally {
       resumed = await resumeNodes(cluster, { pids });
-      interruption.end();
     }
     renderResume(this.output, resumed);
     const interrupted = interruption.error('pause was interrupted; the nodes are running again');

@@ -101,3 +101,13 @@ it('a key that the cluster cannot remove now goes later, also in the next run', 
   await pass(0);
   expect([next.keys.size, next.told]).toEqual([0, [[]]]);
 });
+
+it('closes its client and throws nothing if the record of the keys cannot be written', async () => {
+  const store = new Store();
+  store.told.push = () => {
+    throw new OmnikvError('OMNIKV_DISK_FULL', 'the disk is full');
+  };
+  store.writers([1]);
+  await pass(0);
+  expect(store.open).toBe(0);
+});

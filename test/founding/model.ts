@@ -199,7 +199,10 @@ export class Model {
 
   #withServing(state: State): State {
     const clusters = state.clusters.map((cluster, at) => {
-      const isWaiting = isFounding(this.#lists[cluster.nodes[0]!.address]!, Math.max(...cluster.members));
+      const isWaiting = isFounding(
+        this.#lists[cluster.nodes[0]!.address]!,
+        Math.max(...cluster.members),
+      );
       return !isWaiting && hasQuorum(state, at) ? { ...cluster, hasServed: true } : cluster;
     });
     return { hosts: state.hosts, clusters };

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
 import {
@@ -20,6 +20,7 @@ import {
   type ReplicatedNode,
   type ReplicateOptions,
 } from '../../src/core/index.js';
+import { Replica } from '../../src/core/replica/replica.js';
 import { ROOT } from '../style/sources.js';
 import { until } from '../support/until.js';
 import { bank, notes, type Notes, type NotesCommand } from './machines.js';
@@ -200,6 +201,15 @@ describe('a node', () => {
     const corrected = await replicate({ ...notes, save, restore }, optionsOf(1, [1]));
     started.push(corrected);
     expect(await corrected.read(save)).toEqual(['file:///']);
+  });
+
+  it('releases its directory even if stopping fails', async () => {
+    const node = await replicate(notes, optionsOf(1, [1]));
+    const leave = vi.spyOn(Replica.prototype, 'leave').mockImplementation(() => {
+      throw new Error('cannot leave');
+    });
+    await expect(node.close().finally(() => leave.mockRestore())).rejects.toThrow('cannot leave');
+    await start(1);
   });
 
   it('warns when its state passes the documented bound, and goes on', async () => {

@@ -55,7 +55,9 @@ describe('the leader', () => {
     const candidates = given.map((fields) => {
       return { address: 'new:1', replaces: undefined, hasCaughtUp: true, ...fields };
     });
-    expect(admitInOrder({ members: [1, 2, 3], lastPid: 3, nodes: [], candidates })).toEqual(expected);
+    expect(admitInOrder({ members: [1, 2, 3], lastPid: 3, nodes: [], candidates })).toEqual(
+      expected,
+    );
   });
 });
 

@@ -23,6 +23,7 @@ const MAX_LINE_CHARACTERS = 16 * 1024 * 1024;
 export async function readHistory(path: string): Promise<ReadHistory> {
   const parser = new HistoryParser();
   let rest = '';
+  let lineCount = 0;
   const add = (line: string): void => {
     const error = parser.add(line);
     if (error !== undefined) throw invalid(path, error.line, error.reason);
@@ -31,7 +32,10 @@ export async function readHistory(path: string): Promise<ReadHistory> {
     const lines = (rest + chunk).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) add(line);
-    if (rest.length > MAX_LINE_CHARACTERS) throw invalid(path, 1, 'it is not made of lines');
+    lineCount += lines.length;
+    if (rest.length > MAX_LINE_CHARACTERS) {
+      throw invalid(path, lineCount + 1, `it has more than ${MAX_LINE_CHARACTERS} characters`);
+    }
   }
   const isLastLineCut = rest.trim() !== '' && !isJson(rest);
   if (!isLastLineCut) add(rest);

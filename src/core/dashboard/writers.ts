@@ -91,29 +91,34 @@ export class Writers {
    */
   #clean(): void {
     if (this.#cleaning !== undefined || this.#keysThatAre('left').length === 0) return;
-    this.#cleaning = this.#removeKeys().finally(() => {
-      this.#cleaning = undefined;
-    });
+    this.#cleaning = this.#removeKeys()
+      // No caller waits for this. Keys that remain are reported by `close`, and a record that
+      // `onKeys` could not update only makes the next run delete a missing key.
+      .catch(() => undefined)
+      .finally(() => (this.#cleaning = undefined));
   }
 
   async #removeKeys(): Promise<void> {
     const client = this.#options.connect(undefined);
-    for (;;) {
-      const nodes = this.#keysThatAre('left');
-      if (nodes.length === 0) break;
-      for (const node of nodes) this.#keys.set(node, 'beingRemoved');
-      const areGone = await isDone(
-        client.send({ kind: 'delete', keys: nodes.map(writerKey) }, { deadlineMs: DEADLINE_MS }),
-      );
-      // A writer that restarted during the delete changed its key's state, and is skipped.
-      for (const node of this.#keysThatAre('beingRemoved')) {
-        if (areGone) this.#keys.delete(node);
-        else this.#keys.set(node, 'left');
+    try {
+      for (;;) {
+        const nodes = this.#keysThatAre('left');
+        if (nodes.length === 0) break;
+        for (const node of nodes) this.#keys.set(node, 'beingRemoved');
+        const areGone = await isDone(
+          client.send({ kind: 'delete', keys: nodes.map(writerKey) }, { deadlineMs: DEADLINE_MS }),
+        );
+        // A writer that restarted during the delete changed its key's state, and is skipped.
+        for (const node of this.#keysThatAre('beingRemoved')) {
+          if (areGone) this.#keys.delete(node);
+          else this.#keys.set(node, 'left');
+        }
+        if (areGone) this.#options.onKeys([...this.#keys.keys()]);
+        else await sleep(RETRY_MS, undefined, { ref: false });
       }
-      if (areGone) this.#options.onKeys([...this.#keys.keys()]);
-      else await sleep(RETRY_MS, undefined, { ref: false });
+    } finally {
+      client.close();
     }
-    client.close();
   }
 
   #keysThatAre(wanted: KeyState): readonly number[] {

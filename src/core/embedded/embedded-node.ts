@@ -208,12 +208,16 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     try {
       // A fatal error is reported from within the replica's own code, which must return first.
       await sleep(0);
-      await this.#host.stop();
-      // The last replies reach the client in a microtask.
-      await sleep(0);
-      this.#client.close();
-      await this.#listener.close();
-      await this.#parts.storage.close();
+      // Each step runs even if an earlier one fails, so that the data directory is released.
+      await this.#host
+        .stop()
+        .finally(async () => {
+          // The last replies reach the client in a microtask.
+          await sleep(0);
+          this.#client.close();
+        })
+        .finally(() => this.#listener.close())
+        .finally(() => this.#parts.storage.close());
     } catch (error) {
       if (this.#failure !== undefined) return;
       this.#failure = asFailure(error);

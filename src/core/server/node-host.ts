@@ -125,16 +125,19 @@ export class NodeHost {
 
   /** Stops the replica gracefully (S1). The owner then closes `socketServer`. */
   async stop(): Promise<void> {
-    // Hand over before rejecting requests, so that clients can continue with the new leader (E8).
-    await new Promise<void>((resolve) => {
-      this.#endLeaving = resolve;
-      this.replica.leave(resolve);
-    });
-    this.socketServer.stopAccepting();
-    this.replica.refuseNew();
-    await this.#drained();
-    this.replica.stop();
-    this.#ticks.stop();
+    try {
+      // Hand over before rejecting requests, so that clients can continue with the new leader (E8).
+      await new Promise<void>((resolve) => {
+        this.#endLeaving = resolve;
+        this.replica.leave(resolve);
+      });
+      this.socketServer.stopAccepting();
+      this.replica.refuseNew();
+      await this.#drained();
+    } finally {
+      this.replica.stop();
+      this.#ticks.stop();
+    }
   }
 
   /** Waits briefly for pending requests to be decided. The rest will be answered as unknown. */

@@ -36,6 +36,7 @@ export interface ForegroundOptions extends StartOptions {
  */
 export async function runInForeground(cluster: Cluster, options: ForegroundOptions): Promise<void> {
   const { onStep, signal } = options;
+  // If this throws, the nodes that it has spawned stop when this process exits.
   const launched = await launchNodes(cluster, { ...options, purpose: 'start', channel: 'ipc' });
   const spawned = launched.filter((node) => node.kind === 'spawned').map((node) => node.pid);
   try {
@@ -49,8 +50,11 @@ export async function runInForeground(cluster: Cluster, options: ForegroundOptio
     const failed = await Promise.race([ended, aborted(signal).then(() => undefined)]);
     if (failed !== undefined) throw failed;
   } finally {
-    await options.beforeStop?.();
-    await stopNodes(cluster, { pids: spawned, onStep });
+    try {
+      await options.beforeStop?.();
+    } finally {
+      await stopNodes(cluster, { pids: spawned, onStep });
+    }
   }
 }
 

@@ -49,14 +49,18 @@ export async function restartNodes(
   }
   const nodes: StartedNode[] = [];
   let report: StartReport | undefined;
+  const isAborted = (): boolean => options.signal?.aborted === true;
   for (const pid of await rollingOrder(cluster, pids)) {
-    if (options.signal?.aborted === true) break;
-    await requireSpare(cluster, pid);
+    if (!isAborted()) await requireSpare(cluster, pid);
+    if (isAborted()) break;
     await stopNodes(cluster, { pids: [pid], onStep, onStopping, needsSpace: true });
     report = await startNodes(cluster, { ...options, pids: [pid], readiness: 'caughtUp' });
     nodes.push(...report.nodes);
   }
-  return { ...report!, nodes: nodes.sort((a, b) => a.pid - b.pid) };
+  if (report === undefined) {
+    throw new OmnikvError('OMNIKV_INTERRUPTED', 'restart was interrupted before any node stopped');
+  }
+  return { ...report, nodes: nodes.sort((a, b) => a.pid - b.pid) };
 }
 
 /** A restart would replace a supervisor's process with one that the supervisor does not know. */

@@ -39,11 +39,14 @@ export async function runGateway(
   const settings = gatewaySettings(cluster && readRedisConfig(cluster), options);
   const file = cluster && openLog(cluster);
   const logger = withWarnings(file, options.onWarning);
-  const client = await connectToCluster(location);
-  const server = new GatewayServer({ ...settings, client, logger });
-  if (cluster === undefined) await serveSocket(server, options);
-  else await serveDirectory({ ...options, cluster, server, logger, isManaged: false });
-  file?.flushNow();
+  try {
+    const client = await connectToCluster(location);
+    const server = new GatewayServer({ ...settings, client, logger });
+    if (cluster === undefined) await serveSocket(server, options);
+    else await serveDirectory({ ...options, cluster, server, logger, isManaged: false });
+  } finally {
+    file?.flushNow();
+  }
 }
 
 async function serveSocket(server: GatewayServer, options: RunGatewayOptions): Promise<void> {

@@ -112,7 +112,12 @@ export class RosterKeeper {
     const candidates = this.#candidatesOf(state);
     if (candidates.length === 0) return;
     const { configurationId, lastPid, readQuorumSize, writeQuorumSize } = configuration;
-    const members = policy({ members: configuration.members, lastPid, nodes: state.nodes, candidates });
+    const members = policy({
+      members: configuration.members,
+      lastPid,
+      nodes: state.nodes,
+      candidates,
+    });
     if (members === undefined) return;
     // Custom quorum sizes stay only if the number of members does.
     const keepsSize = members.length === configuration.members.length;
