@@ -49,20 +49,20 @@ export async function withContestants<R>(
   return await warmed(other, (etcd) => warmed(own, (omnikv) => use({ omnikv, etcd })));
 }
 
-/** One round that is not counted comes first, so that the code of both sides is compiled. */
+/** Warm-up rounds, by default one, come first, so that the code of both sides is compiled. */
 export async function compare(
   what: string,
   unit: Comparison['unit'],
   against: string,
   [measureOwn, measureOther]: readonly [Measure, Measure],
-  rounds: Pick<Rounds, 'count'>,
+  { count, warmUpRounds = 1 }: { readonly count: number; readonly warmUpRounds?: number },
   goal?: Goal,
 ): Promise<Comparison> {
   const pairs: { own: number; other: number }[] = [];
-  for (let round = 0; round <= rounds.count; round++) {
+  for (let round = 1 - warmUpRounds; round <= count; round++) {
     const pair = { own: await measureOwn(), other: await measureOther() };
     say(
-      `${what}: ${format(pair.own, unit)} against ${format(pair.other, unit)}${round === 0 ? ' (warm-up)' : ''}`,
+      `${what}: ${format(pair.own, unit)} against ${format(pair.other, unit)}${round <= 0 ? ' (warm-up)' : ''}`,
     );
     if (round > 0) pairs.push(pair);
   }

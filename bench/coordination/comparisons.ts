@@ -14,6 +14,8 @@ import { omnikvCoordinator } from './omnikv-coordinator.js';
 const CALLERS = 256;
 const KEYS = 1_000;
 const CONTENDERS = 16;
+/** Hand-overs are rare compared with puts, so V8 takes longer than one round to compile their code. */
+const LOCK_WARM_UP_MS = 10_000;
 const WATCHERS = 100;
 const IDLE_WATCHES = 10_000;
 /** Both systems get the same load while watches are timed, at a rate that both can serve. */
@@ -56,6 +58,7 @@ export async function compareCoordination(
     await sleep(1_000);
     return (await Promise.all([watchP99Ms(coordinator, watchMs), background]))[0];
   });
+  const warmUpRounds = Math.ceil(LOCK_WARM_UP_MS / durationMs);
   return [
     await compare(
       `Two-key transactions with a check, ${CALLERS} callers`,
@@ -65,7 +68,7 @@ export async function compareCoordination(
       rounds,
       { atLeast: 15 },
     ),
-    await compare(`Lock hand-overs, ${CONTENDERS} contenders`, '/s', 'etcd', handOvers, rounds, {
+    await compare(`Lock hand-overs, ${CONTENDERS} contenders`, '/s', 'etcd', handOvers, { ...rounds, warmUpRounds }, {
       atLeast: 5,
     }),
     await compare(
