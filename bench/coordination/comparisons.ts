@@ -68,9 +68,16 @@ export async function compareCoordination(
       rounds,
       { atLeast: 15 },
     ),
-    await compare(`Lock hand-overs, ${CONTENDERS} contenders`, '/s', 'etcd', handOvers, { ...rounds, warmUpRounds }, {
-      atLeast: 5,
-    }),
+    await compare(
+      `Lock hand-overs, ${CONTENDERS} contenders`,
+      '/s',
+      'etcd',
+      handOvers,
+      { ...rounds, warmUpRounds },
+      {
+        atLeast: 5,
+      },
+    ),
     await compare(
       `Put to watcher, p99, ${WATCHERS} watchers under load`,
       'ms',

@@ -10,9 +10,13 @@
 import { readUtf8 } from './utf8.js';
 import { DecodeFailure } from './decode-failure.js';
 import { readU64 } from './fixed-width.js';
+import type { SlabCopies } from './slab-copies.js';
 
-/** What `bytes()` returns. Views are cheaper than copies, but keep the whole source alive. */
-export type BytesAs = 'copies' | 'views';
+/**
+ * What `bytes()` returns. Views are the cheapest, but keep the whole source alive. Copies in shared
+ * slabs are cheaper than separate copies, and keep their slab alive.
+ */
+export type BytesAs = 'copies' | 'views' | SlabCopies;
 
 export class ByteReader {
   #position = 0;
@@ -79,8 +83,12 @@ export class ByteReader {
   }
 
   bytes(maxBytes: number, what: string): Uint8Array {
-    if (this.bytesAs === 'views') return this.view(maxBytes, what);
-    return this.fixedBytes(this.uintUpTo(maxBytes, `${what} length`));
+    const { bytesAs } = this;
+    if (bytesAs === 'views') return this.view(maxBytes, what);
+    const count = this.uintUpTo(maxBytes, `${what} length`);
+    if (bytesAs === 'copies') return this.fixedBytes(count);
+    this.skip(count);
+    return bytesAs.copy(this.source, this.#position - count, this.#position);
   }
 
   /** Like `bytes()`, but always returns a view of the source. */

@@ -22,6 +22,12 @@ export function protocolError(reason: string): ProtocolError {
   return { code: 'OMNIKV_PROTOCOL', reason };
 }
 
+interface ItemFormat<T> {
+  readonly read: (reader: ByteReader) => T;
+  readonly maxItems: number;
+  readonly bytesAs?: BytesAs;
+}
+
 /**
  * Decodes one or more items until `bytes` is exhausted, and passes each to `take` as soon as it is
  * complete. If an error is returned, the items before the malformed one have already been passed
@@ -29,10 +35,10 @@ export function protocolError(reason: string): ProtocolError {
  */
 export function decodeEach<T>(
   bytes: Uint8Array,
-  { read, maxItems }: { readonly read: (reader: ByteReader) => T; readonly maxItems: number },
+  { read, maxItems, bytesAs }: ItemFormat<T>,
   take: (item: T) => void,
 ): ProtocolError | undefined {
-  const reader = new ByteReader(bytes);
+  const reader = new ByteReader(bytes, bytesAs);
   let count = 0;
   do {
     let item: T;

@@ -30,7 +30,7 @@ const SPECS_BY_CODE: (RequestSpec<ClientRequestBody> | undefined)[] = [];
 for (const spec of Object.values(REQUESTS)) SPECS_BY_CODE[spec.code] = spec;
 
 /**
- * Copies of commands that arrive together share a buffer, as they are also released at about the
+ * Copies of commands and values that arrive together share a buffer, as they are also released at about the
  * same time.
  */
 const copies = new SlabCopies();
@@ -83,7 +83,11 @@ export function decodeClientRequests(
   body: Uint8Array,
   take: (request: ReceivedRequest) => void,
 ): ProtocolError | undefined {
-  return decodeEach(body, { read: readRequest, maxItems: MAX_ITEMS_PER_FRAME }, take);
+  return decodeEach(
+    body,
+    { read: readRequest, maxItems: MAX_ITEMS_PER_FRAME, bytesAs: copies },
+    take,
+  );
 }
 
 /** A relaying node passes a slightly larger `maxBytes`, because its own id may be longer (X7). */

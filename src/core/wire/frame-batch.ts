@@ -7,12 +7,22 @@
  */
 
 import type { ByteWriter } from '../codec/byte-writer.js';
-import { beginFrame, endFrame, frameBodyBytes, type FrameKind } from './frame.js';
+import {
+  beginFrame,
+  endFrame,
+  FRAME_HEADER_BYTES,
+  FRAME_TRAILER_BYTES,
+  frameBodyBytes,
+  type FrameKind,
+} from './frame.js';
 
 /** Both ends enforce this limit, which bounds the work that one frame can cause a server (R1). */
 export const MAX_ITEMS_PER_FRAME = 1_024;
-const TARGET_BODY_BYTES = 64 * 1024;
+/** Node reads 64 KiB at a time, and a frame that arrives in one read needs no copy. */
+const TARGET_BODY_BYTES = 64 * 1024 - FRAME_HEADER_BYTES - FRAME_TRAILER_BYTES;
 const FIRST_GUESS_BYTES = 112;
+/** A frame that outgrows its guess needs a buffer of its own, which costs more than encoding it. */
+const SPARE_BYTES = 64;
 
 export interface FrameBatchOptions<Item> {
   readonly frameKind: FrameKind;
@@ -48,8 +58,11 @@ export class FrameBatch<Item> {
     }
     const isTooLarge = this.#count > 0 && frameBodyBytes(writer) > TARGET_BODY_BYTES;
     if (isTooLarge || this.#count === MAX_ITEMS_PER_FRAME) {
+      const neededBytes = frameBodyBytes(writer);
       writer.rewind(before);
       const others = this.take();
+      // The next frame will probably overflow too, and should not have to grow to find that out.
+      this.#typicalBytes = Math.min(neededBytes, 2 * TARGET_BODY_BYTES);
       this.add(item);
       return others;
     }
@@ -63,7 +76,7 @@ export class FrameBatch<Item> {
     if (writer === undefined || this.#count === 0) return undefined;
     this.#writer = undefined;
     this.#count = 0;
-    this.#typicalBytes = Math.min(frameBodyBytes(writer), TARGET_BODY_BYTES);
+    this.#typicalBytes = Math.min(frameBodyBytes(writer), TARGET_BODY_BYTES) + SPARE_BYTES;
     const { frameKind, maxBodyBytes } = this.#options;
     return endFrame(writer, frameKind, maxBodyBytes);
   }
