@@ -144,7 +144,7 @@ it('stops rather than seek for ever where a key is removed that it does not hold
   tested.toggle('a');
   expect(() => {
     tested.table.remove('b', 7);
-  }).toThrow('row 7 is not in the table under its key');
+  }).toThrow('a row is not in the table under its key');
 });
 
 it('spreads keys that differ in one digit over pages and slots', () => {

@@ -166,7 +166,7 @@ export class KeyTable {
     const mask = page.slots.length - 1;
     let at = (hash << 1) & mask;
     while (page.slots[at + 1] !== row + 1) {
-      assert(page.slots[at + 1] !== 0, `row ${row} is not in the table under its key`);
+      assert(page.slots[at + 1] !== 0, 'a row is not in the table under its key');
       at = (at + 2) & mask;
     }
     closeGap(page.slots, at);

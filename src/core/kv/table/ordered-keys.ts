@@ -246,7 +246,7 @@ export class OrderedKeys {
 
   #keyOf(row: number): string {
     const key = this.#rows.keyOf(row);
-    assert(key !== undefined, `row ${row} has no key`);
+    assert(key !== undefined, 'a row has no key');
     return key;
   }
 }
