@@ -58,6 +58,8 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [82, 6n],
   [83, 2n],
   [84, 2n],
+  [85, 23n],
+  [86, 6n],
   [87, 6n],
   [88, 17n],
   [89, 20n],

@@ -197,7 +197,6 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     id: 85,
     title: 'a watch skips the entries of a snapshot that its node loaded',
     takenFrom: 'etcd #18089, rule W6',
-    unseenBySimulator: 'it did not show in 8 seeds',
     edits: [
       {
         file: LONG_POLLS,
@@ -232,7 +231,6 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     title: 'a full response to a watch ends in the middle of an entry',
     takenFrom: 'python-etcd3 #729, rule W2',
     edits: [{ file: HISTORY, find: 'if (index > lastIdx) {', replace: 'if (index >= lastIdx) {' }],
-    unseenBySimulator: 'the changes of a run do not fill a response',
     async kill(load) {
       const { ChangeHistory } = await load<typeof ChangeHistoryModule>(HISTORY);
       const history = new ChangeHistory(0);

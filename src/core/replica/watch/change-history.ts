@@ -40,6 +40,8 @@ const MAX_SCAN_BYTES = 512 * 1_024;
 export interface HistorySizes {
   readonly changeBytes: number;
   readonly valueBytes: number;
+  /** Default: WATCH_RESPONSE_BYTES. The simulator uses less, because its runs have few changes. */
+  readonly responseBytes?: number;
 }
 
 export interface HistoryRead {
@@ -63,6 +65,7 @@ const encoder = new TextEncoder();
 export class ChangeHistory {
   readonly #records: PageRing;
   readonly #values: PageRing;
+  readonly #responseBytes: number;
   /** One for each page of `#records`. */
   readonly #marks: PageMarks[] = [];
   #current: PageMarks | undefined;
@@ -75,6 +78,7 @@ export class ChangeHistory {
   /** The history is complete for all entries from `firstIdx` on. */
   constructor(firstIdx: number, sizes: HistorySizes = DEFAULT_HISTORY_SIZES) {
     this.#firstIdx = firstIdx;
+    this.#responseBytes = sizes.responseBytes ?? WATCH_RESPONSE_BYTES;
     this.#values = new PageRing(sizes.valueBytes);
     this.#records = new PageRing(sizes.changeBytes, () => {
       this.#firstIdx = this.#marks.shift()!.lastIdx + 1;
@@ -131,7 +135,7 @@ export class ChangeHistory {
         const from = reader.offset;
         const index = reader.uint();
         if (index > lastIdx) {
-          const isFull = output.sizeBytes >= WATCH_RESPONSE_BYTES || scannedBytes >= MAX_SCAN_BYTES;
+          const isFull = output.sizeBytes >= this.#responseBytes || scannedBytes >= MAX_SCAN_BYTES;
           if (isFull) return done(index);
           lastIdx = index;
         }

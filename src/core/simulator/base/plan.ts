@@ -7,6 +7,7 @@
  * stream.
  */
 
+import { WATCH_RESPONSE_BYTES } from '../../limits.js';
 import type { FlexibleQuorum } from '../../membership.js';
 import type { SnapshotDistances } from '../../replica/snapshot/snapshotter.js';
 import type { Prng } from './prng.js';
@@ -121,6 +122,7 @@ export function drawCoordination(prng: Prng) {
     historySizes: {
       changeBytes: prng.pick([2_048, 4_096, 65_536]),
       valueBytes: prng.pick([2_048, 65_536]),
+      responseBytes: prng.split('watch responses').pick([16, 256, WATCH_RESPONSE_BYTES]),
     },
     /** The share of transactions with the statements of the Redis gateway. */
     guardedShare: prng.pick([0, 0, 0.3]),
