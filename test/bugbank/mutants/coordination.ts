@@ -84,7 +84,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     title: 'a node that leads again counts the time that it never recorded',
     takenFrom: 'rule V4',
     unseenBySimulator:
-      'it needs the lead to return to a node within one TTL, and did not show in 7 seeds',
+      'the lead must leave a node and return within its unrecorded time, with a TTL started in between; that did not show in 12 seeds with frequent hand-overs',
     edits: [
       {
         file: LOG_CLOCK,
