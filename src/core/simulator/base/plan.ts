@@ -188,7 +188,7 @@ function drawDisk(prng: Prng, faults: FaultClasses) {
      * The probability that an fdatasync fails and marks its pages clean, so no later sync writes
      * them.
      */
-    syncErrorProbability: rate('sync errors', 0.3, 0.000_1, 0.002),
+    syncErrorProbability: rate('sync errors', 0.3, 0.001, 0.02),
     /** The probability that a write stores only a prefix and then fails with ENOSPC. */
     shortWriteProbability: rate('short writes', 0.3, 0.000_1, 0.002),
     /** Writes beyond this capacity fail with ENOSPC. */
