@@ -7,6 +7,7 @@ import { defineConfig } from 'vitest/config';
 
 import { mutantPlugin } from './test/bugbank/mutant-plugin.js';
 import { MUTANTS } from './test/bugbank/mutants.js';
+import { bindImports } from './test/support/bind-imports.js';
 import { SlowestFirst } from './test/support/slowest-first.js';
 
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
@@ -18,6 +19,12 @@ const REDIS_CLIENTS = 'test/redis-clients';
 /** Real clusters spend much of their time waiting for disks and timers. */
 const CLUSTER_WORKERS = 3;
 
+/**
+ * Most tests end before heavily optimized code has paid for its compilation, and the compiler's
+ * threads take CPU time from the other workers.
+ */
+const LESS_INLINING = '--max-inlined-bytecode-size-cumulative=200';
+
 // With this variable, Node parses all root certificates at every start, which triples the time that
 // an empty program takes. The tests start thousands of processes and never leave the machine.
 delete process.env.NODE_EXTRA_CA_CERTS;
@@ -25,7 +32,7 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 const globalSetup = ['test/support/build-dist.ts'];
 
 export default defineConfig({
-  plugins: [mutantPlugin(import.meta.dirname, MUTANTS)],
+  plugins: [mutantPlugin(import.meta.dirname, MUTANTS), bindImports],
   // For the dashboard's page; tsconfig.page.json tells the compiler the same.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   test: {
@@ -54,7 +61,7 @@ export default defineConfig({
           maxWorkers: '100%',
           setupFiles: ['test/support/seed-properties.ts'],
           // The simulations allocate fast, and a larger young generation saves them collections.
-          execArgv: ['--max-semi-space-size=64', '--min-semi-space-size=64'],
+          execArgv: [LESS_INLINING, '--max-semi-space-size=64', '--min-semi-space-size=64'],
           sequence: { groupOrder: 0 },
         },
       },
@@ -63,6 +70,7 @@ export default defineConfig({
         test: {
           name: 'system',
           include: SYSTEM,
+          execArgv: [LESS_INLINING],
           globalSetup,
           maxWorkers: CLUSTER_WORKERS,
           sequence: { groupOrder: 1 },
