@@ -53,6 +53,8 @@ export const MIN_INFLIGHT_BYTES = 64 * KiB;
 export const MAX_BUFFERED_PROPOSAL_BYTES = 8 * MiB;
 /** The most linearizable reads that may wait for confirmation in the protocol. */
 export const MAX_WAITING_READS = 100_000;
+/** The newest protocol events that are kept for an application that does not take them. */
+export const KEPT_EVENTS = 10_000;
 
 /** The largest frame between nodes, and the largest record of a segment (N5, D11). */
 export const MAX_PEER_FRAME_BYTES = 16 * MiB;

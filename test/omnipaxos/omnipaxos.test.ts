@@ -3,6 +3,7 @@
  */
 
 import { describe, expect, it } from 'vitest';
+import { KEPT_EVENTS } from '../../src/core/limits.js';
 import { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
 import { MemoryStorage } from '../../src/core/storage/index.js';
 
@@ -61,5 +62,32 @@ describe('OmniPaxos', () => {
     expect(leader?.takeReadyReads()).toEqual([]);
     deliver();
     expect(leader?.takeReadyReads()).toEqual([{ kind: 'ready', id: 7, readIdx: 1 }]);
+  });
+
+  it('events that are not taken are bounded, and the newest of each kind survives', () => {
+    const { servers, run } = makeCluster([1, 2, 3]);
+    run(100);
+    const follower = [...servers.values()].find((server) => server.status().role === 'follower')!;
+    const { pid, promise } = follower.status();
+    const offerCount = 3 * KEPT_EVENTS;
+    for (let digest = 1; digest <= offerCount; digest++) {
+      const snapshot = { snapshotIdx: 1, layout: 1, digest, chunkCount: 1, sizeBytes: 1 };
+      follower.handleIncoming({
+        configurationId: 1,
+        from: promise.pid,
+        to: pid,
+        body: { kind: 'snapshotOffer', snapshot, isAnswer: false, decidedIdx: 1, decidedRound: promise },
+      });
+    }
+    const events = follower.takeEvents();
+    expect(events.length).toBeLessThan(2 * KEPT_EVENTS);
+    expect(events).toContainEqual({ kind: 'leaderKnown', ballot: promise });
+    const digests = events.flatMap((event) =>
+      event.kind === 'snapshotOffered' ? event.offer.snapshot.digest : [],
+    );
+    expect(digests.slice(-KEPT_EVENTS)).toEqual(
+      Array.from({ length: KEPT_EVENTS }, (_, at) => offerCount - KEPT_EVENTS + 1 + at),
+    );
+    expect(follower.takeEvents()).toEqual([]);
   });
 });

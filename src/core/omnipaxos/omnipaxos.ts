@@ -15,6 +15,7 @@ import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import { membershipOf, type Configuration } from '../membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './model/ballot.js';
 import { Configurations } from './configurations.js';
+import { EventQueue } from './event-queue.js';
 import { areEntriesEqual } from './model/entry-equality.js';
 import { malformedField } from './model/message-check.js';
 import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
@@ -49,7 +50,7 @@ export class OmniPaxos<T> {
   readonly #configurations: Configurations<T>;
   readonly #pid: Pid;
   readonly #areMessagesChecked: boolean;
-  #events: ProtocolEvent[] = [];
+  readonly #events = new EventQueue();
   #failure: unknown;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
@@ -305,11 +306,12 @@ export class OmniPaxos<T> {
     return this.#configurations.takeReadOutcomes();
   }
 
-  /** Returns the events since the last call, mainly for logging and monitoring. */
+  /**
+   * Returns the events since the last call, mainly for logging and monitoring. If more than 10,000
+   * accumulate, older ones may be dropped, but never the newest of its kind.
+   */
   takeEvents(): ProtocolEvent[] {
-    const events = this.#events;
-    this.#events = [];
-    return events;
+    return this.#events.take();
   }
 
   /**
