@@ -270,7 +270,7 @@ export class Configurations<T> {
    */
   #answer(from: Pid, theirs: ConfigurationId): void {
     const lastTick = this.#answeredAtTick.get(from) ?? Number.NEGATIVE_INFINITY;
-    if (this.#ticks - lastTick < this.#context.resendMessageTickTimeout) return;
+    if (this.#ticks - lastTick < this.#context.resendTimeoutTicks()) return;
     this.#answeredAtTick.set(from, this.#ticks);
     if (theirs < this.members.configurationId) announceDecidedIdx(this.#context, from);
     else requestDecided(this.#context, from);
@@ -311,9 +311,7 @@ export class Configurations<T> {
       roundTrips,
       transferPace: new TransferPace(electionTickTimeout),
       electionTickTimeout,
-      get resendMessageTickTimeout() {
-        return resendTicks + election.roundTripTicks;
-      },
+      resendTimeoutTicks: () => resendTicks + election.roundTripTicks,
       emit,
     };
   }

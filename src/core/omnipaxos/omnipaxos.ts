@@ -21,7 +21,6 @@ import { malformedField } from './model/message-check.js';
 import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
 import type { OmniPaxosOptions } from './model/options.js';
 import { Outbox } from './roles/outbox.js';
-import type { Part } from './roles/learner.js';
 import type { ProtocolEvent } from './roles/protocol-context.js';
 import type { ReadFailure, ReadOutcome } from './roles/reads.js';
 import { ReplicatedLog, type MeasuredEntries } from './log/replicated-log.js';
@@ -98,9 +97,9 @@ export class OmniPaxos<T> {
   appendAll(entries: readonly T[]): void {
     const measured = this.#checkEntries(entries);
     const totalBytes = measured.sizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0);
-    const code = this.#part.proposals.refusal(totalBytes);
+    const code = this.#configurations.part.proposals.refusal(totalBytes);
     if (code !== undefined) throw new OmnikvError(code, refusalMessage(code, totalBytes));
-    this.#input(() => this.#part.proposals.propose(measured));
+    this.#input(() => this.#configurations.part.proposals.propose(measured));
   }
 
   /**
@@ -117,7 +116,7 @@ export class OmniPaxos<T> {
     const measured = this.#checkEntries(entries);
     let isAppended = false;
     this.#input(() => {
-      isAppended = this.#part.proposals.appendNow(measured);
+      isAppended = this.#configurations.part.proposals.appendNow(measured);
     });
     return isAppended;
   }
@@ -126,7 +125,7 @@ export class OmniPaxos<T> {
    * Returns the error that `append` would now throw for this encoded size, or undefined if none.
    */
   refusal(sizeBytes: number): ErrorId | undefined {
-    return this.#part.proposals.refusal(sizeBytes);
+    return this.#configurations.part.proposals.refusal(sizeBytes);
   }
 
   /**
@@ -134,7 +133,7 @@ export class OmniPaxos<T> {
    * buffered in this instance, so an application with its own queue should keep them there instead.
    */
   get canReplicateMore(): boolean {
-    return this.#part.proposals.canReplicateMore;
+    return this.#configurations.part.proposals.canReplicateMore;
   }
 
   /**
@@ -163,7 +162,7 @@ export class OmniPaxos<T> {
    * before any other input.
    */
   get quietTicks(): number {
-    return this.#part.quietTicks;
+    return this.#configurations.part.quietTicks;
   }
 
   /**
@@ -202,13 +201,13 @@ export class OmniPaxos<T> {
   /** Reports a closed connection. This is only a hint that speeds up the next election. */
   disconnected(pid: Pid): void {
     this.#input(() => {
-      if (this.#configurations.members.peers.includes(pid)) this.#part.disconnected(pid);
+      if (this.#configurations.members.peers.includes(pid)) this.#configurations.part.disconnected(pid);
     });
   }
 
   /** Requests a linearizable read. `takeReadyReads` later returns its outcome under this `id`. */
   requestRead(id: number): void {
-    this.#input(() => this.#part.requestRead(id));
+    this.#input(() => this.#configurations.part.requestRead(id));
   }
 
   /**
@@ -218,7 +217,7 @@ export class OmniPaxos<T> {
   handOver(pid: Pid): boolean {
     let hasBegun = false;
     this.#input(() => {
-      hasBegun = this.#configurations.members.peers.includes(pid) && this.#part.handOver(pid);
+      hasBegun = this.#configurations.members.peers.includes(pid) && this.#configurations.part.handOver(pid);
     });
     return hasBegun;
   }
@@ -251,7 +250,7 @@ export class OmniPaxos<T> {
    * Starts recovery after a restart. The constructor already does this; repeating it is harmless.
    */
   failRecovery(): void {
-    this.#input(() => this.#part.failRecovery());
+    this.#input(() => this.#configurations.part.failRecovery());
   }
 
   /**
@@ -297,7 +296,7 @@ export class OmniPaxos<T> {
 
   /** Returns and removes the messages that are safe to send now. Send each one to its `to`. */
   takeOutgoingMessages(): Message<T>[] {
-    this.#input(() => this.#part.prepareMessages());
+    this.#input(() => this.#configurations.part.prepareMessages());
     return this.#outbox.take(this.#log.durablePosition);
   }
 
@@ -368,7 +367,7 @@ export class OmniPaxos<T> {
    * itself.
    */
   getCurrentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
-    return this.#part.currentLeader;
+    return this.#configurations.part.currentLeader;
   }
 
   /**
@@ -376,7 +375,7 @@ export class OmniPaxos<T> {
    * server leads with a quorum, or knows of no other leader.
    */
   routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
-    return this.#part.routesToLeader;
+    return this.#configurations.part.routesToLeader;
   }
 
   /** The highest ballot that this server has promised. */
@@ -388,7 +387,7 @@ export class OmniPaxos<T> {
   status(): OmniPaxosStatus {
     const { promise, acceptedRound, decidedIdx, acceptedIdx, compactedIdx } = this.#log;
     const log = { promise, acceptedRound, decidedIdx, acceptedIdx, compactedIdx };
-    return { pid: this.#pid, ...log, ...this.#part.status };
+    return { pid: this.#pid, ...log, ...this.#configurations.part.status };
   }
 
   /**
@@ -439,12 +438,8 @@ export class OmniPaxos<T> {
   }
 
   #handleDurable(): void {
-    this.#part.handleDurable();
+    this.#configurations.part.handleDurable();
     if (this.#log.endsInStopSign) this.#configurations.follow();
-  }
-
-  get #part(): Part<T> {
-    return this.#configurations.part;
   }
 
   #assertAlive(): void {

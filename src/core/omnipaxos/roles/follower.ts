@@ -308,7 +308,7 @@ export class Follower<T> {
    */
   #askSoon(question: Question, send: () => void): void {
     const lastTick = this.#askedAtTick.get(question) ?? Number.NEGATIVE_INFINITY;
-    if (this.#tick - lastTick < this.#context.resendMessageTickTimeout) return;
+    if (this.#tick - lastTick < this.#context.resendTimeoutTicks()) return;
     this.#askedAtTick.set(question, this.#tick);
     send();
   }

@@ -132,12 +132,12 @@ export class Learner<T> implements Part<T> {
    * request is outstanding, because each reply may be as large as a message can be.
    */
   tick(): void {
-    const { resendMessageTickTimeout } = this.#context;
+    const timeoutTicks = this.#context.resendTimeoutTicks();
     this.#ticks += 1;
     const waitedTicks = this.#ticks - (this.#waitsSinceTick ?? Number.NEGATIVE_INFINITY);
     const rounds = Math.floor(this.#unansweredCount / Math.max(1, this.#sources.length));
     const backoff = 2 ** Math.min(rounds, MAX_DOUBLINGS);
-    if (waitedTicks < backoff * resendMessageTickTimeout) return;
+    if (waitedTicks < backoff * timeoutTicks) return;
     const last = this.#sources.at(-1);
     if (last !== undefined && this.#unansweredCount > 0) this.#silent.add(last);
     const to = this.#nextSource();

@@ -192,7 +192,8 @@ export class Participant<T> {
   }
 
   tick(): void {
-    const { election, log, resendMessageTickTimeout } = this.#context;
+    const { election, log } = this.#context;
+    const resendTimeoutTicks = this.#context.resendTimeoutTicks();
     this.#flushAge.tick(log);
     this.#follower.tick();
     this.#leadership?.tick();
@@ -201,18 +202,18 @@ export class Participant<T> {
     if (step === 'startRound') this.#openRound();
     this.#endHurriedRound();
     this.#resendTicks += 1;
-    if (this.#resendTicks >= resendMessageTickTimeout) this.#resend();
+    if (this.#resendTicks >= resendTimeoutTicks) this.#resend();
     this.proposals.tick();
   }
 
   /** The number of upcoming ticks that produce no message or event unless another input arrives. */
   get quietTicks(): number {
-    const { election, log, resendMessageTickTimeout } = this.#context;
+    const { election, log } = this.#context;
     const isFlushing = log.lastPosition > log.durablePosition;
     if (isFlushing || this.proposals.isWaiting || this.#leadership?.isCounting === true) return 0;
     const isAsking = (this.#leadership ?? this.#follower).isWaiting || this.#reads.isWaiting;
     if (!isAsking) return election.quietTicks;
-    const untilResend = Math.max(0, resendMessageTickTimeout - this.#resendTicks - 1);
+    const untilResend = Math.max(0, this.#context.resendTimeoutTicks() - this.#resendTicks - 1);
     return Math.min(election.quietTicks, untilResend);
   }
 

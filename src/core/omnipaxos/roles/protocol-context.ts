@@ -68,7 +68,10 @@ export interface ProtocolContext<T> {
   readonly roundTrips: RoundTrips;
   readonly transferPace: TransferPace;
   readonly electionTickTimeout: number;
-  /** The configured value plus the current round trip to the peers (E9). */
-  readonly resendMessageTickTimeout: number;
+  /**
+   * Returns `resendMessageTickTimeout` plus the current round trip to the peers (E9). A getter here
+   * would make V8 store the context as a hash table, which slows down every use of it.
+   */
+  readonly resendTimeoutTicks: () => number;
   readonly emit: (event: ProtocolEvent) => void;
 }

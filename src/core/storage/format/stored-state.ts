@@ -7,7 +7,7 @@
  * Invariant after every batch: compactedIdx <= snapshotIdx <= decidedIdx <= acceptedIdx (P6).
  */
 
-import { assert } from '../../assert.js';
+import { assert, AssertionError } from '../../assert.js';
 import { ZERO_BALLOT } from '../../omnipaxos/model/ballot.js';
 import type {
   StorageBatch,
@@ -123,9 +123,8 @@ export function applyBatch<T>(state: StoredState, batch: StorageBatch<T>): Store
   for (const operation of batch) {
     operations.push(stateOperation(operation));
     // Decided entries never change: truncating below decidedIdx would lose acknowledged data.
-    if (operation.kind !== 'appendOnPrefix') continue;
-    assert(
-      operation.fromIdx >= state.decidedIdx,
+    if (operation.kind !== 'appendOnPrefix' || operation.fromIdx >= state.decidedIdx) continue;
+    throw new AssertionError(
       `a cut at ${operation.fromIdx} below the decided index ${state.decidedIdx}`,
     );
   }
