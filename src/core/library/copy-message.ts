@@ -13,32 +13,46 @@ import {
 } from '../compat/messages.js';
 import type { Ballot } from '../omnipaxos/model/ballot.js';
 import { isPlainData } from '../storage/format/copy-value.js';
+import { copyOnRead, unreadEntries } from './unread-entries.js';
 
 export type Copy<T> = (entry: T) => T;
 
 /** The deepest object in a message is `message.body.progress.ballot`. */
 const MESSAGE_DEPTH = 4;
+/** Copying fewer entries than this is cheaper than deferring the copy. */
+const MIN_DEFERRED_ENTRIES = 32;
+
+/** How a server copies the entries of messages. */
+export interface EntryCopying<T> {
+  readonly copyEntry: Copy<T>;
+  /** Whether the server may share entries with other servers in this process that also may. */
+  readonly canShare: boolean;
+}
+
+type Direction = 'incoming' | 'outgoing';
 
 /** Returns anything but an array unchanged, for the protocol to reject. */
 export function copyEntries<T>(entries: readonly T[], copyEntry: Copy<T>): readonly T[] {
   const isArray: boolean = Array.isArray(entries);
   if (!isArray) return entries;
-  const copies: T[] = [];
-  for (const entry of entries) copies.push(copyEntry(entry));
+  // Unlike `push`, a spread allocates no spare capacity.
+  const copies = [...entries];
+  for (let at = 0; at < copies.length; at++) copies[at] = copyEntry(copies[at] as T);
   return copies;
 }
 
 /** The copy has both the current and the deprecated field names. */
 export function copyMessage<T>(
   message: Message<T> | LegacyMessage<T>,
-  copyEntry: Copy<T>,
+  copying: EntryCopying<T>,
+  direction: Direction,
 ): Message<T> {
-  const body = copyFrequentBody((message as Message<T> | undefined)?.body, copyEntry);
+  const body = copyFrequentBody((message as Message<T> | undefined)?.body, copying, direction);
   if (body !== undefined) {
     const { configurationId, from, to } = message;
     return { configurationId, from, to, body };
   }
-  const copy = copyPart(message, copyEntry, MESSAGE_DEPTH);
+  const copy = copyPart(message, copying.copyEntry, MESSAGE_DEPTH);
   addBothNames(copy);
   return copy as Message<T>;
 }
@@ -49,15 +63,22 @@ export function copyMessage<T>(
  */
 function copyFrequentBody<T>(
   body: MessageBody<T> | undefined,
-  copyEntry: Copy<T>,
+  copying: EntryCopying<T>,
+  direction: Direction,
 ): MessageBody<T> | undefined {
   switch (body?.kind) {
     case 'acceptDecide': {
       const { kind, firstIdx, decidedIdx } = body;
       const ballot = copyBallot(body.ballot);
       if (ballot === undefined) return undefined;
-      const entries = copyEntries(body.entries, copyEntry);
-      return { kind, ballot, firstIdx, entries, decidedIdx, n: ballot };
+      const { copyEntry, canShare } = copying;
+      const isDeferred =
+        canShare && direction === 'outgoing' && body.entries.length >= MIN_DEFERRED_ENTRIES;
+      const shared = canShare && direction === 'incoming' ? unreadEntries(body) : undefined;
+      const entries = isDeferred ? body.entries : (shared ?? copyEntries(body.entries, copyEntry));
+      const copy = { kind, ballot, firstIdx, entries, decidedIdx, n: ballot };
+      if (isDeferred) deferCopy(copy, copyEntry);
+      return copy;
     }
     case 'accepted': {
       const ballot = copyBallot(body.ballot);
@@ -70,6 +91,10 @@ function copyFrequentBody<T>(
     default:
       return undefined;
   }
+}
+
+function deferCopy<T>(body: { readonly entries: readonly T[] }, copyEntry: Copy<T>): void {
+  copyOnRead(body, (entries) => copyEntries(entries, copyEntry));
 }
 
 function copyBallot(ballot: Ballot | null | undefined): Ballot | undefined {

@@ -30,8 +30,9 @@ import {
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { copyEntryValue, copyValue } from '../storage/format/copy-value.js';
+import { MemoryStorage } from '../storage/memory-storage.js';
 import { PersistentStorage } from '../storage/persistent-storage.js';
-import { copyEntries, copyMessage, type Copy } from './copy-message.js';
+import { copyEntries, copyMessage, type Copy, type EntryCopying } from './copy-message.js';
 
 /** Loading a configuration calls only these two methods. */
 type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
@@ -54,12 +55,15 @@ type ConfigFiles = Pick<FileSystem, 'status' | 'readFile'> &
 export class OmniPaxos<T> extends Protocol<T> {
   readonly #copyArgument: Copy<T>;
   readonly #copyResult: Copy<T>;
+  readonly #copying: EntryCopying<T>;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
   constructor(options: OmniPaxosOptions<T>, storage: Storage<T>) {
     const copyEntry = entryCopier(storage);
     super(copyOptions(options, copyEntry), storage);
     this.#copyArgument = copyEntry;
+    // Any other storage, including a subclass, may change its entries or give them to the program.
+    this.#copying = { copyEntry, canShare: storage.constructor === MemoryStorage };
     // A storage on disk decodes a new object for every read.
     this.#copyResult = storage instanceof PersistentStorage ? (entry) => entry : copyEntry;
   }
@@ -73,7 +77,7 @@ export class OmniPaxos<T> extends Protocol<T> {
   }
 
   override handleIncoming(message: Message<T> | LegacyMessage<T>): void {
-    super.handleIncoming(copyMessage(message, this.#copyArgument));
+    super.handleIncoming(copyMessage(message, this.#copying, 'incoming'));
   }
 
   override compact(snapshot: SnapshotInfo, compactedIdx?: LogIndex): void {
@@ -92,7 +96,7 @@ export class OmniPaxos<T> extends Protocol<T> {
     // Messages to several peers may share their entries, so each message gets its own.
     const messages = super.takeOutgoingMessages();
     for (let at = 0; at < messages.length; at++)
-      messages[at] = copyMessage(messages[at]!, this.#copyArgument);
+      messages[at] = copyMessage(messages[at]!, this.#copying, 'outgoing');
     return messages;
   }
 
