@@ -50,6 +50,7 @@ export class OmniPaxos<T> {
   readonly #pid: Pid;
   readonly #areMessagesChecked: boolean;
   readonly #events = new EventQueue();
+  readonly #checkIncoming = (entries: readonly T[]): void => this.#log.measureIncoming(entries);
   #failure: unknown;
 
   /** Throws `OMNIKV_CONFIG_CHANGED` if the data was written under another membership. */
@@ -145,7 +146,7 @@ export class OmniPaxos<T> {
   handleIncoming(message: Message<T>): void {
     this.#assertAlive();
     if (!this.#areMessagesChecked) {
-      const field = malformedField(message, (entry) => this.#storage.sizeOf(entry));
+      const field = malformedField(message, this.#checkIncoming);
       if (field !== undefined) throw invalidInput(`malformed message: ${field}`);
     }
     this.#input(() => this.#configurations.handle(message));

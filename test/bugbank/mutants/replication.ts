@@ -25,8 +25,8 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
       this.#askAboutGap();
       return;
     }
-    const entries = message.entries.slice(log.acceptedIdx - message.firstIdx);`,
-        replace: `    const entries = message.entries.slice(Math.max(0, log.acceptedIdx - message.firstIdx));`,
+    const knownCount = log.acceptedIdx - message.firstIdx;`,
+        replace: `    const knownCount = log.acceptedIdx - message.firstIdx;`,
       },
     ],
     async kill(load) {
@@ -44,14 +44,14 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: FOLLOWER,
-        find: `    const entries = message.entries.slice(log.acceptedIdx - message.firstIdx);`,
+        find: `    const knownCount = log.acceptedIdx - message.firstIdx;`,
         replace: `    if (message.firstIdx < log.acceptedIdx && message.firstIdx >= log.decidedIdx) {
       const { firstIdx: cutIdx, entries: again, decidedIdx } = message;
       log.acceptRound(message.ballot, { cutIdx, entries: again, decidedIdx });
       this.#sendAccepted();
       return;
     }
-    const entries = message.entries.slice(log.acceptedIdx - message.firstIdx);`,
+    const knownCount = log.acceptedIdx - message.firstIdx;`,
       },
     ],
     async kill(load) {

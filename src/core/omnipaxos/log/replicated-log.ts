@@ -74,6 +74,7 @@ export class ReplicatedLog<T> {
   #configuration: Configuration | undefined;
   /** The last entry of the log, if it is a stop sign. */
   #lastStopSign: StopSign | undefined;
+  #incoming: MeasuredEntries<T> | undefined;
 
   constructor(options: ReplicatedLogOptions<T>) {
     const { storage, pid, isEqualEntry, stopSigns, firstConfiguration } = options;
@@ -213,9 +214,19 @@ export class ReplicatedLog<T> {
 
   /** Computes the encoded size of each entry. Throws `OMNIKV_INVALID_ENTRY`. */
   measure(entries: readonly T[]): MeasuredEntries<T> {
-    const sizes: number[] = [];
-    for (const entry of entries) sizes.push(this.#storage.sizeOf(entry));
+    if (this.#incoming?.entries === entries) return this.#incoming;
+    const sizes = new Array<number>(entries.length);
+    for (let at = 0; at < sizes.length; at++) sizes[at] = this.#storage.sizeOf(entries[at] as T);
     return { entries, sizes };
+  }
+
+  /**
+   * Measures the entries of a message that is being validated, and remembers the result for the
+   * handler's call of `measure`. Throws `OMNIKV_INVALID_ENTRY`.
+   */
+  measureIncoming(entries: readonly T[]): void {
+    this.#incoming = undefined;
+    this.#incoming = this.measure(entries);
   }
 
   entries(fromIdx: LogIndex, toIdx: LogIndex, maxBytes?: number): readonly T[] {

@@ -16,10 +16,12 @@ import type {
   SnapshotInfo,
 } from './messages.js';
 
+/** Throws if one of the entries cannot be stored. */
+type EntriesCheck = (entries: readonly never[]) => void;
+
 interface Scope {
   readonly configurationId: ConfigurationId;
-  /** Throws for an entry that cannot be stored. */
-  readonly sizeOf: (entry: unknown) => number;
+  readonly checkEntries: EntriesCheck;
 }
 
 /** Returns the path of the first invalid field, '' if the value itself is invalid, or undefined. */
@@ -53,15 +55,11 @@ const ballot = inside<Ballot>({
   pid,
 });
 
-const entries: Check = (value, { sizeOf }) => {
+const entries: Check = (value, { checkEntries }) => {
   if (!Array.isArray(value)) return ITSELF;
-  let at = 0;
-  try {
-    for (; at < value.length; at++) sizeOf(value[at]);
-  } catch {
-    return String(at);
-  }
-  return undefined;
+  if (canStore(value, checkEntries)) return undefined;
+  const at = value.findIndex((entry) => !canStore([entry], checkEntries));
+  return at < 0 ? ITSELF : String(at);
 };
 
 const SLICE = { firstIdx: count, entries };
@@ -134,11 +132,11 @@ const checkMessage = inside<Message<unknown>>(ENVELOPE);
 /** Returns the path of the first invalid field, such as `body.ballot.pid`, or undefined if none. */
 export function malformedField(
   message: unknown,
-  sizeOf: (entry: never) => number,
+  checkEntries: EntriesCheck,
 ): string | undefined {
-  if (isValidFrequentMessage(message, sizeOf as Scope['sizeOf'])) return undefined;
+  if (isValidFrequentMessage(message, checkEntries)) return undefined;
   const configurationId = isObject(message) ? (message.configurationId as number) : 0;
-  const path = checkMessage(message, { configurationId, sizeOf: sizeOf as Scope['sizeOf'] });
+  const path = checkMessage(message, { configurationId, checkEntries });
   return path === ITSELF ? 'the message' : path;
 }
 
@@ -146,7 +144,7 @@ export function malformedField(
  * Accepts the three kinds of message that every entry causes, several times faster than the table.
  * The table decides about everything else, so this must accept nothing that the table rejects.
  */
-function isValidFrequentMessage(message: unknown, sizeOf: Scope['sizeOf']): boolean {
+function isValidFrequentMessage(message: unknown, checkEntries: EntriesCheck): boolean {
   if (!isObject(message)) return false;
   const { configurationId, from, to, body } = message;
   if (!isCount(configurationId) || !isPid(from) || !isPid(to) || !isObject(body)) return false;
@@ -162,7 +160,16 @@ function isValidFrequentMessage(message: unknown, sizeOf: Scope['sizeOf']): bool
   if (kind === 'accepted') return isCount(body.acceptedIdx);
   if (kind === 'decide') return isCount(body.decidedIdx);
   if (kind !== 'acceptDecide' || !isCount(body.decidedIdx) || !isCount(body.firstIdx)) return false;
-  return entries(body.entries, { configurationId, sizeOf }) === undefined;
+  return Array.isArray(body.entries) && canStore(body.entries, checkEntries);
+}
+
+function canStore(list: readonly unknown[], checkEntries: EntriesCheck): boolean {
+  try {
+    checkEntries(list as readonly never[]);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Checks an object's fields. Paths are built only on failure. */

@@ -252,7 +252,8 @@ export class Follower<T> {
       this.#askAboutGap();
       return;
     }
-    const entries = message.entries.slice(log.acceptedIdx - message.firstIdx);
+    const knownCount = log.acceptedIdx - message.firstIdx;
+    const entries = knownCount > 0 ? message.entries.slice(knownCount) : message.entries;
     if (entries.length > 0) {
       log.append(log.measure(entries), message.decidedIdx);
       this.#hasGap = false;
