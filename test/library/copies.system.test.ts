@@ -129,6 +129,54 @@ describe.each([...BUILT_IN, ['a storage of the program', ownStorage, object] as 
   },
 );
 
+describe('a message with many entries, between servers in memory', () => {
+  const many = () => Array.from({ length: 100 }, (_, n) => object(n));
+  type Change = (message: Message<unknown>) => Message<unknown>;
+
+  /** Returns the logs of the leader and the followers, whose AcceptDecide went through `change`. */
+  async function logsAfter(change: Change): Promise<(readonly unknown[])[]> {
+    const servers = new Servers<unknown>([1, 2, 3].map(() => new MemoryStorage()));
+    await servers.run(100);
+    servers.deliver = (message, to) => {
+      const delivered = message.body.kind === 'acceptDecide' ? change(message) : message;
+      to.handleIncoming(delivered);
+      scramble([message, delivered]);
+    };
+    const leader = servers.withRole('leader');
+    const entries = many();
+    leader.appendAll(entries);
+    scramble(entries);
+    await servers.run(3);
+    for (const server of servers.all) scramble(server.readDecided(0));
+    const followers = servers.all.filter((server) => server !== leader);
+    return [leader, ...followers].map((server) => server.readDecided(0));
+  }
+
+  it.each<[string, Change]>([
+    ['as it is', (message) => message],
+    ['as JSON', (message) => JSON.parse(JSON.stringify(message)) as Message<unknown>],
+    ['through structuredClone', (message) => structuredClone(message)],
+    ['with its body spread', (message) => ({ ...message, body: { ...message.body } })],
+    ['behind a proxy', (message) => ({ ...message, body: new Proxy(message.body, {}) })],
+    ['frozen', (message) => ({ ...message, body: Object.freeze(message.body) })],
+  ])('arrives whole %s, whatever happens to it afterwards', async (_, change) => {
+    expect(await logsAfter(change)).toEqual([many(), many(), many()]);
+  });
+
+  const edited = () => many().map((entry) => ({ ...entry, key: 'edited' }));
+  it.each<[string, (body: { entries: { key: string }[] }) => void]>([
+    ['edited', (body) => body.entries.forEach((entry) => (entry.key = 'edited'))],
+    ['assigned', (body) => (body.entries = edited())],
+    ['redefined', (body) => Object.defineProperty(body, 'entries', { value: edited() })],
+  ])('delivers entries that were %s, and leaves the sender unchanged', async (_, edit) => {
+    const logs = await logsAfter((message) => {
+      edit(message.body as never);
+      return message;
+    });
+    expect(logs).toEqual([many(), edited(), edited()]);
+  });
+});
+
 it.each(BUILT_IN)('a storage that is used directly keeps %s', async (_, newStorage, entryOf) => {
   const storage = await newStorage();
   const batch = [
