@@ -35,9 +35,8 @@ type Direction = 'incoming' | 'outgoing';
 export function copyEntries<T>(entries: readonly T[], copyEntry: Copy<T>): readonly T[] {
   const isArray: boolean = Array.isArray(entries);
   if (!isArray) return entries;
-  // Unlike `push`, a spread allocates no spare capacity.
-  const copies = [...entries];
-  for (let at = 0; at < copies.length; at++) copies[at] = copyEntry(copies[at] as T);
+  const copies = new Array<T>(entries.length);
+  for (let at = 0; at < copies.length; at++) copies[at] = copyEntry(entries[at] as T);
   return copies;
 }
 

@@ -50,6 +50,9 @@ export class OmniPaxos<T> {
   readonly #pid: Pid;
   readonly #areMessagesChecked: boolean;
   readonly #events = new EventQueue();
+  // These functions run several times per entry, so they are created only once.
+  readonly #handleMessage = (message: Message<T>): void => this.#configurations.handle(message);
+  readonly #prepareMessages = (): void => this.#configurations.part.prepareMessages();
   readonly #checkIncoming = (entries: readonly T[]): void => this.#log.measureIncoming(entries);
   #failure: unknown;
 
@@ -149,7 +152,7 @@ export class OmniPaxos<T> {
       const field = malformedField(message, this.#checkIncoming);
       if (field !== undefined) throw invalidInput(`malformed message: ${field}`);
     }
-    this.#input(() => this.#configurations.handle(message));
+    this.#input(this.#handleMessage, message);
   }
 
   /** Advances the instance's time by one tick. */
@@ -297,7 +300,7 @@ export class OmniPaxos<T> {
 
   /** Returns and removes the messages that are safe to send now. Send each one to its `to`. */
   takeOutgoingMessages(): Message<T>[] {
-    this.#input(() => this.#configurations.part.prepareMessages());
+    this.#input(this.#prepareMessages);
     return this.#outbox.take(this.#log.durablePosition);
   }
 
@@ -395,10 +398,12 @@ export class OmniPaxos<T> {
    * Runs an input handler. Invalid input was rejected earlier, so an exception here means that the
    * state can no longer be trusted, and it stops the instance permanently.
    */
-  #input(handle: () => void): void {
+  #input(handle: () => void): void;
+  #input<Argument>(handle: (argument: Argument) => void, argument: Argument): void;
+  #input(handle: (argument?: unknown) => void, argument?: unknown): void {
     this.#assertAlive();
     try {
-      handle();
+      handle(argument);
       if (this.#log.endsInStopSign) this.#configurations.follow();
       this.#observeDurable(this.#storage.durablePosition);
     } catch (error) {

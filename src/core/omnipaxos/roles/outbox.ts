@@ -46,14 +46,18 @@ export class Outbox<T> {
   }
 
   take(durablePosition: StoragePosition): Message<T>[] {
-    const released: Message<T>[] = [];
-    if (this.#held.length === 0) return released;
-    const waiting: Held<T>[] = [];
-    for (const held of this.#held) {
-      if (held.after <= durablePosition) released.push(held.message);
-      else waiting.push(held);
+    const queue = this.#held;
+    let releasedCount = 0;
+    for (const { after } of queue) if (after <= durablePosition) releasedCount++;
+    // This runs several times per entry, so it allocates only the result, at its exact size.
+    const released = new Array<Message<T>>(releasedCount);
+    let waitingCount = 0;
+    for (let at = 0; at < queue.length; at++) {
+      const held = queue[at]!;
+      if (held.after <= durablePosition) released[at - waitingCount] = held.message;
+      else queue[waitingCount++] = held;
     }
-    this.#held = waiting;
+    while (queue.length > waitingCount) queue.pop();
     return released;
   }
 

@@ -71,11 +71,15 @@ export class Proposals<T> {
       this.#context.outbox.send(forwardTo, { kind: 'proposalForward', entries });
       return;
     }
-    for (const entry of entries) this.#entries.push(entry);
-    for (const sizeBytes of sizes) {
-      this.#sizes.push(sizeBytes);
-      this.#waitingBytes += sizeBytes;
+    if (this.#entries.length === 0) {
+      // The buffer is usually empty, and a copy is cheaper than growing it.
+      this.#entries = entries.slice();
+      this.#sizes = sizes.slice();
+    } else {
+      for (const entry of entries) this.#entries.push(entry);
+      for (const sizeBytes of sizes) this.#sizes.push(sizeBytes);
     }
+    for (const sizeBytes of sizes) this.#waitingBytes += sizeBytes;
     if (this.#entries.length >= this.#options.batchSize) this.#dispatch();
   }
 
@@ -158,7 +162,8 @@ export class Proposals<T> {
       count++;
     }
     this.#waitingBytes -= bytes;
-    const [entries, sizes] = [this.#entries, this.#sizes];
+    const entries = this.#entries;
+    const sizes = this.#sizes;
     const isAll = count === entries.length;
     this.#entries = isAll ? [] : entries.splice(count);
     this.#sizes = isAll ? [] : sizes.splice(count);

@@ -31,6 +31,7 @@ interface Chunk<T> {
 }
 
 interface FollowerProgress {
+  readonly pid: Pid;
   /**
    * The index of the next entry to send; all earlier ones are delivered or in transit. Undefined
    * while replication is paused until the follower's next Promise.
@@ -73,7 +74,7 @@ export class Replication<T> {
     this.#maxDistanceTicks = maxDistanceTicks(options.electionTickTimeout);
     this.#roundTrips = options.roundTrips;
     // Use a map rather than an array, because pids may be sparse and large (A5).
-    this.#followers = new Map(options.peers.map((pid) => [pid, startingAt(undefined, 0)]));
+    this.#followers = new Map(options.peers.map((pid) => [pid, startingAt(pid, undefined, 0)]));
   }
 
   /**
@@ -82,7 +83,7 @@ export class Replication<T> {
    * may still be losing messages (R3, R10).
    */
   start(pid: Pid, nextIdx: LogIndex, announcedDecidedIdx: LogIndex): void {
-    this.#followers.set(pid, startingAt(nextIdx, announcedDecidedIdx));
+    this.#followers.set(pid, startingAt(pid, nextIdx, announcedDecidedIdx));
   }
 
   /** Pauses replication to a follower until it sends a new Promise. */
@@ -105,8 +106,9 @@ export class Replication<T> {
    */
   paceBytes(count: number): number {
     if (count === 0) return MAX_INFLIGHT_BYTES;
-    const windows: number[] = [];
-    for (const { windowBytes } of this.#followers.values()) windows.push(windowBytes);
+    const windows = new Array<number>(this.#followers.size);
+    let at = 0;
+    for (const { windowBytes } of this.#followers.values()) windows[at++] = windowBytes;
     return reachedBy(count, windows) ?? MAX_INFLIGHT_BYTES;
   }
 
@@ -127,7 +129,8 @@ export class Replication<T> {
 
   /** Sends each follower as many entries as its window allows, and any new decided index. */
   sendAll(send: (to: Pid, body: AcceptDecide<T> | Decide | SnapshotOffer) => void): void {
-    for (const [to, follower] of this.#followers) {
+    for (const follower of this.#followers.values()) {
+      const to = follower.pid;
       if (follower.nextIdx === undefined) continue;
       if (follower.nextIdx < this.#log.compactedIdx) {
         // The log was compacted while the follower's window was full, so it needs a snapshot (P9).
@@ -206,11 +209,13 @@ export class Replication<T> {
 }
 
 function startingAt(
+  pid: Pid,
   nextIdx: LogIndex | undefined,
   announcedDecidedIdx: LogIndex,
 ): FollowerProgress {
   const windowBytes = MIN_INFLIGHT_BYTES;
   return {
+    pid,
     nextIdx,
     announcedDecidedIdx,
     inflight: [],

@@ -100,7 +100,13 @@ export function applyOperations(
   state: StoredState,
   operations: readonly StateOperation[],
 ): StoredState {
-  const after: MutableState = {
+  const after = mutableCopy(state);
+  for (const operation of operations) applyOne(after, operation);
+  return clampDecidedIdx(after);
+}
+
+function mutableCopy(state: StoredState): MutableState {
+  const copy: MutableState = {
     promise: state.promise,
     acceptedRound: state.acceptedRound,
     decidedRound: state.decidedRound,
@@ -109,26 +115,30 @@ export function applyOperations(
     snapshotIdx: state.snapshotIdx,
     compactedIdx: state.compactedIdx,
   };
-  if (state.configuration !== undefined) after.configuration = state.configuration;
-  for (const operation of operations) applyOne(after, operation);
-  // Clamp decidedIdx, because it must never exceed the length of the log (P6).
-  if (after.decidedIdx > after.acceptedIdx) after.decidedIdx = after.acceptedIdx;
-  return after;
+  if (state.configuration !== undefined) copy.configuration = state.configuration;
+  return copy;
+}
+
+/** The decided index must never exceed the length of the log (P6). */
+function clampDecidedIdx(state: MutableState): StoredState {
+  if (state.decidedIdx > state.acceptedIdx) state.decidedIdx = state.acceptedIdx;
+  return state;
 }
 
 /** Like `applyOperations`, with stricter checks that apply to new batches but not to replay. */
 export function applyBatch<T>(state: StoredState, batch: StorageBatch<T>): StoredState {
   assert(batch.length > 0, 'a storage batch is never empty');
-  const operations: StateOperation[] = [];
+  const after = mutableCopy(state);
   for (const operation of batch) {
-    operations.push(stateOperation(operation));
     // Decided entries never change: truncating below decidedIdx would lose acknowledged data.
-    if (operation.kind !== 'appendOnPrefix' || operation.fromIdx >= state.decidedIdx) continue;
-    throw new AssertionError(
-      `a cut at ${operation.fromIdx} below the decided index ${state.decidedIdx}`,
-    );
+    if (operation.kind === 'appendOnPrefix' && operation.fromIdx < state.decidedIdx) {
+      throw new AssertionError(
+        `a cut at ${operation.fromIdx} below the decided index ${state.decidedIdx}`,
+      );
+    }
+    applyOne(after, stateOperation(operation));
   }
-  return applyOperations(state, operations);
+  return clampDecidedIdx(after);
 }
 
 /** Whether a server has ever promised or accepted anything with this storage. */
