@@ -134,7 +134,7 @@ describe('the form of a message', () => {
       fc.property(peerMessage, (message) => {
         // No ballot is of a later configuration than the message (E1).
         const later = { ...message, configurationId: Number.MAX_SAFE_INTEGER };
-        expect(malformedField(later, () => {})).toBeUndefined();
+        expect(malformedField(later, () => undefined)).toBeUndefined();
       }),
     );
   });

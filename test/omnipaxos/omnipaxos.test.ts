@@ -76,7 +76,13 @@ describe('OmniPaxos', () => {
         configurationId: 1,
         from: promise.pid,
         to: pid,
-        body: { kind: 'snapshotOffer', snapshot, isAnswer: false, decidedIdx: 1, decidedRound: promise },
+        body: {
+          kind: 'snapshotOffer',
+          snapshot,
+          isAnswer: false,
+          decidedIdx: 1,
+          decidedRound: promise,
+        },
       });
     }
     const events = follower.takeEvents();

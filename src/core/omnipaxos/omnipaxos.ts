@@ -205,7 +205,8 @@ export class OmniPaxos<T> {
   /** Reports a closed connection. This is only a hint that speeds up the next election. */
   disconnected(pid: Pid): void {
     this.#input(() => {
-      if (this.#configurations.members.peers.includes(pid)) this.#configurations.part.disconnected(pid);
+      if (this.#configurations.members.peers.includes(pid))
+        this.#configurations.part.disconnected(pid);
     });
   }
 
@@ -221,7 +222,8 @@ export class OmniPaxos<T> {
   handOver(pid: Pid): boolean {
     let hasBegun = false;
     this.#input(() => {
-      hasBegun = this.#configurations.members.peers.includes(pid) && this.#configurations.part.handOver(pid);
+      hasBegun =
+        this.#configurations.members.peers.includes(pid) && this.#configurations.part.handOver(pid);
     });
     return hasBegun;
   }

@@ -130,10 +130,7 @@ const ENVELOPE: Shape<Message<unknown>> = {
 const checkMessage = inside<Message<unknown>>(ENVELOPE);
 
 /** Returns the path of the first invalid field, such as `body.ballot.pid`, or undefined if none. */
-export function malformedField(
-  message: unknown,
-  checkEntries: EntriesCheck,
-): string | undefined {
+export function malformedField(message: unknown, checkEntries: EntriesCheck): string | undefined {
   if (isValidFrequentMessage(message, checkEntries)) return undefined;
   const configurationId = isObject(message) ? (message.configurationId as number) : 0;
   const path = checkMessage(message, { configurationId, checkEntries });
