@@ -29,9 +29,8 @@ function clusterOf(onSend: (kind: string, options: SendOptions) => void): Manage
 }
 
 it.each<[ErrorId, ErrorId]>([
-  ['OMNIKV_NO_QUORUM', 'OMNIKV_UNKNOWN_OUTCOME'],
-  ['OMNIKV_NOT_LEADER', 'OMNIKV_UNKNOWN_OUTCOME'],
-  ['OMNIKV_RECONFIGURING', 'OMNIKV_UNKNOWN_OUTCOME'],
+  ['OMNIKV_UNKNOWN_OUTCOME', 'OMNIKV_UNKNOWN_OUTCOME'],
+  ['OMNIKV_NO_QUORUM', 'OMNIKV_INTERRUPTED'],
   ['OMNIKV_MEMBERS_BEHIND', 'OMNIKV_INTERRUPTED'],
 ])('a change that is interrupted after %s ends with %s', async (rejection, code) => {
   const interruption = new AbortController();

@@ -27,6 +27,17 @@ const commandsOf = (bodies: readonly ClientRequestBody[], kind: Command['kind'])
   );
 
 describe('a lost answer', () => {
+  it.each<[Fault, string]>([
+    [{ kind: 'executeAndBreak' }, 'OMNIKV_UNKNOWN_OUTCOME'],
+    [answerOf(refused('OMNIKV_NO_QUORUM')), 'OMNIKV_RECONFIGURING'],
+  ])('decides what a later rejection of a change of members means: %j', async (first, code) => {
+    const cluster = new FakeCluster([1]);
+    cluster.node(1).script = inTurn(first, answerOf(refused('OMNIKV_RECONFIGURING')));
+    const change = { ends: 1, members: [1, 2], flexibleQuorum: undefined };
+    const sent = cluster.connect().send({ kind: 'reconfigure', ...change });
+    await expect(cluster.time.until(sent)).rejects.toMatchObject({ code });
+  });
+
   it.each<[string, Fault]>([
     ['executed, connection lost', { kind: 'executeAndBreak' }],
     ['not executed, connection lost', { kind: 'break' }],

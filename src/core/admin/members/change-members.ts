@@ -70,6 +70,7 @@ const TRANSIENT: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_NO_QUORUM',
   'OMNIKV_SHUTTING_DOWN',
   'OMNIKV_TIMEOUT',
+  'OMNIKV_UNKNOWN_OUTCOME',
   'OMNIKV_UNREACHABLE',
 ]);
 const ATTEMPT_MS = 1_000;
@@ -407,9 +408,7 @@ class Change {
       const code = errorIdOf(error);
       if (code === undefined || !TRANSIENT.has(code)) throw error;
       this.#problem = (error as OmnikvError).message;
-      // The client retries after a lost response, so a rejection may follow an attempt that a dying
-      // leader proposed. Only this rejection comes from a leader without a change in its log.
-      if (code !== 'OMNIKV_MEMBERS_BEHIND') this.#mayBeProposed = true;
+      if (code === 'OMNIKV_UNKNOWN_OUTCOME') this.#mayBeProposed = true;
     }
   }
 

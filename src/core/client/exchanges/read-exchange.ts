@@ -4,7 +4,7 @@
  * of times.
  */
 
-import type { OmnikvError } from '../../errors.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
 import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
 import { isForLeader, REQUESTS, type AnswerTo, type RequestKind } from '../../wire/requests.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
@@ -15,6 +15,8 @@ export class ReadExchange<Kind extends RequestKind> implements Exchange {
   readonly isForLeader: boolean;
   readonly #question: ClientRequestBody;
   readonly #settle: Settle<AnswerTo<Kind>>;
+  /** The attempts that were sent and not rejected. */
+  #openCount = 0;
 
   constructor(
     question: ClientRequestBody & { readonly kind: Kind },
@@ -30,15 +32,15 @@ export class ReadExchange<Kind extends RequestKind> implements Exchange {
   }
 
   attemptSent(): void {
-    // A read is never in doubt, so there is nothing to track.
+    this.#openCount += 1;
   }
 
   attemptRefused(): void {
-    // See `attemptSent`.
+    this.#openCount -= 1;
   }
 
   attemptLost(): void {
-    // See `attemptSent`.
+    // The attempt stays open, because the node may have handled it.
   }
 
   answered(answer: AnswerBody): ExchangeStep {
@@ -48,6 +50,9 @@ export class ReadExchange<Kind extends RequestKind> implements Exchange {
   }
 
   end(error: OmnikvError): void {
-    this.#settle.reject(error);
+    // A change of members is safe to repeat, but an attempt without a response may have proposed it.
+    const isUnknown = this.#question.kind === 'reconfigure' && this.#openCount > 0;
+    const message = 'the change of members was sent, and its outcome is not known';
+    this.#settle.reject(isUnknown ? new UnknownOutcomeError(message, { cause: error }) : error);
   }
 }
