@@ -437,8 +437,8 @@ export const MAX_REDIS_UNREAD_BYTES = 32 * MiB;
 export const REDIS_RESERVED_BYTES = 64 * KiB;
 /**
  * Budgets for all Redis connections together. Above the first two, the connections that use more
- * than their reserve wait. Above the third, the oldest incomplete command is rejected, and above
- * the fourth, the connection with the most unread replies is closed.
+ * than their reserve wait. Above the third, the oldest incomplete command or open transaction
+ * is rejected, and above the fourth, the connection with the most unread replies is closed.
  */
 export const REDIS_UNANSWERED_BUDGET_BYTES = 64 * MiB;
 export const REDIS_UNREAD_BUDGET_BYTES = 128 * MiB;
