@@ -61,7 +61,7 @@ describe('the lock of the cluster directory', () => {
   it(
     'is taken over from a command that was killed before it is stale',
     async () => {
-      foreignLock(3_500, { ...machine.processes.current(), startTime: 1 });
+      foreignLock(2_500, { ...machine.processes.current(), startTime: 1 });
       const steps: string[] = [];
       const options = { lockWaitMs: 100, onStep: (step: string) => steps.push(step) };
       expect(await withCliLock(fake.cluster, options, () => 'mine')).toBe('mine');
@@ -70,9 +70,7 @@ describe('the lock of the cluster directory', () => {
     LOCK_STALE_MS,
   );
 
-  it(
-    'stays with a command that lives and could not say who it is, as on a full disk',
-    async () => {
+  it('stays with a command that lives and could not say who it is, as on a full disk', async () => {
       let [isHeld, isOver] = [false, false];
       const holder = withCliLock(fake.cluster, {}, async () => {
         rmSync(`${fake.cluster.layout.cliLockFile}.json`);
@@ -84,9 +82,7 @@ describe('the lock of the cluster directory', () => {
       await until(() => isHeld, 'the first one');
       expect(await withCliLock(fake.cluster, {}, () => isOver)).toBe(true);
       await holder;
-    },
-    LOCK_STALE_MS,
-  );
+  });
 
   it('is taken over where the killed command had not said yet who it was', async () => {
     foreignLock(3_500, {});

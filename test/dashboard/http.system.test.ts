@@ -5,7 +5,7 @@
 
 import type { Server } from 'node:http';
 import { connect } from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Guard, keyOf, newSecret, TOKEN_PATH } from '../../src/core/dashboard/guard.js';
 import { serveRoutes, listenForPages, portOf } from '../../src/core/dashboard/http.js';
 import { readCode } from '../../src/core/dashboard/requests.js';
@@ -229,6 +229,10 @@ describe('the port', () => {
 
   it('cuts off who does not end a request', async () => {
     const request = `GET / HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n`;
+    expect(server.headersTimeout).toBe(5_000);
+    // Node reads the timeout at each of its checks, so the test need not wait for five seconds.
+    server.headersTimeout = 1;
+    onTestFinished(() => void (server.headersTimeout = 5_000));
     expect(await send(request)).toMatch(/^HTTP\/1.1 408 /);
   });
 });

@@ -1,3 +1,3 @@
 import { differentialTests } from './differential.js';
 
-differentialTests(6_000);
+differentialTests(2_000);

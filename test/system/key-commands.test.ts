@@ -10,10 +10,8 @@ const MAX_U64 = '18446744073709551615';
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
 
-beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
-});
+// The test of an unknown outcome pauses the followers of a leader that must stay.
+beforeAll(() => cluster.startWithSteadyLeader(3));
 
 // Tests of different keys run side by side: each waits mostly for processes to start.
 describe.concurrent('put and get', () => {
@@ -169,7 +167,7 @@ describe('scan', () => {
 describe('an unknown outcome', () => {
   it('names a request id that repeats the change at most once (C5)', async () => {
     await cluster.ok('put', 'once', '10');
-    const leader = (await cluster.json('status')).leader as number;
+    const leader = (await cluster.statusOnce(0)).leader as number;
     const followers = [1, 2, 3].filter((pid) => pid !== leader);
     const osPids = await osPidsOf(followers);
     for (const osPid of osPids) process.kill(osPid, 'SIGSTOP');

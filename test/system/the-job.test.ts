@@ -149,8 +149,7 @@ describe('the job', () => {
 
 describe('the job in odd directories', () => {
   it.concurrent.each([
-    ['with spaces and quotes', `my "cluster" it's`],
-    ['with letters that are not ASCII', 'größe 数据 😀'],
+    ['with spaces, quotes and letters that are not ASCII', `"größe" it's 数据 😀`],
     ['200 characters deep', `${'d'.repeat(99)}/${'e'.repeat(99)}`],
   ])('%s', async (_name, directory) => {
     const cluster = new TempCluster(directory);

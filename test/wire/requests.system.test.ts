@@ -23,7 +23,7 @@ const { options } = ts.parseJsonConfigFileContent(config.config, ts.sys, ROOT);
 const host = ts.createCompilerHost(options);
 const parsed = new Map<string, ts.SourceFile | undefined>();
 
-function filesWithErrors(...edits: readonly Edit[]): string[] {
+function filesWithErrors(files: readonly string[], edits: readonly Edit[]): string[] {
   const getSourceFile: ts.CompilerHost['getSourceFile'] = (path, target) => {
     const own = edits.filter(([file]) => pathOf(file) === path);
     if (own.length === 0) {
@@ -40,7 +40,7 @@ function filesWithErrors(...edits: readonly Edit[]): string[] {
   const program = ts.createProgram(CHECKED.map(pathOf), options, { ...host, getSourceFile });
   const hasErrors = (file: string) =>
     program.getSemanticDiagnostics(program.getSourceFile(pathOf(file))).length > 0;
-  return CHECKED.filter(hasErrors);
+  return files.filter(hasErrors);
 }
 
 const KIND: Edit = [MESSAGES, 'export type ClientRequestBody =', ` | { readonly kind: 'probe' }`];
@@ -60,7 +60,7 @@ const rowFor = (handler: string) =>
 const SERVED: Edit = [GATEWAY, `case 'ping':`, ` case 'probe':`];
 
 it('compiles a kind that has a row and a handler', () => {
-  expect(filesWithErrors(KIND, rowFor('gateway'), SERVED)).toEqual([]);
+  expect(filesWithErrors(CHECKED, [KIND, rowFor('gateway'), SERVED])).toEqual([]);
 });
 
 it.each<readonly [string, readonly Edit[], string]>([
@@ -80,5 +80,5 @@ it.each<readonly [string, readonly Edit[], string]>([
     REPLIES,
   ],
 ])('rejects %s', (_name, edits, file) => {
-  expect(filesWithErrors(...edits)).toContain(file);
+  expect(filesWithErrors([file], edits)).toEqual([file]);
 });
