@@ -17,6 +17,9 @@ const IMPORT = /^(?:import|export) (?!type )(?:[^;'"]* from )?'(\.[^']+)'|import
 interface MutantPlugin {
   readonly name: string;
   readonly enforce: 'pre';
+  configureVitest(context: {
+    experimental_defineCacheKeyGenerator(keyOf: (module: { id: string }) => false | string): void;
+  }): void;
   resolveId(source: string, importer?: string): string | undefined;
   load(id: string): string | undefined;
 }
@@ -42,6 +45,10 @@ export function mutantPlugin(root: string, mutants: readonly Mutant[]): MutantPl
   return {
     name: 'omnikv:mutant',
     enforce: 'pre',
+    // A mutant's imports depend on other files, so Vitest must not cache its modules between runs.
+    configureVitest(context) {
+      context.experimental_defineCacheKeyGenerator(({ id }) => (QUERY.test(id) ? false : ''));
+    },
     resolveId(source, importer) {
       if (importer === undefined || !source.startsWith('.')) return undefined;
       const id = QUERY.exec(source)?.[1] ?? QUERY.exec(importer)?.[1];

@@ -71,17 +71,17 @@ describe('the lock of the cluster directory', () => {
   );
 
   it('stays with a command that lives and could not say who it is, as on a full disk', async () => {
-      let [isHeld, isOver] = [false, false];
-      const holder = withCliLock(fake.cluster, {}, async () => {
-        rmSync(`${fake.cluster.layout.cliLockFile}.json`);
-        isHeld = true;
-        // Longer than the lock goes without a renewal.
-        await new Promise((resolve) => setTimeout(resolve, 4_500));
-        isOver = true;
-      });
-      await until(() => isHeld, 'the first one');
-      expect(await withCliLock(fake.cluster, {}, () => isOver)).toBe(true);
-      await holder;
+    let [isHeld, isOver] = [false, false];
+    const holder = withCliLock(fake.cluster, {}, async () => {
+      rmSync(`${fake.cluster.layout.cliLockFile}.json`);
+      isHeld = true;
+      // Longer than the lock goes without a renewal.
+      await new Promise((resolve) => setTimeout(resolve, 4_500));
+      isOver = true;
+    });
+    await until(() => isHeld, 'the first one');
+    expect(await withCliLock(fake.cluster, {}, () => isOver)).toBe(true);
+    await holder;
   });
 
   it('is taken over where the killed command had not said yet who it was', async () => {

@@ -16,6 +16,7 @@ import {
   type KeyRecord,
 } from '../../src/core/formats/index.js';
 import type { StageOptions } from '../../src/core/formats/stage-import.js';
+import { sweep } from '../support/sweep.js';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-formats-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -182,7 +183,7 @@ describe('an export', () => {
     { noNullPrototype: true },
   );
   const byKey = (a: KeyRecord, b: KeyRecord) => Buffer.from(a.key).compare(Buffer.from(b.key));
-  const all = fc.sample(record, { seed: 1, numRuns: 5_000 });
+  const all = fc.sample(record, { seed: 1, numRuns: sweep({ part: 1_000, whole: 5_000 }) });
   const records = [...new Map(all.map((item) => [item.key, item])).values()].sort(byKey);
 
   it.each(['csv', 'jsonl'] as const)('as %s is imported exactly', async (format) => {

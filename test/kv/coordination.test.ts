@@ -27,6 +27,7 @@ import { operationReply } from '../../src/core/kv/operations/reply-codec.js';
 import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { SnapshotDecoder, SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 import { aCoordinationOperation } from './coordination-arbitraries.js';
+import { sweep } from '../support/sweep.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });
@@ -239,7 +240,7 @@ describe('a transaction', () => {
 
   it('cannot fill the memory with stored replies', () => {
     const machine = Machine.started();
-    machine.run(put('big', text('x'.repeat(MAX_VALUE_BYTES))));
+    machine.run(put('big', { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) }));
     for (let i = 0; i < 100; i++) {
       const sessionId = machine.appliedIdx;
       machine.next({ kind: 'register', nonce: nonceOf(i) });
@@ -370,7 +371,7 @@ describe('any log', () => {
         expect(loaded.store.usedBytes).toBe(replayed.store.usedBytes);
         expect(chunksOf(loaded.freeze())).toEqual(chunksOf(replayed.freeze()));
       }),
-      { numRuns: 200 },
+      { numRuns: sweep({ part: 60, whole: 200 }) },
     );
   });
 
@@ -411,7 +412,7 @@ describe('any log', () => {
         ];
         expect(machine.store.usedBytes).toBe(sizes.reduce((sum, size) => sum + size, 0));
       }),
-      { numRuns: 200 },
+      { numRuns: sweep({ part: 60, whole: 200 }) },
     );
   });
 

@@ -12,6 +12,7 @@ import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
 import { MAX_ONE_SHOT_REPLY_BYTES } from '../../src/core/kv/model/format-constants.js';
 import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { aCommand, nonceOf } from './arbitraries.js';
+import { sweep } from '../support/sweep.js';
 
 const CONFIGURE: Command = { kind: 'configure', sessionLimit: 3, oneShotLimit: 3 };
 const add = (key: string): Operation => ({ kind: 'increment', key, by: 1n });
@@ -283,7 +284,7 @@ describe('properties over random logs', () => {
         expect(repliesOfB).toEqual(repliesOfA);
         expect(b.digest()).toBe(a.digest());
       }),
-      { numRuns: 300 },
+      { numRuns: sweep({ part: 100, whole: 300 }) },
     );
   });
 
@@ -299,7 +300,7 @@ describe('properties over random logs', () => {
           expect([...dataOf(machine)]).toEqual(before);
         }
       }),
-      { numRuns: 300 },
+      { numRuns: sweep({ part: 100, whole: 300 }) },
     );
   });
 
@@ -325,7 +326,7 @@ describe('properties over random logs', () => {
           ).toBeLessThanOrEqual(1n);
         }
       }),
-      { numRuns: 500 },
+      { numRuns: sweep({ part: 150, whole: 500 }) },
     );
   });
 

@@ -20,6 +20,7 @@ const bytes = (size: number, mark: number): TextOrBytes => {
 };
 
 const SEEDS = [1, 2, 3].slice(0, sweep({ part: 1, whole: 3 }));
+const STEPS = sweep({ part: 1_500, whole: 4_000 });
 
 it.each(SEEDS)('holds what a Map holds, while slabs fill and empty: seed %i', (seed) => {
   let state = seed;
@@ -27,7 +28,7 @@ it.each(SEEDS)('holds what a Map holds, while slabs fill and empty: seed %i', (s
   const values = new RowValues();
   const model = new Map<number, TextOrBytes>();
   for (const removedOfTen of [1, 9, 1, 5]) {
-    for (let step = 0; step < 4_000; step++) {
+    for (let step = 0; step < STEPS; step++) {
       const [row, size] = [3 * below(1_500), SIZES[below(SIZES.length)]!];
       const filler = below(2) === 0 ? `${step},` : `\u{feff}ä€${step}`;
       const value: TextOrBytes =

@@ -57,7 +57,7 @@ const NONDETERMINISTIC: Readonly<Record<string, () => Shop>> = {
 
 describe('simulate', () => {
   it('passes a bank under faults, whose rejected transfers change nothing', async () => {
-    const seeds = sweep({ part: 2, whole: 200 });
+    const seeds = sweep({ part: 1, whole: 200 });
     const check = (accounts: Map<string, bigint>): void => {
       expect([...accounts.values()].reduce((sum, balance) => sum + balance)).toBe(TOTAL);
     };

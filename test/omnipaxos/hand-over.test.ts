@@ -64,7 +64,7 @@ describe('E8: the pause of a hand-over', () => {
       });
       cluster.waitForLeader();
       cluster.runFor(3 * ELECTION_TIMEOUT_MS);
-      for (let i = 0; i < sweep({ part: 2, whole: 5 }); i++) {
+      for (let i = 0; i < sweep({ part: 1, whole: 5 }); i++) {
         const leader = cluster.waitForLeader();
         const target = cluster.prng.pick(cluster.followersOf(leader));
         const quietMs = longestGapMs(cluster, 100 + i, () => undefined);

@@ -17,7 +17,7 @@ import {
 import { sweep } from '../support/sweep.js';
 
 /** More of them: `OMNIKV_SEEDS=10000`. */
-const PHASES = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 15, whole: 300 }));
+const PHASES = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 10, whole: 300 }));
 const TIMEOUT = { timeout: 60_000 + 100 * PHASES };
 
 function overPhases(name: string, run: (seed: string) => Recovery) {

@@ -46,6 +46,7 @@ class Ledger {
 }
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 60 }) }, (_, at) => at + 1);
+const WRITES_PER_ROUND = sweep({ part: 5, whole: 15 });
 
 test.each(SEEDS)(
   'lost replies and crashed leaders neither lose nor double a write (seed %i)',
@@ -63,7 +64,8 @@ test.each(SEEDS)(
     loads.catch(() => (ledger.isStopped = true));
     for (let round = 0; round < 5; round++) {
       const before = ledger.counts.length;
-      while (ledger.counts.length < before + 15 && !ledger.isStopped) await cluster.pass(5);
+      while (ledger.counts.length < before + WRITES_PER_ROUND && !ledger.isStopped)
+        await cluster.pass(5);
       const leader = cluster.leader ?? 1;
       // In one round, all nodes lose power for longer than the deadline of a command.
       const victims = round === 2 ? world.pids : [leader];

@@ -11,8 +11,9 @@ import { beforeEveryCall, BROKEN } from '../support/broken-file-systems.js';
 import { bytesOf, DiskBench } from '../support/disk-bench.js';
 import { IDENTITY, openStorage } from '../support/open-storage.js';
 import { runStorage, type StorageRunOptions } from '../support/storage-run.js';
+import { sweep } from '../support/sweep.js';
 
-const RUNS = 120;
+const RUNS = sweep({ part: 50, whole: 120 });
 const SEEDS_TO_CATCH = 40;
 
 function isCaught(options: StorageRunOptions): boolean {

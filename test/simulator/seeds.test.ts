@@ -1,4 +1,4 @@
 import { sweep } from '../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
-describeSeeds(1, sweep({ part: 50, whole: 1_000 }));
+describeSeeds(1, sweep({ part: 20, whole: 1_000 }));

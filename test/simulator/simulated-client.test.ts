@@ -14,6 +14,7 @@ import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violat
 import { Life } from '../../src/core/simulator/base/life.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
+import { sweep } from '../support/sweep.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 
 const INCREMENTS: ClientPlan = {
@@ -53,7 +54,7 @@ describe('a caller', () => {
   test('of connections that break learns the outcome of every change', () => {
     const world = calmWorld('breaks', { breakProbability: 0.2 });
     world.addClient(1, INCREMENTS).start();
-    runFor(world, 5_000);
+    runFor(world, sweep({ part: 3_000, whole: 5_000 }));
     world.clients.get(1)!.stopNew();
     runFor(world, 2_000);
     expect(world.violation).toBeUndefined();
@@ -75,7 +76,7 @@ describe('a caller', () => {
     expect(world.history.outcomes().unknown).toBe(1);
     runFor(world, 500);
     for (const pid of world.pids) world.resume(pid);
-    runFor(world, 1_500);
+    runFor(world, sweep({ part: 600, whole: 1_500 }));
     world.clients.get(1)!.stopNew();
     runFor(world, 1_000);
     expect(world.history.outcomes()).toMatchObject({ failed: 0, unknown: 0 });

@@ -9,6 +9,7 @@ import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-po
 import { MemoryStorage, type PersistentStorage } from '../../src/core/storage/index.js';
 import { entry, StorageBench, texts } from '../support/storage-bench.js';
 import { writeSnapshot } from '../support/write-snapshot.js';
+import { sweep } from '../support/sweep.js';
 
 type Step =
   | {
@@ -170,7 +171,7 @@ describe('a persistent log', () => {
           pair.check();
           await pair.log.close();
         }),
-        { numRuns: 60 },
+        { numRuns: sweep({ part: 25, whole: 60 }) },
       );
     },
   );

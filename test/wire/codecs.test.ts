@@ -26,8 +26,9 @@ import {
 import type { Decoded } from '../../src/core/wire/index.js';
 import * as arbitrary from './arbitraries.js';
 import { bodyOf, valueOf } from './frames.js';
+import { sweep } from '../support/sweep.js';
 
-const RUNS = 400;
+const RUNS = sweep({ part: 150, whole: 400 });
 
 interface Codec<T> {
   readonly name: string;

@@ -9,6 +9,7 @@ import { isOperation } from '../../../src/cli/operations/import-lines.js';
 import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Operation, Value } from '../../../src/core/client/index.js';
 import { MAX_U64 } from '../../../src/core/client/index.js';
+import { sweep } from '../../support/sweep.js';
 
 function operationOf(line: string): KeyOperation {
   const parsed = parseOperationLine(line);
@@ -190,7 +191,7 @@ describe('an object', () => {
       fc.property(verb, fc.dictionary(field, fc.jsonValue()), (op, fields) => {
         expect(parseOperationLine(JSON.stringify({ op, ...fields }))).toBeDefined();
       }),
-      { numRuns: 1_000 },
+      { numRuns: sweep({ part: 200, whole: 1_000 }) },
     );
   });
 });
@@ -302,7 +303,7 @@ describe('what is written is read back', () => {
         expect(line).not.toContain('\n');
         expect(plain(operationOf(line))).toEqual(plain(wanted));
       }),
-      { numRuns: 2_000 },
+      { numRuns: sweep({ part: 400, whole: 2_000 }) },
     );
   });
 

@@ -14,6 +14,7 @@ import { FILL_BYTES } from '../../../src/core/limits.js';
 import { NodeDirectFiles } from '../../../src/core/platform/linux/direct-files.js';
 import type { LogFile } from '../../../src/core/platform/ports/index.js';
 import { Prng } from '../../../src/core/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-'));
 let fileCount = 0;
@@ -72,7 +73,7 @@ function drawBytes(prng: Prng, length: number): Uint8Array {
 
 describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
   it('holds what was written in any pieces, with zeros behind it, also when it is opened again', async () => {
-    for (let seed = 0; seed < 20; seed++) {
+    for (let seed = 0; seed < sweep({ part: 5, whole: 20 }); seed++) {
       const prng = new Prng(`direct/${seed}`);
       const expected = new Uint8Array(FILL_BYTES);
       const path = newPath(expected);

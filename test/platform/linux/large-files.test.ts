@@ -49,7 +49,7 @@ function read(file: LargeFile, position: number, length: number): Promise<Uint8A
 /** No byte is like its neighbours, so that one in the wrong place shows. */
 function drawBytes(prng: Prng, length: number): Uint8Array {
   const first = prng.int(1, 200);
-  return Uint8Array.from({ length }, (_, i) => (first + i * 7) & 0xff);
+  return new Uint8Array(length).map((_, i) => first + i * 7);
 }
 
 describe.runIf(isTaken)('a large file past the page cache', () => {
