@@ -87,7 +87,7 @@ export const MAX_RECEIVING_BYTES = 64 * MiB;
 export const MAX_CLIENT_INFLIGHT_REQUESTS = 4_096;
 /**
  * The most writes that may wait on a node to be proposed. The same limit applies separately to the
- * reads that it holds.
+ * reads that it holds, and to the retries of undecided writes.
  */
 export const MAX_WAITING_REQUESTS = 100_000;
 export const MAX_WAITING_REQUEST_BYTES = 16 * MiB;
