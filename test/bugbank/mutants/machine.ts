@@ -70,6 +70,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
           clusterId: '00112233445566778899aabbccddeeff',
           config: { omniPaxos: { pid: 1 }, segmentBytes: 65_536, sync: 'always' } as never,
           logger: { info: silent, warn: silent, error: silent },
+          onSync: silent,
         });
         opened.then((storage) => storage.close()).catch(silent);
         await assert.rejects(opened, { code: 'OMNIKV_DATA_MISSING' });
