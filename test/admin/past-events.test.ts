@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { renderPast } from '../../src/cli/views/event-lines.js';
-import { parseLogLine, type LogLine } from '../../src/cli/views/render-log-line.js';
+import { parseLogLine } from '../../src/cli/views/render-log-line.js';
 import { describePastEvent } from '../../src/core/admin/events/describe-events.js';
 import { pastEventsOf } from '../../src/core/admin/events/past-events.js';
 import { NO_FAULT } from '../../src/core/wire/link-fault.js';
@@ -13,7 +13,7 @@ const START_MS = Date.parse('2026-01-01T00:00:00.000Z');
 
 type Logged = readonly [atMs: number, pid: number, event: string, fields?: object];
 
-function lines(logged: readonly Logged[]): LogLine[] {
+function lines(logged: readonly Logged[]) {
   return logged.map(([atMs, pid, event, fields]) => {
     const time = new Date(START_MS + atMs).toISOString();
     return parseLogLine(pid, JSON.stringify({ time, level: 'info', event, node: pid, ...fields }));

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ConditionFailedError } from '../../src/core/client/index.js';
 import { errorIdOf } from '../../src/core/errors.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
+import type { Operation } from '../../src/core/compat/client-types.js';
 import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
 import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.js';
 

@@ -184,6 +184,7 @@ export class FakeCluster {
     }
     if (body.kind === 'scan')
       return { kind: 'items', ...machine.store.scan(body.range), appliedIdx };
+    if (body.kind !== 'execute') throw new Error(`the fake cluster does not serve ${body.kind}`);
     return { kind: 'executed', reply: machine.apply(appliedIdx, structuredClone(body.command)) };
   }
 }

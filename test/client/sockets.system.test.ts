@@ -60,6 +60,8 @@ function serve(body: ClientRequestBody): ServerReplyBody {
       return { kind: 'handedOver', leader: body.to };
     case 'snapshot':
       return { kind: 'snapshotMade', node: 1, snapshotIdx: appliedIdx };
+    default:
+      throw new Error(`the fake node does not serve ${body.kind}`);
   }
 }
 

@@ -20,7 +20,7 @@ import { until } from '../support/until.js';
 
 const made: FakeCluster[] = [];
 
-async function running(...pids: readonly number[]): Promise<Cluster> {
+async function running(...pids: readonly number[]) {
   const fake = await FakeCluster.create();
   made.push(fake);
   await startNodes(fake.cluster, { pids, readiness: 'none' });

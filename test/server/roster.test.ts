@@ -32,8 +32,9 @@ describe('the leader', () => {
     log.enter([1, 2, entered!.pid]);
     log.change({ kind: 'withdraw', id: revoked!.id });
     const removed = [];
-    for (let change; (change = nextChange(log))?.kind === 'remove'; log.change(change)) {
+    for (let change = nextChange(log); change?.kind === 'remove'; change = nextChange(log)) {
       removed.push(change.pid);
+      log.change(change);
     }
     expect(removed).toEqual([3, passedOver!.pid, revoked!.pid]);
     expect(log.state.nodes.map(({ pid }) => pid)).toEqual([1, 2, entered!.pid, joining!.pid, 8]);
