@@ -2,7 +2,7 @@
  * Runs `bin/run.js` as a user does: a process of its own, real files, real sockets.
  *
  * Where a test asks for a `shared` process, the same `main` runs in one that stays (warm-cli.ts);
- * input, options of node and most variables always get a process of their own.
+ * options of node and most variables always get a process of their own.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -59,7 +59,8 @@ export async function runCli(
 ): Promise<CliResult> {
   if (mayShare(options)) {
     const cwd = options.cwd ?? process.cwd();
-    const request = { args, cwd, environment: cliEnvironment(options.environment) };
+    const input = Buffer.from(options.input ?? '').toString('base64');
+    const request = { args, cwd, input, environment: cliEnvironment(options.environment) };
     return await runWarm(request, options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   }
   const child = spawn(process.execPath, [...(options.nodeOptions ?? []), RUN_JS, ...args], {
@@ -102,11 +103,13 @@ export async function outputOf(
   });
 }
 
+/** Other variables may be read only once, when the process starts. */
+const READ_BY_EACH_COMMAND = new Set(['OMNIKV_DIR', 'OMNIKV_URL', 'OMNIKV_NODE_OPTIONS']);
+
 function mayShare(options: CliOptions): boolean {
-  const { process: wanted, input, nodeOptions, environment } = options;
-  // Other variables may be read only once, when the process starts.
-  const isPlain = Object.keys(environment ?? {}).every((name) => name === 'OMNIKV_DIR');
-  return wanted === 'shared' && isPlain && input === undefined && nodeOptions === undefined;
+  const { process: wanted, nodeOptions, environment } = options;
+  const isPlain = Object.keys(environment ?? {}).every((name) => READ_BY_EACH_COMMAND.has(name));
+  return wanted === 'shared' && isPlain && nodeOptions === undefined;
 }
 
 export interface Envelope {

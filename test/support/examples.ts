@@ -33,7 +33,7 @@ export class Examples {
       writeFileSync(join(project, `example${i}.ts`), source);
       return `example${i}.ts`;
     });
-    const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
+    const tsc = join(ROOT, 'node_modules/typescript-native/bin/tsc');
     try {
       const args = [tsc, ...COMPILER_OPTIONS.split(' '), ...files];
       await run(process.execPath, args, { cwd: project });

@@ -6,11 +6,13 @@
  * exit status from process.exit. One command at a time: the streams belong to the process.
  */
 
+import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { main } from '../../dist/esm/cli/main.js';
 
 const BIN = new URL('../../bin/run.js', import.meta.url);
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGUSR1'];
+const PIPE_BYTES = 65_536;
 
 class Exit {}
 
@@ -29,7 +31,18 @@ function capture(stream, chunks) {
   };
 }
 
-async function run({ args, cwd, environment }) {
+/** Replaces standard input with a stream that delivers `bytes` in the pieces of a pipe. */
+function provideInput(bytes) {
+  const pieces = [];
+  for (let at = 0; at < bytes.length; at += PIPE_BYTES) {
+    pieces.push(bytes.subarray(at, at + PIPE_BYTES));
+  }
+  const value = Readable.from(pieces, { objectMode: false });
+  Object.defineProperty(process, 'stdin', { value, configurable: true });
+}
+
+async function run({ args, cwd, input, environment }) {
+  provideInput(Buffer.from(input, 'base64'));
   process.chdir(cwd);
   for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name);
   Object.assign(process.env, environment);

@@ -2,7 +2,7 @@
  * Commands of a test file through one or two processes that stay (warm-cli-host.js).
  *
  * For what a command does, prints and answers. What belongs to a process of its own, such as
- * signals, standard input, locks against other processes and start-up, is tested with one.
+ * signals, real pipes, locks against other processes and start-up, is tested with one.
  */
 
 import { fork, type ChildProcess } from 'node:child_process';
@@ -17,6 +17,8 @@ const LAST_WORDS_MS = 5_000;
 export interface WarmRequest {
   readonly args: readonly string[];
   readonly cwd: string;
+  /** Standard input, in base64. */
+  readonly input: string;
   readonly environment: NodeJS.ProcessEnv;
 }
 
