@@ -3,16 +3,29 @@
  * CPU-bound tests never starve a real cluster. CONTRIBUTING.md says where a new test belongs.
  */
 
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 import { mutantPlugin } from './test/bugbank/mutant-plugin.js';
 import { MUTANTS } from './test/bugbank/mutants.js';
 import { bindImports } from './test/support/bind-imports.js';
 import { SlowestFirst } from './test/support/slowest-first.js';
+import { IS_WHOLE_SWEEP } from './test/support/sweep.js';
 
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.ts'];
 const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
 const LONG = ['test/long/**/*.test.ts'];
+/** These files run a second time, with the adapters for systems other than Linux. */
+const PORTABLE = IS_WHOLE_SWEEP
+  ? [
+      'test/{cluster,platform}/**/*.system.test.ts',
+      'test/system/server.test.ts',
+      'test/e2e/{shared-folder,vanished}.test.ts',
+    ]
+  : [
+      'test/cluster/{cli-lock,discard-cluster,nodes,pause,socket-directory}.system.test.ts',
+      'test/system/server.test.ts',
+    ];
 /** This folder is a package of its own, which `npm ci` does not install. */
 const REDIS_CLIENTS = 'test/redis-clients';
 
@@ -24,6 +37,8 @@ const CLUSTER_WORKERS = 3;
  * threads take CPU time from the other workers.
  */
 const LESS_INLINING = '--max-inlined-bytecode-size-cumulative=200';
+
+const LATE_OPTIMIZER = join(import.meta.dirname, 'test/support/late-optimizer.cjs');
 
 // With this variable, Node parses all root certificates at every start, which triples the time that
 // an empty program takes. The tests start thousands of processes and never leave the machine.
@@ -81,9 +96,24 @@ export default defineConfig({
         test: {
           name: 'e2e',
           include: E2E,
+          execArgv: [LESS_INLINING],
+          env: IS_WHOLE_SWEEP
+            ? {}
+            : { OMNIKV_NODE_OPTIONS: `--require ${JSON.stringify(LATE_OPTIMIZER)}` },
           globalSetup,
           maxWorkers: CLUSTER_WORKERS,
           sequence: { groupOrder: 2 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'portable',
+          include: PORTABLE,
+          env: { OMNIKV_PLATFORM: 'portable' },
+          globalSetup,
+          maxWorkers: CLUSTER_WORKERS,
+          sequence: { groupOrder: 3 },
         },
       },
       {
@@ -93,7 +123,7 @@ export default defineConfig({
           include: [`${REDIS_CLIENTS}/*.test.js`],
           globalSetup,
           maxWorkers: 1,
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 4 },
         },
       },
       {
@@ -103,7 +133,7 @@ export default defineConfig({
           include: LONG,
           globalSetup,
           maxWorkers: 1,
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 4 },
         },
       },
     ],

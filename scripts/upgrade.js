@@ -3,9 +3,9 @@
  * uses every new operation, and replaces a node.
  *
  * No request may fail, no acknowledged write may be lost, and all nodes must have the same state. The
- * earlier commit is built once and cached; --prepare stops after that step.
+ * earlier commit is built once and cached.
  *
- * npm run soak:upgrade -- --from 220eb36 --concurrency 16
+ * npm run soak:upgrade -- --from 220eb36 --concurrency 16 --pause-ms 0
  */
 
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { realPorts } from './lab/real-ports.js';
 const BEFORE = '35b0596';
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
-const options = readOptions({ from: BEFORE, concurrency: 16, prepare: false });
+const options = readOptions({ from: BEFORE, concurrency: 16, 'pause-ms': 0 });
 
 async function expectDone(lab, args, bin) {
   const { exit, stdout, stderr } = await lab.run(args, bin);
@@ -72,8 +72,8 @@ async function upgrade(lab, earlier) {
   await expectDone(lab, ['start'], earlier);
   await expectDone(lab, ['put', 'old', 'kept', '--text'], earlier);
   const client = connectTo(lab.directory, { maxSessions: options.concurrency });
-  const { concurrency } = options;
-  const load = new CheckedLoad(client, { concurrency, keyPrefix: 'upgrade-' }, realPorts);
+  const { concurrency, 'pause-ms': pauseMs } = options;
+  const load = new CheckedLoad(client, { concurrency, pauseMs, keyPrefix: 'upgrade-' }, realPorts);
   try {
     load.start();
     await sleep(1_000);
@@ -109,7 +109,5 @@ if (commit === undefined) {
 }
 
 const earlier = join(builtCommit(commit), 'bin/run.js');
-if (!options.prepare) {
-  const lab = await createLab('upgrade');
-  await withCleanup(lab, () => upgrade(lab, earlier));
-}
+const lab = await createLab('upgrade');
+await withCleanup(lab, () => upgrade(lab, earlier));

@@ -25,6 +25,7 @@ export class CheckedLoad {
   #lastValue = 0n;
   #failedCount = 0;
 
+  /** `options.pauseMs` is the pause of a worker between two calls; by default there is none. */
   constructor(client, options, ports) {
     this.#client = client;
     this.#options = options;
@@ -61,6 +62,7 @@ export class CheckedLoad {
       else if (draw < 0.8) await this.#increment();
       else if (draw < 0.95) await this.#read(keys[place]);
       else await this.#readCounter();
+      if (this.#options.pauseMs > 0) await this.#sleep(this.#options.pauseMs);
     }
   }
 
@@ -123,8 +125,13 @@ export class CheckedLoad {
 
   async #pause(result) {
     this.#failedCount += 1;
-    return await new Promise((resume) => {
-      this.#ports.scheduler.after(PAUSE_AFTER_ERROR_MS, () => resume(result));
+    await this.#sleep(PAUSE_AFTER_ERROR_MS);
+    return result;
+  }
+
+  async #sleep(delayMs) {
+    await new Promise((resume) => {
+      this.#ports.scheduler.after(delayMs, resume);
     });
   }
 }

@@ -15,16 +15,22 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { forwardingTo, serveCommands } from './command-server.js';
 import { PACKAGE, releaseFile, RELEASES } from './package-under-test.js';
+
+/** The shared CLI process runs only this checkout, and `npm run test:long` does not use it here. */
+const isForwarded = !IS_WHOLE_SWEEP && process.env.OMNIKV_PACKAGE === undefined;
 
 describe.each(RELEASES)('release %s', (release) => {
   const cluster = new TempCluster('cluster');
   const project = join(cluster.root, 'project');
+  const socket = join(cluster.root, 'commands.sock');
   const env = {
     ...process.env,
     OMNIKV_DIR: cluster.directory,
-    OMNIKV_BIN: join(PACKAGE, 'bin/run.js'),
+    ...(isForwarded ? forwardingTo(socket) : { OMNIKV_BIN: join(PACKAGE, 'bin/run.js') }),
   };
   const run = async (program: string) =>
     (await promisify(execFile)(process.execPath, [program], { cwd: project, env })).stdout;
@@ -43,6 +49,10 @@ describe.each(RELEASES)('release %s', (release) => {
       chmodSync(data, 0o700);
       mkdirSync(join(data, 'snap'), { recursive: true });
     }
+  });
+  beforeAll(async () => {
+    const server = await serveCommands(socket);
+    return () => void server.close();
   });
   afterAll(() => cluster.dispose());
 

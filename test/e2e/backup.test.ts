@@ -7,11 +7,13 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync }
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { endpointsOf } from '../support/endpoints.js';
+import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { pace, until } from '../support/until.js';
 import { openHandle, type Client } from '../support/handle.js';
 
 const FIRST_RESTORED = 2 ** 40;
+const WRITERS = sweep({ part: 4, whole: 16 });
 
 const cluster = new TempCluster();
 let client: Client;
@@ -46,20 +48,22 @@ function leftovers(): readonly string[] {
 describe('omnikv backup', () => {
   it('holds every write acknowledged before it began: under load, twice, after new leaders', async () => {
     let isOver = false;
-    const acknowledged = Array.from({ length: 16 }, () => 0);
+    const acknowledged = Array.from({ length: WRITERS }, () => 0);
     const writers = acknowledged.map(async (_, writer) => {
       while (!isOver) {
         await client.put(`writer${writer}`, BigInt(acknowledged[writer]! + 1));
         acknowledged[writer]! += 1;
+        await pace();
       }
     });
+    await until(() => !acknowledged.includes(0), 'a write of every writer');
     const changes = [[], [], ['leader', 'move'], ['crash', 'leader'], ['recover']];
     for (const [i, change] of changes.entries()) {
       if (change.length > 0) await cluster.ok(...change);
       await cluster.ok('wait', '--for', 'leader');
       const before = [...acknowledged];
       const { keyCount } = await cluster.json('backup', `load${i}`);
-      expect(keyCount).toBe(16);
+      expect(keyCount).toBe(WRITERS);
       const found = await exported(`load${i}`);
       for (const [writer, least] of before.entries()) {
         const { value } = found.get(`writer${writer}`) as { value: string };
@@ -161,7 +165,7 @@ describe('omnikv restore', () => {
     await cluster.ok('start', '--dir', 'second');
     expect(await cluster.ok('get', 'first', '--dir', 'second')).toBe('2');
     const last = await cluster.json('put', 'new', 'z', '--dir', 'second');
-    expect(last.version).toBeGreaterThan(put.version);
+    expect(last.version).toBeGreaterThan(Number(put.version));
   });
 
   it('touches no cluster that is there, and says what helps', async () => {

@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
+import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const cluster = new TempCluster();
@@ -108,15 +109,17 @@ describe('omnikv batch', () => {
     const chunks: Buffer[] = [];
     child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
     const ended = new Promise((resolve) => child.on('close', resolve));
-    const lines = Array.from({ length: 1_000 }, (_, at) => `put k${at % 50} ${at}\nincr sum\n`);
-    child.stdin.write(lines.slice(0, 500).join(''));
+    const count = sweep({ part: 200, whole: 1_000 });
+    const lines = Array.from({ length: count }, (_, at) => `put k${at % 50} ${at}\nincr sum\n`);
+    child.stdin.write(lines.slice(0, count / 2).join(''));
     await cluster.ok('crash', 'leader');
-    child.stdin.end(lines.slice(500).join(''));
+    child.stdin.end(lines.slice(count / 2).join(''));
     expect(await ended).toBe(0);
     const answers = Buffer.concat(chunks).toString().split('\n').slice(0, -1);
-    expect(answers).toHaveLength(2_000);
-    expect(await cluster.ok('get', 'sum')).toBe('1000');
-    for (const key of [0, 49]) expect(await cluster.ok('get', `k${key}`)).toBe(`${950 + key}`);
+    expect(answers).toHaveLength(2 * count);
+    expect(await cluster.ok('get', 'sum')).toBe(String(count));
+    for (const key of [0, 49])
+      expect(await cluster.ok('get', `k${key}`)).toBe(`${count - 50 + key}`);
     await cluster.ok('recover');
   });
 
@@ -168,9 +171,10 @@ describe('omnikv batch', () => {
 
   it('does not go through a million lines while no cluster answers', async () => {
     await cluster.ok('stop');
-    const { status, stderr, answers } = await batch('get e\n'.repeat(50_000));
+    const input = 'get e\n'.repeat(50_000);
+    const { status, stdout, stderr } = await cluster.run(['batch'], { input, process: 'own' });
     expect(status).toBe(69);
-    expect(answers.length).toBeLessThan(5_000);
+    expect(stdout.split('\n').length).toBeLessThan(5_000);
     expect(stderr).toContain('did not answer');
     expect(stderr).toContain('omnikv start');
     await cluster.ok('start');

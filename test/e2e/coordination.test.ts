@@ -10,7 +10,7 @@ import { readRoot, ROOT } from '../style/sources.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { Examples } from '../support/examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { pace, until } from '../support/until.js';
 
 const cluster = new TempCluster();
 const children: ChildProcess[] = [];
@@ -62,9 +62,11 @@ describe('a program', () => {
     let isWriting = true;
     const write = async () => {
       let count = 0n;
-      while (isWriting)
-        count = (await kv.transaction().ifHeld(lock).increment('count').commit())
-          .results[0] as bigint;
+      while (isWriting) {
+        const { results } = await kv.transaction().ifHeld(lock).increment('count').commit();
+        count = results[0] as bigint;
+        await pace();
+      }
       return Number(count);
     };
     const writing = write();

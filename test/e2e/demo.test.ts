@@ -9,6 +9,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
 import type { ScenesAnswer } from '../../src/core/dashboard/scene.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { until } from '../support/until.js';
 
 let child: ChildProcess | undefined;
@@ -50,30 +51,33 @@ it.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
 );
 
 describe.skipIf(findChromium() === undefined)(`its tour${withoutBrowser()}`, () => {
-  it('has four steps, each of which does and shows what it says', async () => {
-    const { url } = await startDemo();
-    const browser = await openBrowser();
-    try {
-      const page = await browser.newPage();
-      await page.goto(url);
-      const tour = page.locator('.tour');
-      const told: string[] = [];
-      for (const button of [/^Crash node/, /^Cut /, 'Lose the quorum', 'Heal and recover']) {
-        await tour.getByRole('button', { name: button }).click({ timeout: 60_000 });
-        const next = tour.getByRole('button', { name: /^(Next|Done)$/ });
-        await next.waitFor({ timeout: 60_000 });
-        told.push((await tour.locator('p').textContent()) ?? '');
-        await next.click();
+  it.runIf(IS_WHOLE_SWEEP)(
+    'has four steps, each of which does and shows what it says',
+    async () => {
+      const { url } = await startDemo();
+      const browser = await openBrowser();
+      try {
+        const page = await browser.newPage();
+        await page.goto(url);
+        const tour = page.locator('.tour');
+        const told: string[] = [];
+        for (const button of [/^Crash node/, /^Cut /, 'Lose the quorum', 'Heal and recover']) {
+          await tour.getByRole('button', { name: button }).click({ timeout: 60_000 });
+          const next = tour.getByRole('button', { name: /^(Next|Done)$/ });
+          await next.waitFor({ timeout: 60_000 });
+          told.push((await tour.locator('p').textContent()) ?? '');
+          await next.click();
+        }
+        expect(told).toEqual([
+          expect.stringMatching(/^Node \d leads now/),
+          expect.stringMatching(/Another node relays its writes/),
+          expect.stringMatching(/^Node \d is the only one that still reaches a majority/),
+          expect.stringMatching(/^All five nodes are running again/),
+        ]);
+        expect(await tour.count()).toBe(0);
+      } finally {
+        await browser.close();
       }
-      expect(told).toEqual([
-        expect.stringMatching(/^Node \d leads now/),
-        expect.stringMatching(/Another node relays its writes/),
-        expect.stringMatching(/^Node \d is the only one that still reaches a majority/),
-        expect.stringMatching(/^All five nodes are running again/),
-      ]);
-      expect(await tour.count()).toBe(0);
-    } finally {
-      await browser.close();
-    }
-  });
+    },
+  );
 });

@@ -12,6 +12,7 @@ import { freePorts } from '../../bench/processes.js';
 import { HISTORY_HEADER } from '../../src/core/checker/index.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -125,6 +126,13 @@ async function withFreePort(line: string): Promise<string> {
   return line.replace(/--port \d+/, `--port ${port}`);
 }
 
+/** Shortens the benchmarks and simulations, which use every core for as long as they run. */
+function shortened(line: string): string {
+  if (IS_WHOLE_SWEEP) return line;
+  if (line.startsWith('omnikv simulate')) return `${line.replace(/ --for \S+/, '')} --for 100ms`;
+  return line.replace(/--duration \S+/, '--duration 100ms');
+}
+
 async function runExample(line: string): Promise<{ status: number | null; output: string }> {
   if (!PLAIN_LINE.test(line)) return await runShell(line);
   const words = [...line.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
@@ -216,7 +224,7 @@ describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command)
       // What only looks may find an election, or links that are still coming up.
       const isLook = /^omnikv (status|why|get) /.test(`${example} `);
       const { status, output } = await until(async () => {
-        const result = await runExample(await withFreePort(example));
+        const result = await runExample(await withFreePort(shortened(example)));
         return (!isLook || result.status === expected) && result;
       }, example);
       expect(status, output).toBe(expected);

@@ -7,6 +7,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseBallot } from '../../src/core/omnipaxos/model/ballot.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -145,29 +146,32 @@ describe('restart', () => {
 });
 
 describe('chaos', () => {
-  it('under load loses nothing and leaves every node running, with one state', async () => {
-    const load = ['bench', '--op', 'mixed', '--concurrency', '8', '--record', 'h.ndjson'];
-    const [bench, chaos] = await Promise.all([
-      cluster.json(...load, '--duration', '9s', '--timeout', '10s'),
-      cluster.run(['chaos', '--for', '8s', '--seed', '42', '--json']),
-    ]);
-    expect(bench.operations).toBeGreaterThan(10);
-    const lines = chaos.stdout.trimEnd().split('\n');
-    const stream = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
-    const summary = stream.pop();
-    expect(summary).toMatchObject({
-      ok: true,
-      seed: '0x000000000000002a',
-      runningCount: 5,
-      problem: null,
-    });
-    const deeds = (action: string) => stream.filter((line) => line.action === action).length;
-    expect(deeds('crash') + deeds('pause')).toBeGreaterThan(1);
-    expect([deeds('crash'), deeds('pause')]).toEqual([deeds('recover'), deeds('resume')]);
-    expect(await statesOf()).toBe(ALL_RUN);
-    expect(await cluster.ok('verify', '--timeout', '20s')).toMatch(/^5 nodes have applied/);
-    expect(await cluster.ok('check', 'h.ndjson')).toMatch(/^VALID: \d+ operations/);
-  });
+  it.runIf(IS_WHOLE_SWEEP)(
+    'under load loses nothing and leaves every node running, with one state',
+    async () => {
+      const load = ['bench', '--op', 'mixed', '--concurrency', '8', '--record', 'h.ndjson'];
+      const [bench, chaos] = await Promise.all([
+        cluster.json(...load, '--duration', '9s', '--timeout', '10s'),
+        cluster.run(['chaos', '--for', '8s', '--seed', '42', '--json']),
+      ]);
+      expect(bench.operations).toBeGreaterThan(10);
+      const lines = chaos.stdout.trimEnd().split('\n');
+      const stream = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
+      const summary = stream.pop();
+      expect(summary).toMatchObject({
+        ok: true,
+        seed: '0x000000000000002a',
+        runningCount: 5,
+        problem: null,
+      });
+      const deeds = (action: string) => stream.filter((line) => line.action === action).length;
+      expect(deeds('crash') + deeds('pause')).toBeGreaterThan(1);
+      expect([deeds('crash'), deeds('pause')]).toEqual([deeds('recover'), deeds('resume')]);
+      expect(await statesOf()).toBe(ALL_RUN);
+      expect(await cluster.ok('verify', '--timeout', '20s')).toMatch(/^5 nodes have applied/);
+      expect(await cluster.ok('check', 'h.ndjson')).toMatch(/^VALID: \d+ operations/);
+    },
+  );
 
   it('puts everything right, also when it is interrupted or its reader goes away', async () => {
     const interrupted = begin('chaos', '--mix', 'pause', '--seed', '7');

@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
+import { pace } from '../support/until.js';
 import { endpointsOf } from '../support/endpoints.js';
 import { openHandle, type Client } from '../support/handle.js';
 
@@ -44,7 +45,7 @@ function countOf(event: string): number {
   return lines.filter((line) => line.event === event).length;
 }
 
-/** Increments without a pause while `work` runs; every one of them must be there, once. */
+/** Increments a counter while `work` runs. Every increment must be applied exactly once. */
 async function whileWriting(key: string, work: () => Promise<void>): Promise<void> {
   let isOver = false;
   let acknowledged = 0n;
@@ -52,6 +53,7 @@ async function whileWriting(key: string, work: () => Promise<void>): Promise<voi
     while (!isOver) {
       await client.increment(key);
       acknowledged += 1n;
+      await pace();
     }
   });
   await work();

@@ -9,8 +9,9 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findCluster } from '../../src/core/cluster/index.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { pace, until } from '../support/until.js';
 import { connectToCluster, type Client } from '../support/handle.js';
 
 const WRITERS = 4;
@@ -71,6 +72,7 @@ class Load {
       const put = () => this.#client.put(`writer${writer}:${next}`, next).catch(() => undefined);
       await until(put, 'a write is acknowledged');
       this.acknowledged[writer]! += 1;
+      await pace();
     }
   }
 }
@@ -188,7 +190,7 @@ describe('omnikv member', () => {
     expect(cluster.livingProcesses()).toHaveLength(1);
   });
 
-  it.each(['the leader', 'all nodes'])(
+  it.each(IS_WHOLE_SWEEP ? ['the leader', 'all nodes'] : ['the leader'])(
     'replaces a lost disk although SIGKILL hits %s while the snapshot is fetched',
     async (who) => {
       await begin(3);

@@ -3,6 +3,8 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
+import { connect } from '../../src/core/api/index.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const cluster = new TempCluster('lab');
@@ -60,20 +62,21 @@ it('names an invalid OMNIKV_NODE_OPTIONS', async () => {
   await expectExplained('--no-such-option', 'unset OMNIKV_NODE_OPTIONS');
 });
 
-it('fails to start a node whose data does not fit its heap, and starts it with a larger one', async () => {
-  await cluster.ok('start');
-  const input = Array.from(
-    { length: 100 },
-    (_, at) => `put big${at} ${'x'.repeat(900_000)}\n`,
-  ).join('');
-  expect(await cluster.run(['batch'], { input })).toMatchObject({ status: 0 });
-  await cluster.ok('stop');
-  const start = await cluster.run(['start'], {
-    environment: { OMNIKV_NODE_OPTIONS: '--max-old-space-size=48' },
-  });
-  expect(start.status).toBe(1);
-  expect(start.stderr).toContain('heap limit');
-  await expectExplained('heap limit', '--max-old-space-size');
-  await cluster.ok('start');
-  expect(await cluster.ok('get', 'big99')).toHaveLength(900_000);
-});
+it.runIf(IS_WHOLE_SWEEP)(
+  'fails to start a node whose data does not fit its heap, and starts it with a larger one',
+  async () => {
+    await cluster.ok('start');
+    const kv = await connect({ dir: cluster.directory, deadlineMs: 60_000 });
+    for (let at = 0; at < 100; at++) await kv.put(`big${at}`, 'x'.repeat(900_000));
+    await kv.close();
+    await cluster.ok('stop');
+    const start = await cluster.run(['start'], {
+      environment: { OMNIKV_NODE_OPTIONS: '--max-old-space-size=48' },
+    });
+    expect(start.status).toBe(1);
+    expect(start.stderr).toContain('heap limit');
+    await expectExplained('heap limit', '--max-old-space-size');
+    await cluster.ok('start');
+    expect(await cluster.ok('get', 'big99')).toHaveLength(900_000);
+  },
+);

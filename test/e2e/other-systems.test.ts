@@ -70,7 +70,8 @@ it('who asks for it is noticed', async () => {
 
 it('nodes that were started with one kind of adapter are found with the other (S5)', async () => {
   const use = async (platform: string, ...args: readonly string[]): Promise<string> => {
-    const result = await cluster.run(args, { environment: { OMNIKV_PLATFORM: platform } });
+    const environment = platform === '' ? undefined : { OMNIKV_PLATFORM: platform };
+    const result = await cluster.run(args, { environment });
     expect(result.status, `omnikv ${args.join(' ')}\n${result.stderr}`).toBe(0);
     return result.stdout;
   };

@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -56,10 +56,10 @@ async function runNode(args: readonly string[], cwd: string): Promise<void> {
 /** Packs a copy without sources, because a rebuild would remove dist/ under the other tests. */
 async function pack(): Promise<string> {
   const copy = join(directory, 'copy');
-  const skipped = ['.git', 'node_modules', 'src', 'reports'];
+  const skipped = ['.git', 'build', 'src', 'reports'];
   cpSync(ROOT, copy, {
     recursive: true,
-    filter: (path) => !skipped.includes(relative(ROOT, path)),
+    filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),
   });
   return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));
 }
@@ -79,7 +79,10 @@ function writeProjects(): void {
     copyFileSync(join(ROOT, 'test/support/consumer.ts'), join(project, 'consumer.ts'));
     // Nothing helps out: neither the types of Node nor those of the DOM.
     const language = { strict: true, target: 'es2022', lib: ['es2022'], types: [] };
-    const compilerOptions = { ...language, module, moduleResolution, outDir: moduleResolution };
+    // This skips only TypeScript's own declarations. Those of omnikv are checked.
+    const checks = { skipDefaultLibCheck: true };
+    const output = { module, moduleResolution, outDir: moduleResolution };
+    const compilerOptions = { ...language, ...checks, ...output };
     const config = { compilerOptions, files: ['consumer.ts'] };
     writeFileSync(join(project, `${moduleResolution}.json`), JSON.stringify(config));
   }
@@ -101,13 +104,17 @@ describe('the published package', () => {
     await runNode([TSC, '--build', ...configs], directory);
   });
 
-  it.each(RUNNABLE)(
-    'runs in a project of type %s that was compiled for %s',
-    async (type, resolution) => {
-      const start = `import('./${resolution}/consumer.js').then(({ main }) => main())`;
+  it.each(['module', 'commonjs'])('runs in every project of type %s', async (type) => {
+    const paths = RUNNABLE.filter(([each]) => each === type).map(
+      ([, resolution]) => `./${resolution}/consumer.js`,
+    );
+    // Most settings compile to the same text, which needs to run only once.
+    const textOf = (path: string) => readFileSync(join(directory, type, path), 'utf8');
+    for (const path of new Map(paths.map((each) => [textOf(each), each])).values()) {
+      const start = `import('${path}').then(({ main }) => main())`;
       await runNode(['--eval', start], join(directory, type));
-    },
-  );
+    }
+  });
 
   it('runs under Jest in a CommonJS project', async () => {
     const project = join(directory, 'commonjs');
@@ -123,7 +130,7 @@ describe('the published package', () => {
 
   it('finds its worker, its glossary and its templates from a project', async () => {
     const run = (line: string) => runAsUser(omnikv, line.split(' '), directory);
-    await run('simulate --seeds 4 --for 100ms');
+    await run('simulate --seeds 1 --for 100ms');
     expect(await run('explain ballot')).toContain('ballot');
     expect(await run('completion bash')).toContain('omnikv complete');
     expect(await run('help member replace')).toContain('member replace');

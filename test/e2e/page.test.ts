@@ -16,6 +16,7 @@ import type { Lab } from '../support/lab-status.js';
 import { MARKUP } from '../support/made-up-keys.js';
 import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
 import { PageServer } from '../support/page-server.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 
 const KEPT = process.env.OMNIKV_SCREENSHOTS;
 const WELL: Lab = { nodes: 5, leader: 1, configurationId: 1 };
@@ -89,6 +90,13 @@ function misplaced(): readonly string[] {
   return isWide ? [...found, 'the page is wider than the screen'] : found;
 }
 
+/** Without a GPU, the dots that travel along the links keep a core busy. */
+function pauseDots(): void {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync('.flow { animation-play-state: paused !important }');
+  document.adoptedStyleSheets = [sheet];
+}
+
 it('the page is at most 40 KiB, and loads nothing from anywhere', () => {
   const files = ['index.html', 'page.css', 'page.js', 'icon.svg'];
   const texts = files.map((name) =>
@@ -103,39 +111,45 @@ it('the page is at most 40 KiB, and loads nothing from anywhere', () => {
 describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBrowser()}`, () => {
   const server = new PageServer();
   let browser: Browser;
+  /** The tests share one tab, because opening one costs more than most of them do. */
+  let page: Page;
   let address: string;
   const complaints: string[] = [];
 
   beforeAll(async () => {
     address = `${await server.listen()}/#secret`;
     browser = await openBrowser();
+    page = await browser.newPage();
+    page.on('pageerror', ({ message }) => complaints.push(message));
+    page.on('console', (message) => {
+      if (message.type() === 'error') complaints.push(message.text());
+    });
+    if (!IS_WHOLE_SWEEP) await page.addInitScript(pauseDots);
   });
   afterAll(async () => {
     await browser.close();
     await server.close();
   });
-  beforeEach(() => {
+  beforeEach(async () => {
+    await page.goto('about:blank');
+    await page.mouse.move(0, 0);
     complaints.length = 0;
     server.done.length = 0;
     server.deeds = [];
     server.isUnavailable = false;
   });
 
-  async function open(options: Parameters<Browser['newPage']>[0] = {}): Promise<Page> {
-    const page = await browser.newPage({ viewport: SIZES.desk, ...options });
-    page.on('pageerror', ({ message }) => complaints.push(message));
-    page.on('console', (message) => {
-      if (message.type() === 'error') complaints.push(message.text());
-    });
+  async function open(reducedMotion: 'reduce' | 'no-preference' = 'no-preference'): Promise<void> {
+    await page.setViewportSize(SIZES.desk);
+    await page.emulateMedia({ reducedMotion, colorScheme: 'light' });
     await page.goto(address);
     await page.locator('.graph').waitFor();
-    return page;
   }
 
   it.each(Object.entries(STATES))('looks right: %s', async (name, chapters) => {
     server.scenes = tell(chapters);
     server.deeds = name === 'stopped' ? [] : ACTIONS;
-    const page = await open();
+    await open();
     for (const size of ['desk', 'phone'] as const) {
       await page.setViewportSize(SIZES[size]);
       await soon(() => page.evaluate(misplaced)).toEqual([]);
@@ -144,13 +158,12 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
       }
     }
     expect(complaints).toEqual([]);
-    await page.close();
   });
 
   it('no text stands on another, whatever the number of nodes and the width', async () => {
     // Numbers stand where dots would move.
-    const page = await open({ reducedMotion: 'reduce' });
-    for (const nodes of [1, 3, 5, 7, 9]) {
+    await open('reduce');
+    for (const nodes of IS_WHOLE_SWEEP ? [1, 3, 5, 7, 9] : [3, 9]) {
       const lab = { nodes, leader: nodes, decided: { 2: 1_180 }, cut: nodes > 3 ? ['1-2'] : [] };
       server.scenes = [sceneOf(lab, { writesPerSecond: 12_400 })];
       await page.reload();
@@ -161,12 +174,11 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
         await keep(page, `nodes-${nodes}-${width}`);
       }
     }
-    await page.close();
   });
 
   it('a click chooses, a line that is drawn cuts, and each sends one command', async () => {
     server.scenes = tell([{ lab: { ...WELL, cut: ['1-2'] }, seconds: 70 }]);
-    const page = await open();
+    await open();
     const middle = async (selector: string) => {
       const box = (await page.locator(selector).boundingBox())!;
       return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
@@ -187,12 +199,11 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await soon(() => server.done).toEqual(['crash 4', 'cut 4>3', 'cut 1-3 1-4 1-5', 'heal']);
     expect(await page.locator('.actions code').allTextContents()).toContain("omnikv cut '4>3'");
     expect(complaints).toEqual([]);
-    await page.close();
   });
 
   it('all of it goes by keyboard alone, and nothing can be done to the past', async () => {
     server.scenes = tell([{ lab: WELL, seconds: 70 }]);
-    const page = await open();
+    await open();
     const press = async (...keys: readonly string[]) => {
       for (const key of keys) await page.keyboard.press(key);
     };
@@ -215,17 +226,15 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await press('.');
     await soon(() => page.locator('.sentence').textContent()).toMatch(/^All well/);
     expect(server.done).toEqual(done);
-    await page.close();
   });
 
   it('writers start at two nodes, and move to the one that is chosen', async () => {
     server.scenes = [sceneOf(WELL)];
-    const page = await open();
+    await open();
     const card = page.locator('.writers');
     await card.getByRole('combobox').nth(1).selectOption('3');
     await card.getByRole('button', { name: 'Start' }).click();
     await soon(() => server.done).toEqual(['/api/writers {"nodes":[1,3]}']);
-    await page.close();
   });
 
   it.each([false, true])(
@@ -233,7 +242,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     async (isDemo) => {
       server.scenes = tell(STATES.trouble!);
       server.isDemo = isDemo;
-      const page = await open();
+      await open();
       server.isDemo = false;
       // The second height is what a browser's toolbars leave of such a screen.
       for (const height of [768, 640]) {
@@ -242,13 +251,12 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
         expect(box.y + box.height).toBeLessThanOrEqual(height);
         await soon(() => page.evaluate(misplaced)).toEqual([]);
       }
-      await page.close();
     },
   );
 
   it('the key browser shows keys as text, filters, pages, and reports an outage', async () => {
     server.scenes = [sceneOf(WELL)];
-    const page = await open();
+    await open();
     await page.getByRole('button', { name: 'Keys and locks' }).click();
     const keys = page.locator('.keys tbody th');
     await soon(() => keys.allTextContents()).toContain(MARKUP);
@@ -275,18 +283,16 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.getByText('The cluster cannot answer: no quorum.').waitFor();
     server.isUnavailable = false;
     await page.locator('.problem').waitFor({ state: 'detached' });
-    await page.close();
   });
 
   it('the token leaves the address; without one the page says what to open', async () => {
     server.scenes = [sceneOf(WELL)];
-    const page = await open();
+    await open();
     expect(page.url()).not.toContain('secret');
     const other = await browser.newPage();
     await other.goto(address.replace('secret', ''));
     await soon(() => other.locator('.sentence').textContent()).toContain('no valid access token');
     await other.close();
-    await page.close();
   });
 });
 

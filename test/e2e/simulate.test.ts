@@ -2,8 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { envelopeOf, runCli } from '../support/cli.js';
+import { sweep } from '../support/sweep.js';
 
-const SEEDS = 4;
+const SEEDS = sweep({ part: 2, whole: 4 });
 
 describe('omnikv simulate', () => {
   it(`A1: the same ${SEEDS} seeds give the same traces in two fresh processes`, async () => {

@@ -21,6 +21,7 @@ import {
   type TestCluster,
 } from '../../src/core/testing/index.js';
 import { cliEnvironment } from '../support/cli.js';
+import { sweep } from '../support/sweep.js';
 import { until } from '../support/until.js';
 import { connectToCluster } from '../support/handle.js';
 
@@ -139,8 +140,8 @@ describe('a cluster in a test', () => {
     expect(await codeOf(cluster.pause('1'))).toBe('OMNIKV_NODE_DOWN');
   });
 
-  it('never meets another one: eight at once', async () => {
-    const numbers = Array.from({ length: 8 }, (_, i) => BigInt(i));
+  it('never meets another one: several at once', async () => {
+    const numbers = Array.from({ length: sweep({ part: 3, whole: 8 }) }, (_, i) => BigInt(i));
     const found = numbers.map(async (number) => {
       await using cluster = await start({ nodes: 1 });
       const kv = await cluster.connect();

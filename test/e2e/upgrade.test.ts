@@ -1,18 +1,23 @@
-/** Runs scripts/upgrade.js, a rolling upgrade under load, from each release. */
+/** Runs scripts/upgrade.js, a rolling upgrade under load, from earlier releases. */
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { ROOT } from '../style/sources.js';
+import { IS_WHOLE_SWEEP, sweep } from '../support/sweep.js';
+import { LOAD_PAUSE_MS } from '../support/until.js';
 
 const UNAVAILABLE = 69;
+const RELEASES = IS_WHOLE_SWEEP ? ['35b0596', '220eb36'] : ['220eb36'];
+const WORKERS = sweep({ part: 4, whole: 16 });
+const LOAD = ['--concurrency', String(WORKERS), '--pause-ms', String(LOAD_PAUSE_MS)];
 
-it.for(['35b0596', '220eb36'])(
+it.for(RELEASES)(
   'a rolling upgrade from %s fails no request, and enables the new operations',
   { timeout: 900_000 },
   (release, context) => {
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
-      ['scripts/upgrade.js', '--from', release],
+      ['scripts/upgrade.js', '--from', release, ...LOAD],
       {
         cwd: ROOT,
         encoding: 'utf8',

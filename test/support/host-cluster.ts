@@ -6,12 +6,15 @@ import { expect } from 'vitest';
 import { planScenario, type SCENARIOS } from '../../src/core/admin/faults/scenario-plan.js';
 import { outputOf, type CliResult } from './cli.js';
 import { Hosts, type Host, type HostProcess } from './hosts.js';
+import { sweep } from './sweep.js';
 import { until } from './until.js';
 
 const LOAD_PROGRAM = fileURLToPath(new URL('host-load.js', import.meta.url));
 const LOAD_TIMEOUT_MS = 600_000;
 /** More writes than a load can have in flight, so that most of them began after the wait did. */
-const PROGRESS_WRITES = 20;
+const PROGRESS_WRITES = sweep({ part: 5, whole: 20 });
+/** A load must leave the nodes enough CPU time on a small machine. */
+const PAUSE_MS = sweep({ part: 100, whole: 10 });
 
 export interface HostStatus {
   readonly health: string;
@@ -109,7 +112,7 @@ export class HostLoad {
   constructor(host: Host, url?: string) {
     this.#host = host;
     const environment = url === undefined ? undefined : { OMNIKV_URL: url };
-    const command = [process.execPath, LOAD_PROGRAM, 'history.ndjson'];
+    const command = [process.execPath, LOAD_PROGRAM, 'history.ndjson', String(PAUSE_MS)];
     this.#process = host.spawn(command, { environment, input: '' });
     const { child } = this.#process;
     const { stdout, stderr } = child;

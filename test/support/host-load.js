@@ -1,7 +1,7 @@
 /**
  * A program that loads a cluster from a test host until its standard input ends.
  *
- * node host-load.js HISTORY
+ * node host-load.js HISTORY PAUSE_MS
  *
  * It finds the cluster as any program does, and records its mixed workload in HISTORY. It also
  * writes keys that nothing overwrites, and prints a line for each one that is acknowledged. At the
@@ -24,8 +24,8 @@ import { RecordedWorkload } from '../../build/src/core/load/recorded-workload.js
 import { nodeRandom } from '../../build/src/core/platform/node/node-random.js';
 
 const CALLERS = 4;
-/** The load must leave the nodes enough CPU time on a small machine. */
-const PAUSE_MS = 10;
+/** The pause of a caller between two requests. */
+const PAUSE_MS = Number(process.argv[3]);
 
 const client = await connectToCluster(locateCluster(chooseCluster({})), { deadlineMs: 3_000 });
 const lines = [];

@@ -4,13 +4,17 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * A fresh clone has no recorded timings, so Vitest would order files by size, and a small file that
  * runs for minutes would start last and leave the other workers idle.
  */
-const SLOW =
-  /\/test\/(simulator\/seeds|crash\/|bugbank\/|system\/the-job|e2e\/(examples|short-path|demo|members|packaging|upgrade|testing)\.)/;
+const SLOW = [
+  /\/test\/(bugbank|crash|simulator)\//,
+  /\/test\/(cluster\/nodes|compat\/programs|redis\/faults|system\/(test-runners|the-job))\./,
+  /\/(replicate|requests)\.system\./,
+  /\/test\/e2e\/(examples|guides|hosts|members|packaging|page|testing|upgrade)\./,
+];
 
 export class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    const slow = sorted.filter(({ moduleId }) => SLOW.test(moduleId));
+    const slow = sorted.filter(({ moduleId }) => SLOW.some((path) => path.test(moduleId)));
     return [...slow, ...sorted.filter((file) => !slow.includes(file))];
   }
 }

@@ -5,6 +5,9 @@
 
 const size = process.env.OMNIKV_SWEEPS ?? 'part';
 
+/** True under `npm run test:long`, which also runs the slowest variants of end-to-end tests. */
+export const IS_WHOLE_SWEEP = size === 'whole';
+
 interface Sweep {
   /** Enough to notice what breaks often. */
   readonly part: number;

@@ -5,6 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { sweep } from './sweep.js';
+
 /** Below the time of a test, so that what was waited for is told. */
 const DEADLINE_MS = 60_000;
 const INTERVAL_MS = 5;
@@ -23,6 +25,17 @@ export async function until<A>(
     }
     await sleep(INTERVAL_MS);
   }
+}
+
+/**
+ * The pause between two requests of a background writer. Without one, a load uses both cores for as
+ * long as its test runs, and slows down the other tests. `npm run test:long` loads at full speed.
+ */
+export const LOAD_PAUSE_MS = sweep({ part: 50, whole: 0 });
+
+/** A background writer calls this between two requests. */
+export async function pace(): Promise<void> {
+  if (LOAD_PAUSE_MS > 0) await sleep(LOAD_PAUSE_MS);
 }
 
 /** Does it again and again for so long: where something must not happen meanwhile. */
