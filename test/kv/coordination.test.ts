@@ -240,7 +240,7 @@ describe('a transaction', () => {
 
   it('cannot fill the memory with stored replies', () => {
     const machine = Machine.started();
-    machine.run(put('big', { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) }));
+    machine.run(put('big', text('x'.repeat(MAX_VALUE_BYTES))));
     for (let i = 0; i < 100; i++) {
       const sessionId = machine.appliedIdx;
       machine.next({ kind: 'register', nonce: nonceOf(i) });

@@ -45,6 +45,8 @@ export class SessionTable {
    * it must be equal on all nodes.
    */
   #storedBytes = 0;
+  /** The `replySizeBytes` of each session where it is not 0, because measuring text takes a pass. */
+  readonly #replySizes = new Map<Session, number>();
   /**
    * Candidates for eviction, the oldest last, each with its `lastCommittedIdx` when it was listed.
    */
@@ -113,9 +115,9 @@ export class SessionTable {
     session.lastSequence += 1;
     // Usually no stored reply contains a value, so both sums are 0, and the old reply then need not
     // be fetched from memory.
-    if (this.#replyBytes + this.#storedBytes > 0) this.#count(session.lastReply, -1);
-    if (reply.kind !== 'executed' || reply.reply.kind !== 'stored') this.#count(reply, 1);
+    if (this.#replyBytes + this.#storedBytes > 0) this.#subtractReply(session);
     session.lastReply = reply;
+    if (reply.kind !== 'executed' || reply.reply.kind !== 'stored') this.#addReply(session);
     session.lastCommittedIdx = index;
   }
 
@@ -140,7 +142,7 @@ export class SessionTable {
   /** Adds sessions from a snapshot, in order of id. The table takes ownership of the objects. */
   load(sessions: readonly Session[]): void {
     for (const session of sessions) {
-      this.#count(session.lastReply, 1);
+      this.#addReply(session);
       this.#byId.set(session.id, session);
       this.#byNonce.set(session.nonce, session);
     }
@@ -152,8 +154,7 @@ export class SessionTable {
    */
   limitReplies(maxBytes: number): void {
     if (this.#storedBytes <= maxBytes) return;
-    const large = [...this.#byId.values()].filter(({ lastReply }) => replySizeBytes(lastReply) > 0);
-    large.sort(newestFirst);
+    const large = [...this.#replySizes.keys()].sort(newestFirst);
     while (this.#storedBytes > maxBytes) this.#remove(large.pop()!);
   }
 
@@ -175,13 +176,22 @@ export class SessionTable {
     }
   }
 
-  #count(reply: CommandReply | undefined, sign: 1 | -1): void {
-    this.#replyBytes += sign * replyMemoryBytes(reply);
-    this.#storedBytes += sign * replySizeBytes(reply);
+  #addReply(session: Session): void {
+    const sizeBytes = replySizeBytes(session.lastReply);
+    if (sizeBytes > 0) this.#replySizes.set(session, sizeBytes);
+    this.#storedBytes += sizeBytes;
+    this.#replyBytes += replyMemoryBytes(session.lastReply, sizeBytes);
+  }
+
+  #subtractReply(session: Session): void {
+    const sizeBytes = this.#replySizes.get(session) ?? 0;
+    this.#replySizes.delete(session);
+    this.#storedBytes -= sizeBytes;
+    this.#replyBytes -= replyMemoryBytes(session.lastReply, sizeBytes);
   }
 
   #remove(session: Session): void {
-    this.#count(session.lastReply, -1);
+    this.#subtractReply(session);
     this.#byId.delete(session.id);
     this.#byNonce.delete(session.nonce);
     // The list of candidates may still refer to the session.
@@ -193,9 +203,9 @@ function newestFirst(a: Session, b: Session): number {
   return b.lastCommittedIdx - a.lastCommittedIdx;
 }
 
-function replyMemoryBytes(reply: CommandReply | undefined): number {
+function replyMemoryBytes(reply: CommandReply | undefined, sizeBytes: number): number {
   if (reply?.kind !== 'executed') return 0;
   // A string takes at most twice its UTF-8 size.
-  if (reply.reply.kind !== 'conditionFailed') return 2 * replySizeBytes(reply);
+  if (reply.reply.kind !== 'conditionFailed') return 2 * sizeBytes;
   return reply.reply.actual === undefined ? 0 : valueMemoryBytes(reply.reply.actual.value);
 }
