@@ -194,7 +194,7 @@ const typeRules = {
 };
 
 export default {
-  plugins: ['typescript'],
+  plugins: ['typescript', 'import'],
   jsPlugins: [{ name: 'eslint-js', specifier: 'oxlint-plugin-eslint' }],
   categories: { correctness: 'off' },
   env: { builtin: true },
@@ -209,7 +209,13 @@ export default {
     '**/node_modules/',
     '**/*.d.ts',
   ],
-  rules: errors(['eqeqeq', 'no-var', 'prefer-const', 'object-shorthand']),
+  rules: errors([
+    'eqeqeq',
+    'no-var',
+    'prefer-const',
+    'object-shorthand',
+    'import/no-mutable-exports',
+  ]),
   overrides: [
     {
       files: ['**/*.ts', '**/*.tsx'],

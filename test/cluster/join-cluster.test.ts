@@ -7,7 +7,6 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { joinCluster } from '../../src/core/cluster/join-cluster.js';
 import { OmnikvError, type ErrorId } from '../../src/core/errors.js';
-import * as pskCall from '../../src/core/transport/port/psk-call.js';
 
 const invitation = `127.0.0.1:1,127.0.0.1:2/${'A'.repeat(32)}`;
 let directory: string;
@@ -17,7 +16,6 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  vi.restoreAllMocks();
   rmSync(directory, { recursive: true });
 });
 
@@ -28,10 +26,11 @@ it.each<[ErrorId, ErrorId, number]>([
   ['OMNIKV_UNREACHABLE', 'OMNIKV_DISK_FULL', 1],
   ['OMNIKV_CERTIFICATE', 'OMNIKV_PROTOCOL', 1],
 ])('after %s and %s, join keeps %i keys', async (first, second, keyCount) => {
-  vi.spyOn(pskCall, 'callWithPsk')
+  const callNode = vi
+    .fn()
     .mockRejectedValueOnce(new OmnikvError(first, 'failed'))
     .mockRejectedValue(new OmnikvError(second, 'failed'));
-  await expect(joinCluster({ directory, invitation })).rejects.toThrow('failed');
+  await expect(joinCluster({ directory, invitation }, callNode)).rejects.toThrow('failed');
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   expect(names.filter((name) => name.endsWith('.key'))).toHaveLength(keyCount);
 });

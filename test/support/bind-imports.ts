@@ -3,7 +3,8 @@
  *
  * Vite compiles every use of an imported name to a getter call, which V8 cannot inline and which
  * dominates the hot loops of codecs and simulations. A constant behaves the same as long as no
- * module exports a `let` and no files import each other.
+ * module exports a `let` and no files import each other. `vi.spyOn` cannot replace such an import, so
+ * a test must pass a fake as an argument.
  */
 
 import type { Plugin } from 'vitest/config';

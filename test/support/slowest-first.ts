@@ -6,9 +6,9 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  */
 const SLOW = [
   /\/test\/(bugbank|crash|simulator)\//,
-  /\/test\/(cluster\/nodes|compat\/programs|redis\/faults|system\/(test-runners|the-job))\./,
-  /\/(replicate|requests)\.system\./,
-  /\/test\/e2e\/(examples|guides|hosts|members|packaging|page|testing|upgrade)\./,
+  /\/test\/(cluster\/nodes|compat\/programs|redis\/faults|system\/the-job|wire\/requests\.e2e)\./,
+  /\/replicate\.system\./,
+  /\/test\/e2e\/(examples|guides|hosts|members|packaging|page|test-runners|testing|upgrade)\./,
 ];
 
 export class SlowestFirst extends BaseSequencer {

@@ -47,6 +47,7 @@ import { prepareSocketDirectory } from './directory/socket-directory.js';
 import { findRemains, replaceExisting, requireNoneRunning } from './init-cluster.js';
 import { findFailure } from './processes/node-failure.js';
 import { forgetNode } from './processes/node-process.js';
+import { callWithPsk } from '../transport/port/psk-call.js';
 import { redeemInvitation } from './redeem-invitation.js';
 
 export interface JoinOptions {
@@ -84,7 +85,10 @@ const PENDING_KEY = /^join-[0-9a-f]{16}\.key$/;
  * Throws `OMNIKV_USAGE`, `OMNIKV_INVITATION_REJECTED`, `OMNIKV_UNREACHABLE`,
  * `OMNIKV_CLUSTER_EXISTS`, `OMNIKV_CLUSTER_RUNNING` or `OMNIKV_IO`.
  */
-export async function joinCluster(options: JoinOptions): Promise<JoinReport> {
+export async function joinCluster(
+  options: JoinOptions,
+  callNode = callWithPsk,
+): Promise<JoinReport> {
   const { network, timeoutMs = DEFAULT_JOIN_TIMEOUT_MS } = options;
   const token = parseInvitation(options.invitation);
   const environment: ClusterEnvironment = socketSurroundings();
@@ -101,7 +105,7 @@ export async function joinCluster(options: JoinOptions): Promise<JoinReport> {
     publicKey: publicKeyOf(privateKey),
     address: network && formatEndpoint(network.advertise),
   };
-  const attempts = { timeoutMs, onDoubt: () => (mayBeAccepted = true) };
+  const attempts = { timeoutMs, callNode, onDoubt: () => (mayBeAccepted = true) };
   const welcome = await redeemInvitation(token, request, attempts).catch((error: unknown) => {
     // Once the cluster has accepted the key, no other key can redeem the invitation.
     if (!mayBeAccepted) {

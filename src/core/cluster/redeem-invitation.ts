@@ -13,7 +13,7 @@ import {
 } from '../certificates/index.js';
 import { errorIdOf, OmnikvError, type ErrorId } from '../errors.js';
 import { nowMs, realScheduler, sleep } from '../platform/node/real-time.js';
-import { callWithPsk } from '../transport/port/psk-call.js';
+import type { callWithPsk } from '../transport/port/psk-call.js';
 
 const RETRY_MS = 200;
 
@@ -41,13 +41,14 @@ export interface RedeemOptions {
   readonly timeoutMs: number;
   /** Called for each failed attempt that may have redeemed the invitation nevertheless. */
   readonly onDoubt: () => void;
+  readonly callNode: typeof callWithPsk;
 }
 
 /** A repeated request with the same key gets the same identity, so retrying is safe. */
 export async function redeemInvitation(
   { seeds, id, key }: InvitationToken,
   redemption: RedeemRequest,
-  { timeoutMs, onDoubt }: RedeemOptions,
+  { timeoutMs, onDoubt, callNode }: RedeemOptions,
 ): Promise<Welcome> {
   const call = { name: pskNameOf(id), key, request: redeemRequestCodec.encode(redemption) };
   const untilMs = nowMs() + timeoutMs;
@@ -55,9 +56,7 @@ export async function redeemInvitation(
     const errors: OmnikvError[] = [];
     for (const endpoint of seeds) {
       try {
-        return welcomeCodec.decode(
-          await callWithPsk({ ...call, endpoint, scheduler: realScheduler }),
-        );
+        return welcomeCodec.decode(await callNode({ ...call, endpoint, scheduler: realScheduler }));
       } catch (error) {
         if (!REJECTIONS.has(errorIdOf(error))) onDoubt();
         if (!(error instanceof OmnikvError)) throw error;
