@@ -19,7 +19,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { until, untilListening } from '../support/until.js';
 
 interface Gateway {
   readonly osPid: number;
@@ -109,6 +109,7 @@ describe('in a cluster from init --redis', () => {
     const files = [path, cluster.path('run', 'redis.json')];
     for (const file of files) rmSync(file);
     await until(() => files.every((file) => existsSync(file)), 'the files');
+    await untilListening(path);
     expect(await ask({ path }, 'PING')).toBe('+PONG\r\n');
   });
 

@@ -1,12 +1,11 @@
 /** The connection commands and protocol errors get the same bytes from the gateway as from Redis. */
 
-import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { execa, execaSync } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { untilListening } from '../support/until.js';
 
 const STREAMS = [
   'ping\nping a\nping a b\necho\necho ""\ntime a\nreset a\nreset\n',
@@ -41,7 +40,7 @@ describe.skipIf(!hasRedis)('the gateway and redis-server', () => {
     server = execa('redis-server', args, { cwd: cluster.directory, reject: false });
     await cluster.ok('init', '--nodes', '1');
     await cluster.ok('start', 'redis');
-    await until(() => existsSync(paths[1]), 'redis-server');
+    await untilListening(paths[1]);
   });
   afterAll(async () => {
     server.kill();

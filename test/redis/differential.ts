@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, realpathSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ import type { Arguments } from '../../src/core/redis/model/connection.js';
 import type { ProtocolVersion } from '../../src/core/redis/resp/reply-writer.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { untilListening } from '../support/until.js';
 import { libraryScripts } from './library-scripts.js';
 import { RandomCommands, TIME_SLOT_MS } from './random-commands.js';
 
@@ -93,7 +93,7 @@ async function compareWithRedis(
   ];
   const server = spawn('redis-server', settings, { stdio: 'ignore' });
   try {
-    await until(() => existsSync(path), 'the socket of redis-server');
+    await untilListening(path);
     const redis = await SocketExchange.open(path, options.protocol);
     try {
       return await compare(omnikv, redis.exchange, new Prng(options.seed), options.commandCount);

@@ -3,6 +3,8 @@
  * that reads the clock judges speed, and fails on a busy machine.
  */
 
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { sweep } from './sweep.js';
@@ -25,6 +27,19 @@ export async function until<A>(
     }
     await sleep(INTERVAL_MS);
   }
+}
+
+/** Waits until a Unix socket accepts connections. Its file exists a moment before that. */
+export async function untilListening(path: string): Promise<void> {
+  await until(async () => {
+    const socket = connect(path);
+    const isOpen = await once(socket, 'connect').then(
+      () => true,
+      () => false,
+    );
+    socket.destroy();
+    return isOpen;
+  }, `a listener at ${path}`);
 }
 
 /**

@@ -4,7 +4,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, symlinkSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
@@ -18,7 +18,7 @@ import {
   peekPeerSender,
 } from '../../src/core/wire/index.js';
 import { forge, join, valueOf } from '../wire/frames.js';
-import { until } from '../support/until.js';
+import { until, untilListening } from '../support/until.js';
 import type { TestNode } from './fixtures.js';
 import { CLUSTER, hello, largePeerFrame, OTHER_CLUSTER } from './fixtures.js';
 import { peerFrame, World } from './fixtures.js';
@@ -261,7 +261,7 @@ describe('peers that hang', () => {
     const script = `require('node:net').createServer().listen(process.argv[1])`;
     const child = spawn(process.execPath, ['-e', script, world.path(2)], { stdio: 'ignore' });
     try {
-      await until(() => existsSync(world.path(2)), 'it listens');
+      await untilListening(world.path(2));
       child.kill('SIGSTOP');
       const a = await world.started(1, [2]);
       await until(() => a.dials.get(2) === 2, 'the handshake times out');
