@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'omnikv/client';
 
+import { MAX_LONG_POLL_MS } from '../../src/core/limits.js';
 import { loadPuts } from '../bench-run.js';
 import { closedLoopRate, type Call } from '../closed-loop-rate.js';
 import { compare, type Comparison, type Contestants, type Rounds } from '../comparison.js';
@@ -18,6 +19,8 @@ const CONTENDERS = 16;
 const LOCK_WARM_UP_MS = 10_000;
 const WATCHERS = 100;
 const IDLE_WATCHES = 10_000;
+/** Under load, idle watches get a new cursor every few seconds, and a round must include that. */
+const IDLE_WATCH_ROUND_MS = 5_000;
 /** Both systems get the same load while watches are timed, at a rate that both can serve. */
 const BACKGROUND_PUTS_PER_SECOND = 1_000;
 const WATCHED_PUT_INTERVAL_MS = 20;
@@ -97,10 +100,13 @@ async function open({ omnikv, etcd }: Contestants, side: Side): Promise<Coordina
 
 async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readonly Comparison[]> {
   const kv = await connect({ dir });
-  const puts = (options: { readonly ttlMs?: number }) => (): Promise<number> => {
-    const call: Call = (n) => kv.put(keyName(n % KEYS), BigInt(n), options);
-    return closedLoopRate(Array<Call>(CALLERS).fill(call), rounds.durationMs);
-  };
+  const puts =
+    (options: { readonly ttlMs?: number }, durationMs = rounds.durationMs) =>
+    (): Promise<number> => {
+      const call: Call = (n) => kv.put(keyName(n % KEYS), BigInt(n), options);
+      return closedLoopRate(Array<Call>(CALLERS).fill(call), durationMs);
+    };
+  const longPuts = puts({}, Math.max(rounds.durationMs, IDLE_WATCH_ROUND_MS));
   const putsBesideWatches = async (): Promise<number> => {
     const watching = omnikvCoordinator(await connect({ dir }));
     const watches = Array.from({ length: IDLE_WATCHES }, (_, n) =>
@@ -108,7 +114,10 @@ async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readon
     );
     await Promise.all(watches);
     await sleep(1_000);
-    return await puts({})().finally(() => watching.close());
+    const rate = await longPuts().finally(() => watching.close());
+    // The node keeps the polls of a closed client until they time out, and they must not slow the other side.
+    await sleep(MAX_LONG_POLL_MS + 1_000);
+    return rate;
   };
   try {
     return [
@@ -124,7 +133,7 @@ async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readon
         'Puts beside 10,000 idle watches',
         '/s',
         'plain puts',
-        [putsBesideWatches, puts({})],
+        [putsBesideWatches, longPuts],
         rounds,
         { atLeast: 0.9 },
       ),
