@@ -350,7 +350,8 @@ export function parentOf(path: string): string {
   return slash === 0 ? '/' : path.slice(0, slash);
 }
 
-function makeMissingDirectories(fileSystem: FileSystem, path: string): void {
+/** Creates a directory and its missing parents, and makes their names durable. */
+export function makeMissingDirectories(fileSystem: FileSystem, path: string): void {
   const parent = parentOf(path);
   if (fileSystem.status(path) !== undefined) {
     // An earlier attempt may have created this directory and crashed before syncing its parent.
@@ -358,7 +359,13 @@ function makeMissingDirectories(fileSystem: FileSystem, path: string): void {
     return;
   }
   makeMissingDirectories(fileSystem, parent);
-  fileSystem.makeDirectory(path);
+  try {
+    fileSystem.makeDirectory(path);
+  } catch (error) {
+    // Another node may have created a shared parent since the check above.
+    const isTaken = (error as FileSystemError).code === 'EEXIST';
+    if (!isTaken || fileSystem.status(path) === undefined) throw error;
+  }
   fileSystem.syncDirectory(parent);
 }
 
