@@ -30,8 +30,8 @@ const SPECS_BY_CODE: (RequestSpec<ClientRequestBody> | undefined)[] = [];
 for (const spec of Object.values(REQUESTS)) SPECS_BY_CODE[spec.code] = spec;
 
 /**
- * Copies of commands and values that arrive together share a buffer, as they are also released at about the
- * same time.
+ * Copies of commands and values that arrive together share a buffer, as they are also released
+ * at about the same time.
  */
 const copies = new SlabCopies();
 
