@@ -1,12 +1,10 @@
 /** Watches and lock waiters, as one node serves them. */
 
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { decodeChanges, type KeyChange } from '../../src/core/kv/model/change.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';
 import { MAX_LONG_POLLS } from '../../src/core/limits.js';
-import { ChangeHistory } from '../../src/core/replica/watch/change-history.js';
 import { put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
 
 const SMALL = { changeBytes: 16_384, valueBytes: 16_384 };
@@ -44,70 +42,6 @@ function started() {
   };
   return { world, leader, follower: world.followers(leader)[0]!, write, watch };
 }
-
-describe('the change history', () => {
-  const anEntry = fc.uniqueArray(
-    fc.record({
-      key: fc.constantFrom('a', 'ab', 'b', 'ü'),
-      size: fc.constantFrom(-1, 0, 30, 65, 900),
-    }),
-    { selector: ({ key }) => key },
-  );
-  const aSelector = fc.record({ key: fc.constantFrom('', 'a', 'ü'), isPrefix: fc.boolean() });
-
-  it('returns exactly the selected changes from an index on, or says that they are gone', () => {
-    const entries = fc.array(anEntry, { maxLength: 400, size: 'max' });
-    fc.assert(
-      fc.property(entries, aSelector, fc.nat(400), (log, selector, back) => {
-        const history = new ChangeHistory(0, SMALL);
-        const all = log.flatMap((entry, index) =>
-          entry.map(({ key, size }): KeyChange => {
-            if (size < 0) return { kind: 'delete', index, key, isExpired: index % 2 === 0 };
-            return {
-              kind: 'put',
-              index,
-              key,
-              value: { kind: 'text', value: `${index}`.padEnd(size, 'é') },
-            };
-          }),
-        );
-        for (const change of all) {
-          if (change.kind === 'put') history.put(change.index, change.key, change.value);
-          else history.delete(change.index, change.key, change.isExpired);
-        }
-        for (const count of [1, back]) {
-          const since = Math.max(0, log.length - count);
-          const found = history.read(selector, since, log.length);
-          if (found === undefined && count > 1) continue;
-          const matches = (key: string) =>
-            selector.isPrefix ? key.startsWith(selector.key) : key === selector.key;
-          expect(decoded(found!.changes)).toEqual(
-            all.filter(({ index, key }) => index >= since && matches(key)),
-          );
-        }
-      }),
-    );
-  });
-
-  it('splits a long history between entries, never within one', () => {
-    const history = new ChangeHistory(0);
-    const value = { kind: 'bytes', value: new Uint8Array(100_000) } as const;
-    for (const index of [0, 1, 2]) for (const key of ['a', 'b']) history.put(index, key, value);
-    const found = history.read({ key: '', isPrefix: true }, 0, 3)!;
-    expect([found.next, decoded(found.changes).length]).toEqual([2, 4]);
-  });
-
-  it('keeps the history of other keys while large values come and go', () => {
-    const history = new ChangeHistory(0, SMALL);
-    history.put(0, 'config', { kind: 'u64', value: 1n });
-    for (let index = 1; index < 50; index++)
-      history.put(index, 'blob', { kind: 'bytes', value: new Uint8Array(10_000) });
-    expect(decoded(history.read({ key: 'config', isPrefix: false }, 0, 50)!.changes)).toHaveLength(
-      1,
-    );
-    expect(history.read({ key: 'blob', isPrefix: false }, 0, 50)).toBeUndefined();
-  });
-});
 
 describe('a watch', () => {
   it('waits on any node until a selected key changes, and gets a transaction in one piece', () => {

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 
 import type * as Kv from '../../../src/core/kv/index.js';
 import type { Operation, Statement } from '../../../src/core/kv/operations/index.js';
-import type * as ChangeHistoryModule from '../../../src/core/replica/watch/change-history.js';
 import type * as LongPollsModule from '../../../src/core/replica/watch/long-polls.js';
+import type { ServerReplyBody } from '../../../src/core/wire/client-messages.js';
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -14,6 +14,7 @@ const LOCKS = 'src/core/kv/locks.ts';
 const EXECUTOR = 'src/core/kv/executor.ts';
 const HISTORY = 'src/core/replica/watch/change-history.ts';
 const LONG_POLLS = 'src/core/replica/watch/long-polls.ts';
+const WATCH_POLLS = 'src/core/replica/watch/watch-polls.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const ALL_KEYS = { key: '', isPrefix: true };
@@ -57,6 +58,25 @@ async function clusterOf(load: Load) {
   };
   const exists = (key: string): boolean => world.elect().stateMachine.store.get(key) !== undefined;
   return { world, leader, write, exists };
+}
+
+async function longPollsOf(load: Load) {
+  const { LongPolls } = await load<typeof LongPollsModule>(LONG_POLLS);
+  const store = { stateOfTicket: () => ({ kind: 'gone' }) as const };
+  const stateMachine = { appliedIdx: 1, store };
+  const polls = new LongPolls({ stateMachine });
+  /** Watches all keys from each of the cursors, and returns the responses. */
+  const watchFrom = (...cursors: number[]): ServerReplyBody[] => {
+    const responses: ServerReplyBody[] = [];
+    const sink = { reply: (id: number, body: ServerReplyBody) => (responses[id] = body) };
+    for (const [requestId, since] of cursors.entries()) {
+      const waiter = { sink, requestId, arrivedAtMs: 0, deadlineAtMs: 100 };
+      polls.submit(waiter, { kind: 'watch', selector: ALL_KEYS, since, waitMs: 0 });
+    }
+    while (polls.hasDue) polls.answer(0);
+    return responses;
+  };
+  return { polls, stateMachine, watchFrom };
 }
 
 export const COORDINATION_MUTANTS: readonly Mutant[] = [
@@ -199,31 +219,15 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd #18089, rule W6',
     edits: [
       {
-        file: LONG_POLLS,
+        file: WATCH_POLLS,
         find: 'this.#history = new ChangeHistory(appliedIdx, this.#sizes);',
         replace: '',
       },
     ],
     async kill(load) {
-      const { LongPolls } = await load<typeof LongPollsModule>(LONG_POLLS);
-      const stateMachine = {
-        appliedIdx: 1,
-        store: { stateOfTicket: () => ({ kind: 'gone' }) as const },
-      };
-      const polls = new LongPolls({ stateMachine });
+      const { polls, stateMachine, watchFrom } = await longPollsOf(load);
       polls.onLoaded((stateMachine.appliedIdx = 9));
-      const kinds: string[] = [];
-      polls.submit(
-        {
-          sink: { reply: (_id, { kind }) => kinds.push(kind) },
-          requestId: 1,
-          arrivedAtMs: 0,
-          deadlineAtMs: 100,
-        },
-        { kind: 'watch', selector: ALL_KEYS, since: 1, waitMs: 0 },
-      );
-      polls.answer(0);
-      assert.deepEqual(kinds, ['refused']);
+      assert.equal(watchFrom(1)[0]?.kind, 'refused');
     },
   },
   {
@@ -232,11 +236,12 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'python-etcd3 #729, rule W2',
     edits: [{ file: HISTORY, find: 'if (index > lastIdx) {', replace: 'if (index >= lastIdx) {' }],
     async kill(load) {
-      const { ChangeHistory } = await load<typeof ChangeHistoryModule>(HISTORY);
-      const history = new ChangeHistory(0);
-      for (const key of ['a', 'b'])
-        history.put(1, key, { kind: 'bytes', value: new Uint8Array(300_000) });
-      assert.equal(history.read(ALL_KEYS, 1, 2)?.next, 2);
+      const { polls, stateMachine, watchFrom } = await longPollsOf(load);
+      const value = { kind: 'bytes', value: new Uint8Array(300_000) } as const;
+      for (const key of ['a', 'b']) polls.onPut(1, key, value);
+      stateMachine.appliedIdx = 2;
+      const [response] = watchFrom(1);
+      assert.equal(response?.kind === 'changes' && response.next, 2);
     },
   },
   {

@@ -17,11 +17,12 @@
 
 import { ByteReader } from '../../codec/byte-reader.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
-import { CHANGE_CODE, type KeySelector } from '../../kv/model/change.js';
-import { VALUE_KIND, writeCheckedValue } from '../../kv/model/value-codec.js';
+import { CHANGE_CODE } from '../../kv/model/change.js';
+import { readKey, VALUE_KIND, writeCheckedValue } from '../../kv/model/value-codec.js';
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
 import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../limits.js';
 import { PageRing, type Page } from './page-ring.js';
+import type { SelectorIndex } from './selector-index.js';
 
 const PUT_OF_LARGE_VALUE = 0;
 /** A value with more characters or bytes than this goes to the ring of large values. */
@@ -34,8 +35,8 @@ const RECORD_BYTES = 64 + 3 * MAX_INLINE_LENGTH;
 const VALUE_HEADER_BYTES = 16;
 /** A read starts at most about this far before the first record that it needs. */
 const MARK_BYTES = 512;
-/** One read examines about this much, which takes a millisecond or two (R8). */
-const MAX_SCAN_BYTES = 512 * 1_024;
+/** One slice reads this many responses' worth of records, which takes a few milliseconds (R8). */
+const SLICE_RESPONSES = 2;
 
 export interface HistorySizes {
   readonly changeBytes: number;
@@ -44,11 +45,21 @@ export interface HistorySizes {
   readonly responseBytes?: number;
 }
 
-export interface HistoryRead {
-  /** The encoded changes of the entries from `since` to `next`. No entry is split (W2). */
-  readonly changes: Uint8Array;
-  readonly next: number;
-  readonly costBytes: number;
+/** The location of one record. Its page is reused once `index` is below the history's first. */
+export interface ChangeRecord {
+  readonly index: number;
+  readonly page: Page;
+  readonly from: number;
+  readonly to: number;
+  readonly hasLargeValue: boolean;
+}
+
+/** Collects the records of one selector, from the index `since` on. */
+export interface Selection {
+  since: number;
+  records: ChangeRecord[];
+  /** About how large a response with these records is. */
+  sizeBytes: number;
 }
 
 /** A sparse index of the records in one page. */
@@ -60,8 +71,6 @@ interface PageMarks {
   lastIdx: number;
 }
 
-const encoder = new TextEncoder();
-
 export class ChangeHistory {
   readonly #records: PageRing;
   readonly #values: PageRing;
@@ -72,7 +81,7 @@ export class ChangeHistory {
   #nextMarkOffset = 0;
   #firstIdx: number;
   #writtenBytes = 0;
-  /** The changes of one read are collected here. */
+  /** The changes of one response are collected here. */
   readonly #output = new ByteWriter(new Uint8Array(1_024));
 
   /** The history is complete for all entries from `firstIdx` on. */
@@ -113,63 +122,74 @@ export class ChangeHistory {
   }
 
   /**
-   * The selected changes of the entries from `since` on, or the first part of them if there are
-   * many. Returns undefined if one of them may have been dropped. `since` must not exceed
-   * `appliedIdx`.
+   * Adds the records of the entries from `since` on to the selections that cover their keys, and
+   * returns the index of the first entry that it did not read. It stops after one slice, or when a
+   * selection fills a response, but never within an entry (W2). `since` must be at least `firstIdx`.
    */
-  read(selector: KeySelector, since: number, appliedIdx: number): HistoryRead | undefined {
-    if (since < this.#firstIdx) return undefined;
-    const wanted = encoder.encode(selector.key);
-    const output = this.#output;
-    output.rewind(0);
-    let scannedBytes = 0;
+  select(selections: SelectorIndex<Selection>, since: number, appliedIdx: number): number {
+    let budgetBytes = SLICE_RESPONSES * this.#responseBytes;
     let lastIdx = since;
-    const done = (next: number): HistoryRead => {
-      return { changes: output.copy(), next, costBytes: scannedBytes + output.sizeBytes };
-    };
+    let index = 0;
+    let from = 0;
+    let valueBytes = 0;
     for (let at = this.#firstPageWith(since); at < this.#marks.length; at++) {
       const marks = this.#marks[at]!;
-      const start = offsetBefore(marks, since);
-      const reader = new ByteReader(marks.page.bytes.subarray(start, marks.page.writer.sizeBytes));
+      const { page } = marks;
+      const reader = new ByteReader(page.bytes.subarray(0, page.writer.sizeBytes));
+      const add = (selection: Selection): void => {
+        if (index < selection.since) return;
+        const to = reader.offset;
+        selection.records.push({ index, page, from, to, hasLargeValue: valueBytes > 0 });
+        selection.sizeBytes += to - from + valueBytes;
+        if (selection.sizeBytes >= this.#responseBytes) budgetBytes = 0;
+      };
+      reader.skip(offsetBefore(marks, since));
       while (reader.remainingBytes > 0) {
-        const from = reader.offset;
-        const index = reader.uint();
+        from = reader.offset;
+        index = reader.uint();
         if (index > lastIdx) {
-          const isFull = output.sizeBytes >= this.#responseBytes || scannedBytes >= MAX_SCAN_BYTES;
-          if (isFull) return done(index);
+          if (budgetBytes <= 0) return index;
           lastIdx = index;
         }
         const code = reader.u8();
-        const keyFrom = reader.offset;
-        const isSelected = skipKey(reader, wanted, selector.isPrefix) && index >= since;
-        if (code === PUT_OF_LARGE_VALUE) {
-          const key = isSelected ? reader.source.subarray(keyFrom, reader.offset) : undefined;
-          if (!this.#copyLargePut(reader, index, key)) return undefined;
-        } else {
-          if (code === CHANGE_CODE.put)
-            reader.skip(reader.u8() === VALUE_KIND.u64 ? 8 : reader.uint());
-          if (isSelected) output.fixedBytes(reader.source.subarray(from, reader.offset));
-        }
-        scannedBytes += reader.offset - from;
+        const key = readKey(reader);
+        valueBytes = skipValue(reader, code);
+        if (index < since) continue;
+        selections.forEachMatch(key, add);
+        budgetBytes -= reader.offset - from;
       }
     }
-    return done(appliedIdx);
+    return appliedIdx;
   }
 
   /**
-   * Reads the rest of a record, and outputs it if `key` is given. False if its value was dropped.
+   * Encodes the changes of those records that are at or after the index `since`. Returns undefined
+   * if one of them has been dropped.
    */
-  #copyLargePut(reader: ByteReader, index: number, key: Uint8Array | undefined): boolean {
-    const pageNumber = reader.uint();
-    const offset = reader.uint();
-    const sizeBytes = reader.uint();
-    if (key === undefined) return true;
-    const page = this.#values.page(pageNumber);
+  encode(records: readonly ChangeRecord[], since: number): Uint8Array | undefined {
+    const output = this.#output;
+    output.rewind(0);
+    const first = records.findLastIndex(({ index }) => index < since) + 1;
+    for (const { index, page, from, to, hasLargeValue } of records.slice(first)) {
+      if (index < this.#firstIdx) return undefined;
+      const record = page.bytes.subarray(from, to);
+      if (!hasLargeValue) output.fixedBytes(record);
+      else if (!this.#copyLargePut(new ByteReader(record))) return undefined;
+    }
+    return output.copy();
+  }
+
+  /** Outputs the change that a record points to. Returns false if its value was dropped. */
+  #copyLargePut(record: ByteReader): boolean {
+    const output = this.#output;
+    output.uint(record.uint());
+    record.skip(1);
+    output.u8(CHANGE_CODE.put);
+    output.text(readKey(record));
+    const page = this.#values.page(record.uint());
     if (page === undefined) return false;
-    this.#output.uint(index);
-    this.#output.u8(CHANGE_CODE.put);
-    this.#output.fixedBytes(key);
-    this.#output.fixedBytes(page.bytes.subarray(offset, offset + sizeBytes));
+    const offset = record.uint();
+    output.fixedBytes(page.bytes.subarray(offset, offset + record.uint()));
     return true;
   }
 
@@ -215,12 +235,12 @@ function offsetBefore({ indices, offsets }: PageMarks, since: number): number {
   return offsets[at]!;
 }
 
-/** Moves the reader past a key, and says whether the key is selected. */
-function skipKey(reader: ByteReader, wanted: Uint8Array, isPrefix: boolean): boolean {
-  const length = reader.uint();
-  const { source, offset } = reader;
-  reader.skip(length);
-  if (isPrefix ? length < wanted.length : length !== wanted.length) return false;
-  for (let at = 0; at < wanted.length; at++) if (source[offset + at] !== wanted[at]) return false;
-  return true;
+/** Moves the reader past the rest of a record. Returns the size of its large value, or 0. */
+function skipValue(reader: ByteReader, code: number): number {
+  if (code === CHANGE_CODE.put) reader.skip(reader.u8() === VALUE_KIND.u64 ? 8 : reader.uint());
+  if (code !== PUT_OF_LARGE_VALUE) return 0;
+  // The page and the offset precede the size.
+  reader.uint();
+  reader.uint();
+  return reader.uint();
 }

@@ -1,38 +1,48 @@
-/** Finds the watches that cover a key, with one lookup for each prefix length that is in use. */
+/**
+ * A map with selectors as keys. It finds the selectors that cover a key with one lookup for each
+ * prefix length that is in use.
+ */
 
 import type { KeySelector } from '../../kv/model/change.js';
 
 export class SelectorIndex<T> {
-  readonly #byKey = new Map<string, Set<T>>();
-  readonly #byPrefix = new Map<string, Set<T>>();
+  readonly #byKey = new Map<string, T>();
+  readonly #byPrefix = new Map<string, T>();
   /** How many distinct prefixes have each length. */
   readonly #lengthCounts = new Map<number, number>();
   #lengths: number[] = [];
 
-  add({ key, isPrefix }: KeySelector, item: T): void {
-    const map = isPrefix ? this.#byPrefix : this.#byKey;
-    let items = map.get(key);
-    if (items === undefined) {
-      map.set(key, (items = new Set()));
-      if (isPrefix) this.#countLength(key.length, 1);
-    }
-    items.add(item);
+  get isEmpty(): boolean {
+    return this.#byKey.size + this.#byPrefix.size === 0;
   }
 
-  /** Does nothing if the item is not in the index. */
-  delete({ key, isPrefix }: KeySelector, item: T): void {
-    const map = isPrefix ? this.#byPrefix : this.#byKey;
-    const items = map.get(key);
-    if (items?.delete(item) !== true || items.size > 0) return;
-    map.delete(key);
-    if (isPrefix) this.#countLength(key.length, -1);
+  get({ key, isPrefix }: KeySelector): T | undefined {
+    return (isPrefix ? this.#byPrefix : this.#byKey).get(key);
+  }
+
+  /** The selector must not be in the index. */
+  add({ key, isPrefix }: KeySelector, item: T): void {
+    (isPrefix ? this.#byPrefix : this.#byKey).set(key, item);
+    if (isPrefix) this.#countLength(key.length, 1);
+  }
+
+  delete({ key, isPrefix }: KeySelector): void {
+    if (!isPrefix) this.#byKey.delete(key);
+    else if (this.#byPrefix.delete(key)) this.#countLength(key.length, -1);
+  }
+
+  /** Returns a copy, so the caller may delete items while it iterates. */
+  values(): readonly T[] {
+    return [...this.#byKey.values(), ...this.#byPrefix.values()];
   }
 
   /** `visit` may delete the item that it is given. */
   forEachMatch(key: string, visit: (item: T) => void): void {
-    if (this.#byKey.size > 0) this.#byKey.get(key)?.forEach(visit);
+    const exact = this.#byKey.size > 0 ? this.#byKey.get(key) : undefined;
+    if (exact !== undefined) visit(exact);
     for (const length of this.#lengths) {
-      if (length <= key.length) this.#byPrefix.get(key.slice(0, length))?.forEach(visit);
+      const item = length <= key.length ? this.#byPrefix.get(key.slice(0, length)) : undefined;
+      if (item !== undefined) visit(item);
     }
   }
 

@@ -1,0 +1,186 @@
+/**
+ * The `watch` requests on one node, and its history of recent changes.
+ *
+ * A request is in one of four places. It is "due" until a pass over the history takes it. It leaves
+ * the pass as "ready" if it has changes to send, and is otherwise "parked" until one of its keys
+ * changes, which makes it due again.
+ */
+
+import type { Value } from '../../kv/model/value.js';
+import { refuse, type Refusal, type Waiter } from '../requests/request.js';
+import { ChangeHistory, type ChangeRecord, type HistorySizes } from './change-history.js';
+import { HistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
+import { SelectorIndex } from './selector-index.js';
+
+/** One call of `answer` sends about this much before the event loop gets control back (R8). */
+const TURN_BYTES = 1_024 * 1_024;
+/** The fixed cost of one response, which counts towards TURN_BYTES. */
+const RESPONSE_COST_BYTES = 512;
+const NO_CHANGES = new Uint8Array(0);
+
+export interface WatchPoll extends Waiter, Cursor {
+  /** When the request is answered even if nothing has changed. */
+  readonly endsAtMs: number;
+}
+
+interface Ready {
+  readonly poll: WatchPoll;
+  readonly records: readonly ChangeRecord[];
+  readonly next: number;
+}
+
+export class WatchPolls {
+  readonly #stateMachine: { readonly appliedIdx: number };
+  readonly #sizes: HistorySizes;
+  #history: ChangeHistory;
+  #due: WatchPoll[] = [];
+  #pass: HistoryPass<WatchPoll> | undefined;
+  #ready: Ready[] = [];
+  readonly #parked = new SelectorIndex<WatchPoll[]>();
+  #count = 0;
+  /** The index of the change that is being recorded. */
+  #changeIdx = 0;
+  /** The time of the current call of `answer`. */
+  #nowMs = 0;
+  #progressAtBytes = 0;
+
+  constructor(stateMachine: { readonly appliedIdx: number }, sizes: HistorySizes) {
+    this.#stateMachine = stateMachine;
+    this.#sizes = sizes;
+    this.#history = new ChangeHistory(stateMachine.appliedIdx, sizes);
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Whether `answer` has work left. */
+  get hasDue(): boolean {
+    return this.#due.length + this.#ready.length > 0 || this.#pass !== undefined;
+  }
+
+  submit(poll: WatchPoll): void {
+    this.#count += 1;
+    this.#due.push(poll);
+  }
+
+  onPut(index: number, key: string, value: Value): void {
+    this.#history.put(index, key, value);
+    if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
+  }
+
+  onDelete(index: number, key: string, isExpired: boolean): void {
+    this.#history.delete(index, key, isExpired);
+    if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
+  }
+
+  /** The history begins anew at the snapshot, so every request is examined again (W6). */
+  onLoaded(appliedIdx: number): void {
+    this.#history = new ChangeHistory(appliedIdx, this.#sizes);
+    this.#progressAtBytes = 0;
+    this.#due = this.#takeAll();
+  }
+
+  /** Reads a slice of the history, and sends a slice of the responses. */
+  answer(nowMs: number): void {
+    // A quiet watch gets a newer cursor (the `next` index of a response) long before its old one
+    // drops out of the history (W5).
+    if (this.#history.writtenBytes - this.#progressAtBytes >= this.#sizes.changeBytes / 4) {
+      this.#progressAtBytes = this.#history.writtenBytes;
+      this.reportProgress(Infinity);
+    }
+    if (!this.hasDue) return;
+    this.#nowMs = nowMs;
+    if (this.#ready.length === 0) {
+      const pass = this.#pass ?? new HistoryPass(this.#history, this.#due.splice(0), this.#onPass);
+      pass.advance(this.#stateMachine.appliedIdx);
+      this.#pass = pass.isDone ? undefined : pass;
+    }
+    let done = 0;
+    for (let costBytes = 0; done < this.#ready.length && costBytes < TURN_BYTES; done++) {
+      costBytes += RESPONSE_COST_BYTES + this.#sendChanges(this.#ready[done]!);
+    }
+    this.#ready.splice(0, done);
+  }
+
+  /** Sends a newer cursor to the parked requests whose wait ends by `untilMs`. */
+  reportProgress(untilMs: number): void {
+    const { appliedIdx } = this.#stateMachine;
+    const hasEnded = ({ endsAtMs }: WatchPoll): boolean => endsAtMs <= untilMs;
+    for (const polls of this.#parked.values()) {
+      if (!polls.some(hasEnded)) continue;
+      for (const poll of this.#unpark(polls, hasEnded)) {
+        this.#reply(poll, NO_CHANGES, Math.max(poll.since, appliedIdx));
+      }
+    }
+  }
+
+  rejectAll(refusal: Refusal): void {
+    this.#count = 0;
+    for (const poll of this.#takeAll()) refuse(poll, refusal);
+  }
+
+  #takeAll(): WatchPoll[] {
+    const inPass = this.#pass?.remaining ?? [];
+    this.#pass = undefined;
+    const ready = this.#ready.splice(0).map(({ poll }) => poll);
+    const parked = this.#parked.values().flatMap((polls) => this.#unpark(polls, () => true));
+    return [...ready, ...inPass, ...this.#due.splice(0), ...parked];
+  }
+
+  #wakeMatches(index: number, key: string): void {
+    this.#changeIdx = index;
+    this.#parked.forEachMatch(key, this.#wake);
+  }
+
+  /**
+   * A watch whose client last asked a node that is further ahead ignores changes that it has
+   * already seen.
+   */
+  readonly #wake = (polls: WatchPoll[]): void => {
+    const index = this.#changeIdx;
+    for (const poll of this.#unpark(polls, ({ since }) => since <= index)) {
+      poll.since = index;
+      this.#due.push(poll);
+    }
+  };
+
+  /** Removes and returns some of the parked requests of one selector. */
+  #unpark(polls: WatchPoll[], isTaken: (poll: WatchPoll) => boolean): readonly WatchPoll[] {
+    const { selector } = polls[0]!;
+    const taken: WatchPoll[] = [];
+    for (const poll of polls.splice(0)) (isTaken(poll) ? taken : polls).push(poll);
+    if (polls.length === 0) this.#parked.delete(selector);
+    return taken;
+  }
+
+  readonly #onPass: PassHandlers<WatchPoll> = {
+    changed: (poll, records, next) => void this.#ready.push({ poll, records, next }),
+    caughtUp: (poll) => {
+      const parked = this.#parked.get(poll.selector);
+      if (poll.endsAtMs <= this.#nowMs) this.#reply(poll, NO_CHANGES, poll.since);
+      else if (parked === undefined) this.#parked.add(poll.selector, [poll]);
+      else parked.push(poll);
+    },
+    gone: (poll) => this.#rejectAsGone(poll),
+  };
+
+  /** Returns the size of the response. */
+  #sendChanges({ poll, records, next }: Ready): number {
+    const changes = this.#history.encode(records, poll.since);
+    if (changes === undefined) this.#rejectAsGone(poll);
+    else this.#reply(poll, changes, next);
+    return changes?.length ?? 0;
+  }
+
+  #reply(poll: WatchPoll, changes: Uint8Array, next: number): void {
+    this.#count -= 1;
+    poll.sink.reply(poll.requestId, { kind: 'changes', changes, next });
+  }
+
+  #rejectAsGone(poll: WatchPoll): void {
+    this.#count -= 1;
+    const message = `this node no longer has the changes since index ${poll.since}`;
+    refuse(poll, { code: 'OMNIKV_HISTORY_GONE', message, leader: 0 });
+  }
+}
