@@ -124,7 +124,10 @@ describe('watches with different keys and cursors', () => {
   const aSelector = fc.record({ key: fc.constantFrom('', 'a', 'ü', 'x'), isPrefix: fc.boolean() });
   const aStep = fc.oneof(
     { weight: 6, arbitrary: fc.record({ entry: anEntry }) },
-    { weight: 2, arbitrary: fc.record({ selector: aSelector, back: fc.integer({ min: -2, max: 60 }) }) },
+    {
+      weight: 2,
+      arbitrary: fc.record({ selector: aSelector, back: fc.integer({ min: -2, max: 60 }) }),
+    },
     { weight: 2, arbitrary: fc.constant('turn' as const) },
   );
   const steps = fc.array(aStep, { maxLength: 200, size: 'max' });
@@ -202,6 +205,10 @@ describe('a response', () => {
     for (let n = 0; n < 50; n++) node.apply({ key: 'blob', value });
     const [config, blob] = ['config', 'blob'].map((key) => node.watch({ key, isPrefix: false }, 0));
     node.settle();
-    expect([config!.responses.flat().length, config!.isGone, blob!.isGone]).toEqual([1, false, true]);
+    expect([config!.responses.flat().length, config!.isGone, blob!.isGone]).toEqual([
+      1,
+      false,
+      true,
+    ]);
   });
 });

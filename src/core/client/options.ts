@@ -1,6 +1,7 @@
 /** The types of the options and results of client calls. */
 
 import type { Endpoints } from '../endpoint.js';
+import type { CallSignal } from './dispatch/cancellation.js';
 import type { ClientPorts, Connector } from './dispatch/connector.js';
 
 declare global {
@@ -89,7 +90,8 @@ export interface ScanOptions extends ReadOptions {
   readonly isKeysOnly?: boolean;
 }
 
-export interface SendOptions extends CallOptions {
+export interface SendOptions extends Omit<CallOptions, 'signal'> {
+  readonly signal?: CallSignal;
   /**
    * The node to ask, or the first node to ask if only the leader can respond. A write under a
    * session is not routed by this option.

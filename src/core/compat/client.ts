@@ -9,8 +9,9 @@ import {
 } from '../client/client.js';
 import * as requestIds from '../client/exchanges/request-id.js';
 import { openHandle } from '../client/index.js';
-import type { SendOptions } from '../client/options.js';
+import type { CallOptions, SendOptions } from '../client/options.js';
 import { unixEndpoint } from '../endpoint.js';
+import type { OmnikvError } from '../errors.js';
 import * as validate from '../kv/model/validate.js';
 import * as values from '../kv/model/value.js';
 import { LegacyHandle } from './client-handle.js';
@@ -52,7 +53,10 @@ export function recordHistory(client: Client, options: RecordHistoryOptions): Cl
  * `Client`.
  */
 function senderOver(client: Client): Sender {
-  const send = async (request: Request, options: SendOptions): Promise<ResponseTo<Request>> => {
+  const send = async (
+    request: Request,
+    options: SendOptions & CallOptions,
+  ): Promise<ResponseTo<Request>> => {
     if (request.kind !== 'get') {
       const method = options.isOneShot === true ? 'execute' : 'change';
       return await client[method](request as Operation, options);
@@ -61,10 +65,11 @@ function senderOver(client: Client): Sender {
     return { kind: 'value', found, appliedIdx: found?.appliedIdx ?? 0 };
   };
   return {
-    send: (request, options, { resolve, reject }) => {
-      send(request, options).then(
-        (response) => resolve(response as ResponseTo<typeof request>),
-        reject,
+    send: (request, options, settle) => {
+      // A `LegacyHandle` has no locks or watches, so its signals are those of its callers.
+      send(request, options as SendOptions & CallOptions).then(
+        (response) => settle.resolve(response as ResponseTo<typeof request>),
+        (error: unknown) => settle.reject(error as OmnikvError),
       );
     },
     close: () => client.close(),

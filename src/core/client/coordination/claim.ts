@@ -11,6 +11,7 @@ import type { ReplyTo } from '../../kv/operations/index.js';
 import type { Acquire } from '../../kv/operations/locks.js';
 import { MAX_LONG_POLL_MS } from '../../limits.js';
 import type { Sender } from '../client.js';
+import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 import { errorOfReply } from '../results.js';
 import { Alarm } from './alarm.js';
@@ -24,8 +25,6 @@ const VALID_SHARE = 0.9;
 const FRESH_SHARE = 0.6;
 /** How long an abandoned `acquire` may take to return a ticket, so that it can be released. */
 const CLEANUP_MS = 5_000;
-/** An abort without a reason would create an exception with a stack trace. */
-const NOT_NEEDED = 'the claim has moved on';
 
 export interface ClaimRequest extends Omit<Acquire, 'kind'> {
   /** The claim fails if it does not hold the lock after this long. May be Infinity. */
@@ -67,7 +66,7 @@ export class Claim implements Renewable {
   #ticket = 0;
   #confirmedAtMs = -Infinity;
   /** Aborts the `acquire` or the long poll that is in flight. */
-  #inFlight: AbortController | undefined;
+  #inFlight: Cancellation | undefined;
 
   constructor(context: ClaimContext, request: ClaimRequest, handlers: ClaimHandlers) {
     this.#context = context;
@@ -150,7 +149,7 @@ export class Claim implements Renewable {
 
   #acquire(isPersistent: boolean): void {
     const { name, limit, ttlMs, label, waits } = this.#request;
-    const { signal } = (this.#inFlight = new AbortController());
+    const signal = (this.#inFlight = new Cancellation());
     const sentAtMs = this.#context.ports.clock.nowMs();
     this.#phase = 'acquiring';
     // Without a deadline, the session repeats a request of unknown outcome until it is known.
@@ -194,7 +193,7 @@ export class Claim implements Renewable {
   }
 
   #poll(): void {
-    const { signal } = (this.#inFlight = new AbortController());
+    const signal = (this.#inFlight = new Cancellation());
     const waitMs = MAX_LONG_POLL_MS;
     this.#context.sender.send(
       { kind: 'ticket', ticket: this.#ticket, waitMs },
@@ -249,9 +248,9 @@ export class Claim implements Renewable {
   }
 
   #abortInFlight(): void {
-    const controller = this.#inFlight;
+    const cancellation = this.#inFlight;
     this.#inFlight = undefined;
-    controller?.abort(NOT_NEEDED);
+    cancellation?.abort();
   }
 
   #releaseTicket(ticket: number): void {

@@ -2,6 +2,7 @@
 
 import type { OmnikvError } from '../../errors.js';
 import type { Sender } from '../client.js';
+import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 import type { Settle } from '../exchanges/exchange.js';
 import { persistent } from './persistent.js';
@@ -20,7 +21,7 @@ const IGNORE: Settle<unknown> = { resolve: () => undefined, reject: () => undefi
 interface Batch {
   readonly readers: Set<Settle<number>>;
   readonly followers: Set<() => void>;
-  readonly controller: AbortController;
+  readonly cancellation: Cancellation;
 }
 
 export class ReadIndex {
@@ -48,7 +49,7 @@ export class ReadIndex {
     this.#queued ??= {
       readers: new Set(),
       followers: new Set(),
-      controller: new AbortController(),
+      cancellation: new Cancellation(),
     };
     this.#queued.readers.add(reader);
     this.#sendQueued();
@@ -57,7 +58,7 @@ export class ReadIndex {
   cancel(reader: Settle<number>): void {
     this.#queued?.readers.delete(reader);
     const sent = this.#sent;
-    if (sent?.readers.delete(reader) === true && sent.readers.size === 0) sent.controller.abort();
+    if (sent?.readers.delete(reader) === true && sent.readers.size === 0) sent.cancellation.abort();
   }
 
   /** Runs the task when all current readers have their index. The returned function cancels it. */
@@ -89,7 +90,7 @@ export class ReadIndex {
       return;
     }
     this.#sentAtMs = this.#ports.clock.nowMs();
-    this.#sender.send(REQUEST, persistent(batch.controller.signal), {
+    this.#sender.send(REQUEST, persistent(batch.cancellation), {
       resolve: ({ appliedIdx }) => this.#finish(batch, (reader) => reader.resolve(appliedIdx)),
       reject: (error: OmnikvError) => this.#finish(batch, (reader) => reader.reject(error)),
     });

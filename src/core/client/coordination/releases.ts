@@ -5,6 +5,7 @@
 
 import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
 import type { Sender } from '../client.js';
+import { Cancellation } from '../dispatch/cancellation.js';
 
 const MAX_IN_FLIGHT = 4;
 const DEADLINE_MS = 5_000;
@@ -42,10 +43,8 @@ export class Releases {
     this.#sender.send(
       { kind: 'release', tickets: batch.map(({ ticket }) => ticket) },
       // The handle's own signal must not apply: aborting it is a common reason to release.
-      { deadlineMs: DEADLINE_MS, attemptMs: ATTEMPT_MS, signal: this.#neverAborted },
+      { deadlineMs: DEADLINE_MS, attemptMs: ATTEMPT_MS, signal: new Cancellation() },
       { resolve: finish, reject: finish },
     );
   }
-
-  readonly #neverAborted = new AbortController().signal;
 }

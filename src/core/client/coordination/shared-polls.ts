@@ -5,57 +5,64 @@
  * the same next cursor, and so keep sharing until one of them falls behind.
  */
 
+import type { OmnikvError } from '../../errors.js';
 import type { AnswerTo, RequestOf } from '../../wire/requests.js';
 import type { Sender } from '../client.js';
+import { Cancellation } from '../dispatch/cancellation.js';
 import type { Settle } from '../exchanges/exchange.js';
 import { persistentPoll } from './persistent.js';
 
 type Waiter = Settle<AnswerTo<'watch'>>;
 
-interface SharedPoll {
-  readonly waiters: Set<Waiter>;
-  readonly controller: AbortController;
-}
+/** A poll lives for seconds, so the garbage collector copies it. A class keeps it small. */
+export class SharedPoll implements Waiter {
+  readonly waiters = new Set<Waiter>();
+  readonly cancellation = new Cancellation();
+  readonly #name: string;
+  readonly #inFlight: Map<string, SharedPoll>;
 
-/** An abort without a reason would create an exception with a stack trace. */
-const NOT_NEEDED = 'no watch waits for this poll';
+  constructor(name: string, inFlight: Map<string, SharedPoll>) {
+    this.#name = name;
+    this.#inFlight = inFlight;
+    inFlight.set(name, this);
+  }
+
+  resolve(response: AnswerTo<'watch'>): void {
+    this.#inFlight.delete(this.#name);
+    for (const waiter of this.waiters) waiter.resolve(response);
+  }
+
+  reject(error: OmnikvError): void {
+    this.#inFlight.delete(this.#name);
+    for (const waiter of this.waiters) waiter.reject(error);
+  }
+
+  /** Ends the wait without a callback. The last waiter cancels the request. */
+  leave(waiter: Waiter): void {
+    this.waiters.delete(waiter);
+    const isInFlight = this.#inFlight.get(this.#name) === this;
+    if (isInFlight && this.waiters.size === 0) this.cancellation.abort();
+  }
+}
 
 export class SharedPolls {
   readonly #sender: Sender;
-  readonly #polls = new Map<string, SharedPoll>();
+  readonly #inFlight = new Map<string, SharedPoll>();
 
   constructor(sender: Sender) {
     this.#sender = sender;
   }
 
-  /**
-   * Sends the request, or joins an equal one that is in flight, whose `waitMs` then applies. Returns
-   * a function that ends the wait without a callback.
-   */
-  poll(request: RequestOf<'watch'>, waiter: Waiter): () => void {
-    const { selector, since } = request;
+  /** Sends the request, or joins an equal one that is in flight, whose `waitMs` then applies. */
+  join(request: RequestOf<'watch'>, waiter: Waiter): SharedPoll {
+    const { selector, since, waitMs } = request;
     const name = `${since}${selector.isPrefix ? '*' : '='}${selector.key}`;
-    const known = this.#polls.get(name);
-    const poll = known ?? { waiters: new Set<Waiter>(), controller: new AbortController() };
+    const known = this.#inFlight.get(name);
+    const poll = known ?? new SharedPoll(name, this.#inFlight);
     poll.waiters.add(waiter);
-    if (known === undefined) this.#send(name, poll, request);
-    return () => {
-      poll.waiters.delete(waiter);
-      const isInFlight = this.#polls.get(name) === poll;
-      if (isInFlight && poll.waiters.size === 0) poll.controller.abort(NOT_NEEDED);
-    };
-  }
-
-  #send(name: string, poll: SharedPoll, request: RequestOf<'watch'>): void {
-    const { waiters, controller } = poll;
-    const finish = (tell: (waiter: Waiter) => void): void => {
-      this.#polls.delete(name);
-      for (const waiter of waiters) tell(waiter);
-    };
-    this.#polls.set(name, poll);
-    this.#sender.send(request, persistentPoll(controller.signal, request.waitMs), {
-      resolve: (response) => finish((waiter) => waiter.resolve(response)),
-      reject: (error) => finish((waiter) => waiter.reject(error)),
-    });
+    if (known === undefined) {
+      this.#sender.send(request, persistentPoll(poll.cancellation, waitMs), poll);
+    }
+    return poll;
   }
 }

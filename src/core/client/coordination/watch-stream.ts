@@ -16,13 +16,14 @@ import { MAX_LONG_POLL_MS } from '../../limits.js';
 import type { ScanItem } from '../../wire/client-messages.js';
 import type { AnswerTo } from '../../wire/requests.js';
 import type { Sender } from '../client.js';
+import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 import type { Settle } from '../exchanges/exchange.js';
 import type { Change, StateChange } from '../options.js';
 import { Alarm } from './alarm.js';
 import { persistent, persistentPoll } from './persistent.js';
 import type { ReadIndex } from './read-index.js';
-import type { SharedPolls } from './shared-polls.js';
+import type { SharedPoll, SharedPolls } from './shared-polls.js';
 
 const PAGE_KEYS = 2_000;
 /**
@@ -70,7 +71,7 @@ export class WatchStream {
   readonly #context: WatchContext;
   readonly #request: WatchRequest;
   readonly #handlers: WatchHandlers;
-  readonly #controller = new AbortController();
+  readonly #cancellation = new Cancellation();
   readonly #lagPause: Alarm;
   #cursor = 0;
   #isSynced = true;
@@ -80,8 +81,8 @@ export class WatchStream {
   #boundary: string | undefined;
   /** The page that waits for the cursor to reach its index. */
   #page: Page | undefined;
-  /** Leaves the last shared poll. It has no effect once that poll is answered. */
-  #leavePoll: (() => void) | undefined;
+  /** The last shared poll, which may have been answered. */
+  #sharedPoll: SharedPoll | undefined;
   #resetCount = 0;
   #isPaused = false;
   #isEnded = false;
@@ -108,8 +109,8 @@ export class WatchStream {
     this.#isEnded = true;
     this.#lagPause.clear();
     this.#context.readIndex.cancel(this.#indexReader);
-    this.#leavePoll?.();
-    this.#controller.abort(STOPPED);
+    this.#sharedPoll?.leave(this.#changesReader);
+    this.#cancellation.abort();
     this.#handlers.ended(error);
   }
 
@@ -133,6 +134,10 @@ export class WatchStream {
     }
   });
 
+  readonly #changesReader = this.#settle((response: AnswerTo<'watch'>) =>
+    this.#onChanges(response),
+  );
+
   #step(): void {
     if (this.#isEnded) return;
     const page = this.#page;
@@ -149,10 +154,10 @@ export class WatchStream {
     const { selector } = this.#request;
     const { sender, sharedPolls } = this.#context;
     const request = { kind: 'watch', selector, since: this.#cursor, waitMs } as const;
-    const settle = this.#settle((response: AnswerTo<'watch'>) => this.#onChanges(response));
+    const settle = this.#changesReader;
     // A poll that must not wait cannot join one that does.
-    if (waitMs === 0) sender.send(request, persistentPoll(this.#controller.signal, 0), settle);
-    else this.#leavePoll = sharedPolls.poll(request, settle);
+    if (waitMs === 0) sender.send(request, persistentPoll(this.#cancellation, 0), settle);
+    else this.#sharedPoll = sharedPolls.join(request, settle);
   }
 
   #onChanges({ changes, next }: AnswerTo<'watch'>): void {
@@ -186,7 +191,7 @@ export class WatchStream {
   #readPage(): void {
     const { sender } = this.#context;
     const { key, isPrefix } = this.#request.selector;
-    const options = persistent(this.#controller.signal);
+    const options = persistent(this.#cancellation);
     const consistency = 'linearizable';
     const onPage = (page: Page): void => {
       if (this.#boundary === undefined) this.#cursor = page.appliedIdx;
@@ -268,9 +273,6 @@ export class WatchStream {
     };
   }
 }
-
-/** An abort without a reason would create an exception with a stack trace. */
-const STOPPED = 'the watch was stopped';
 
 /** Only the last change of an entry moves the cursor past it, so that resuming loses none (W2). */
 function cursorAfter(changes: readonly KeyChange[], at: number): number {

@@ -8,6 +8,7 @@
  */
 
 import type { Exchange } from '../exchanges/exchange.js';
+import type { CallSignal } from './cancellation.js';
 import type { NodeSearch } from './node-search.js';
 import type { Refusal } from './outcome.js';
 
@@ -25,7 +26,7 @@ export interface CallRoute {
 /** The limits that end a call if it gets no response. */
 export interface CallLimits {
   readonly deadlineMs: number;
-  readonly signal: AbortSignal | undefined;
+  readonly signal: CallSignal | undefined;
   /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number | undefined;
   readonly isPersistent?: boolean | undefined;
@@ -45,7 +46,7 @@ export class Call {
   deadlineAtMs: number;
   /** If the call is in doubt at its deadline, the deadline moves by this much; 0 ends the call. */
   readonly extensionMs: number;
-  readonly signal: AbortSignal | undefined;
+  readonly signal: CallSignal | undefined;
   readonly attemptMs: number;
   readonly isPersistent: boolean;
 

@@ -15,6 +15,7 @@ import type { ServerReplyBody } from '../../wire/client-messages.js';
 import { AbortWatch } from './abort-watch.js';
 import type { AddressBook } from './address-book.js';
 import { Call, CallList, type CallLimits, type CallRoute } from './call.js';
+import { Cancellation } from './cancellation.js';
 import type { ClientPorts, Connector, NodeHello } from './connector.js';
 import type { Exchange } from '../exchanges/exchange.js';
 import { ReadExchange } from '../exchanges/read-exchange.js';
@@ -77,10 +78,11 @@ export class Dispatcher implements LinkOwner {
   readonly #links = new Map<number, NodeLink>();
   readonly #ordinary = newGroup(TICK_MS);
   readonly #longPolls = newGroup(LONG_POLL_TICK_MS);
-  readonly #aborts = new AbortWatch<Call>((call) => {
+  readonly #abort = (call: Call): void => {
     const { isInDoubt, requestId } = call.exchange;
     this.#end(call, abortedError(call.signal, { isInDoubt, requestId }));
-  });
+  };
+  readonly #aborts = new AbortWatch<Call>(this.#abort);
   #floorIdx = 0;
   #isClosed = false;
   /** While the leader is unreachable, nodes are asked to relay calls to it until this time (X7). */
@@ -141,7 +143,8 @@ export class Dispatcher implements LinkOwner {
     const group = this.#groupOf(call);
     group.calls.add(call);
     group.dueAtMs = Math.min(group.dueAtMs, call.deadlineAtMs);
-    if (call.signal !== undefined) this.#aborts.add(call, call.signal);
+    if (call.signal instanceof Cancellation) call.signal.attach(call, this.#abort);
+    else if (call.signal !== undefined) this.#aborts.add(call, call.signal);
     if (group.timer === undefined) this.#scheduleTick(group);
     return call;
   }
@@ -528,7 +531,8 @@ export class Dispatcher implements LinkOwner {
   #leave(call: Call): void {
     call.isEnded = true;
     this.#groupOf(call).calls.remove(call);
-    if (call.signal !== undefined) this.#aborts.remove(call, call.signal);
+    if (call.signal instanceof Cancellation) call.signal.detach(call);
+    else if (call.signal !== undefined) this.#aborts.remove(call, call.signal);
   }
 }
 

@@ -7,6 +7,7 @@
  */
 
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
+import type { CallSignal } from './cancellation.js';
 
 export interface Refusal {
   readonly code: ErrorId;
@@ -81,7 +82,7 @@ export function errorOf(ending: Ending): OmnikvError {
 
 /** Returns the error for an aborted call. A write that was sent may still take effect (C4). */
 export function abortedError(
-  signal: AbortSignal | undefined,
+  signal: CallSignal | undefined,
   { isInDoubt, requestId }: Pick<Ending, 'isInDoubt' | 'requestId'>,
 ): OmnikvError {
   const cause: unknown = signal?.reason;

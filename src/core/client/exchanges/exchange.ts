@@ -38,7 +38,7 @@ export interface Exchange {
   end(error: OmnikvError): void;
 }
 
-/** The callbacks for the result of a call. Exactly one of them is called, once. */
+/** The callbacks for the result of a call. Exactly one of them is called, once, as a method. */
 export interface Settle<T> {
   readonly resolve: (result: T) => void;
   readonly reject: (error: OmnikvError) => void;

@@ -71,7 +71,9 @@ export class HistoryPass<Watch extends Cursor> {
     const next = this.#history.select(this.#index, since, appliedIdx);
     this.#groups = this.#groups.filter((group) => {
       const { records } = group;
-      group.watches = group.watches.filter((watch) => this.#stays(watch, records, next, appliedIdx));
+      group.watches = group.watches.filter((watch) =>
+        this.#stays(watch, records, next, appliedIdx),
+      );
       group.since = group.watches.reduce((index, watch) => Math.min(index, watch.since), Infinity);
       group.records = [];
       group.sizeBytes = 0;
@@ -80,7 +82,12 @@ export class HistoryPass<Watch extends Cursor> {
     });
   }
 
-  #stays(watch: Watch, records: readonly ChangeRecord[], next: number, appliedIdx: number): boolean {
+  #stays(
+    watch: Watch,
+    records: readonly ChangeRecord[],
+    next: number,
+    appliedIdx: number,
+  ): boolean {
     if (watch.since < this.#history.firstIdx) this.#handlers.gone(watch);
     else if (watch.since <= (records.at(-1)?.index ?? -1)) {
       this.#handlers.changed(watch, records, next);

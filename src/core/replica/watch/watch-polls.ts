@@ -35,7 +35,7 @@ export class WatchPolls {
   #history: ChangeHistory;
   #due: WatchPoll[] = [];
   #pass: HistoryPass<WatchPoll> | undefined;
-  #ready: Ready[] = [];
+  readonly #ready: Ready[] = [];
   readonly #parked = new SelectorIndex<WatchPoll[]>();
   #count = 0;
   /** The index of the change that is being recorded. */
