@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'omnikv/client';
 
-import { MAX_LONG_POLL_MS } from '../../src/core/limits.js';
 import { loadPuts } from '../bench-run.js';
 import { closedLoopRate, type Call } from '../closed-loop-rate.js';
 import { compare, type Comparison, type Contestants, type Rounds } from '../comparison.js';
@@ -115,8 +114,8 @@ async function compareWithPlainPuts(dir: string, rounds: Rounds): Promise<readon
     await Promise.all(watches);
     await sleep(1_000);
     const rate = await longPuts().finally(() => watching.close());
-    // The node keeps the polls of a closed client until they time out, and they must not slow the other side.
-    await sleep(MAX_LONG_POLL_MS + 1_000);
+    // The node drops the polls of the closed client, and that must not slow the other side.
+    await sleep(3_000);
     return rate;
   };
   try {

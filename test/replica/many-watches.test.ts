@@ -212,3 +212,21 @@ describe('a response', () => {
     ]);
   });
 });
+
+describe('the watches and lock waiters of a closed connection', () => {
+  it('stop counting towards the limit of the node long before their timeout', () => {
+    const { polls } = nodeWith();
+    const [closing, open] = [0, 1].map(() => ({ isClosed: false, reply: () => undefined }));
+    for (const sink of [closing!, open!]) {
+      const waiter = { sink, requestId: 1, arrivedAtMs: 0, deadlineAtMs: Infinity };
+      const selector = { key: 'k', isPrefix: false };
+      polls.submit(waiter, { kind: 'watch', selector, since: 0, waitMs: 10_000 });
+      polls.submit(waiter, { kind: 'ticket', ticket: 7, waitMs: 10_000 });
+    }
+    polls.answer(0);
+    closing!.isClosed = true;
+    polls.onTick(200);
+    polls.answer(200);
+    expect(polls.count).toBe(2);
+  });
+});

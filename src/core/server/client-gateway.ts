@@ -74,8 +74,9 @@ export class ClientGateway {
   }
 
   accept(connection: ClientGatewayConnection): void {
-    const sink: ReplySink = {
-      reply: (requestId, body) => {
+    const sink = {
+      isClosed: false,
+      reply: (requestId: number, body: ServerReplyBody): void => {
         this.#send(connection, requestId, body);
       },
     };
@@ -90,7 +91,10 @@ export class ClientGateway {
           serial === undefined ? request : withSerial(request, serial),
         );
       },
-      onClose: () => void this.#downloads.get(connection)?.close(),
+      onClose: () => {
+        sink.isClosed = true;
+        void this.#downloads.get(connection)?.close();
+      },
     });
   }
 

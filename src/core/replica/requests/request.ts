@@ -19,6 +19,8 @@ import type { RequestFor } from '../../wire/requests.js';
  * itself. A closed connection discards them.
  */
 export interface ReplySink {
+  /** True once the client has disconnected, so that its long polls can be dropped. */
+  readonly isClosed?: boolean;
   reply(requestId: number, body: ServerReplyBody): void;
 }
 
@@ -27,6 +29,16 @@ export interface Waiter {
   readonly requestId: number;
   readonly arrivedAtMs: number;
   readonly deadlineAtMs: number;
+}
+
+/** A request that a node holds until the state changes: a watch, or a lock waiter. */
+export interface LongPoll extends Waiter {
+  /** When the request is answered even if nothing has changed. */
+  readonly endsAtMs: number;
+}
+
+export function hasWaitEnded({ endsAtMs, sink }: LongPoll, nowMs: number): boolean {
+  return endsAtMs <= nowMs || sink.isClosed === true;
 }
 
 export interface Proposal extends Waiter {

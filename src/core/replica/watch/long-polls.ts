@@ -13,7 +13,13 @@ import type { Value } from '../../kv/model/value.js';
 import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../limits.js';
 import type { RequestFor } from '../../wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { refuse, type Refusal, type Waiter } from '../requests/request.js';
+import {
+  hasWaitEnded,
+  refuse,
+  type LongPoll,
+  type Refusal,
+  type Waiter,
+} from '../requests/request.js';
 import { DEFAULT_HISTORY_SIZES, type HistorySizes } from './change-history.js';
 import { WatchPolls } from './watch-polls.js';
 
@@ -26,10 +32,8 @@ const TOO_MANY: Refusal = {
   leader: 0,
 };
 
-interface TicketPoll extends Waiter {
+interface TicketPoll extends LongPoll {
   readonly ticket: number;
-  /** When the request is answered even if nothing has changed. */
-  readonly endsAtMs: number;
 }
 
 export interface LongPollsOptions {
@@ -121,7 +125,7 @@ export class LongPolls implements StateObserver {
     this.#checkedAtMs = nowMs;
     this.#watches.reportProgress(nowMs);
     for (const [ticket, polls] of this.#parkedTickets) {
-      if (polls.some(({ endsAtMs }) => endsAtMs <= nowMs)) this.onTicket(ticket);
+      if (polls.some((poll) => hasWaitEnded(poll, nowMs))) this.onTicket(ticket);
     }
   }
 
@@ -139,7 +143,7 @@ export class LongPolls implements StateObserver {
     const state = isApplied
       ? this.#stateMachine.store.stateOfTicket(ticket)
       : ({ kind: 'waiting' } as const);
-    if (state.kind === 'waiting' && poll.endsAtMs > nowMs) {
+    if (state.kind === 'waiting' && !hasWaitEnded(poll, nowMs)) {
       const polls = this.#parkedTickets.get(ticket);
       if (polls === undefined) this.#parkedTickets.set(ticket, [poll]);
       else polls.push(poll);

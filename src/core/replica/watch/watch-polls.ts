@@ -7,7 +7,7 @@
  */
 
 import type { Value } from '../../kv/model/value.js';
-import { refuse, type Refusal, type Waiter } from '../requests/request.js';
+import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
 import { ChangeHistory, type ChangeRecord, type HistorySizes } from './change-history.js';
 import { HistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
 import { SelectorIndex } from './selector-index.js';
@@ -18,10 +18,7 @@ const TURN_BYTES = 1_024 * 1_024;
 const RESPONSE_COST_BYTES = 512;
 const NO_CHANGES = new Uint8Array(0);
 
-export interface WatchPoll extends Waiter, Cursor {
-  /** When the request is answered even if nothing has changed. */
-  readonly endsAtMs: number;
-}
+export type WatchPoll = LongPoll & Cursor;
 
 interface Ready {
   readonly poll: WatchPoll;
@@ -106,7 +103,7 @@ export class WatchPolls {
   /** Sends a newer cursor to the parked requests whose wait ends by `untilMs`. */
   reportProgress(untilMs: number): void {
     const { appliedIdx } = this.#stateMachine;
-    const hasEnded = ({ endsAtMs }: WatchPoll): boolean => endsAtMs <= untilMs;
+    const hasEnded = (poll: WatchPoll): boolean => hasWaitEnded(poll, untilMs);
     for (const polls of this.#parked.values()) {
       if (!polls.some(hasEnded)) continue;
       for (const poll of this.#unpark(polls, hasEnded)) {
@@ -158,7 +155,7 @@ export class WatchPolls {
     changed: (poll, records, next) => void this.#ready.push({ poll, records, next }),
     caughtUp: (poll) => {
       const parked = this.#parked.get(poll.selector);
-      if (poll.endsAtMs <= this.#nowMs) this.#reply(poll, NO_CHANGES, poll.since);
+      if (hasWaitEnded(poll, this.#nowMs)) this.#reply(poll, NO_CHANGES, poll.since);
       else if (parked === undefined) this.#parked.add(poll.selector, [poll]);
       else parked.push(poll);
     },
