@@ -103,6 +103,15 @@ describe('the client gateway', () => {
     ]);
   });
 
+  it('tells the replica that the connection of a watch has closed', () => {
+    const { connection, submitted } = setUp();
+    const selector = { key: 'k', isPrefix: false };
+    connection.ask(1, { kind: 'watch', selector, since: 0, waitMs: 5_000 });
+    expect(submitted[0]!.sink.isClosed).toBe(false);
+    connection.handlers!.onClose();
+    expect(submitted[0]!.sink.isClosed).toBe(true);
+  });
+
   it('answers ping and status itself', () => {
     const { connection, submitted } = setUp();
     connection.ask(1, { kind: 'ping' });

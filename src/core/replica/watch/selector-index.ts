@@ -5,12 +5,22 @@
 
 import type { KeySelector } from '../../kv/model/change.js';
 
+/** The prefixes of one length. */
+interface PrefixLength {
+  readonly length: number;
+  count: number;
+  /**
+   * A bit for the first character of each prefix, and possibly of deleted ones. It saves the lookup,
+   * which creates and hashes a string, for most keys that are written outside the watched prefixes.
+   */
+  initials: number;
+}
+
 export class SelectorIndex<T> {
   readonly #byKey = new Map<string, T>();
   readonly #byPrefix = new Map<string, T>();
-  /** How many distinct prefixes have each length. */
-  readonly #lengthCounts = new Map<number, number>();
-  #lengths: number[] = [];
+  /** The list is replaced, not changed, because `forEachMatch` may be iterating over it. */
+  #lengths: readonly PrefixLength[] = [];
 
   get isEmpty(): boolean {
     return this.#byKey.size + this.#byPrefix.size === 0;
@@ -23,12 +33,19 @@ export class SelectorIndex<T> {
   /** The selector must not be in the index. */
   add({ key, isPrefix }: KeySelector, item: T): void {
     (isPrefix ? this.#byPrefix : this.#byKey).set(key, item);
-    if (isPrefix) this.#countLength(key.length, 1);
+    if (!isPrefix) return;
+    const entry = this.#entryFor(key.length);
+    entry.count += 1;
+    entry.initials |= key === '' ? ~0 : initialBit(key);
   }
 
   delete({ key, isPrefix }: KeySelector): void {
     if (!isPrefix) this.#byKey.delete(key);
-    else if (this.#byPrefix.delete(key)) this.#countLength(key.length, -1);
+    else if (this.#byPrefix.delete(key)) {
+      const entry = this.#entryFor(key.length);
+      entry.count -= 1;
+      if (entry.count === 0) this.#lengths = this.#lengths.filter((other) => other !== entry);
+    }
   }
 
   /** Returns a copy, so the caller may delete items while it iterates. */
@@ -40,18 +57,24 @@ export class SelectorIndex<T> {
   forEachMatch(key: string, visit: (item: T) => void): void {
     const exact = this.#byKey.size > 0 ? this.#byKey.get(key) : undefined;
     if (exact !== undefined) visit(exact);
-    for (const length of this.#lengths) {
-      const item = length <= key.length ? this.#byPrefix.get(key.slice(0, length)) : undefined;
+    const initial = initialBit(key);
+    for (const { length, initials } of this.#lengths) {
+      if (length > key.length || (initials & initial) === 0) continue;
+      const item = this.#byPrefix.get(key.slice(0, length));
       if (item !== undefined) visit(item);
     }
   }
 
-  #countLength(length: number, change: number): void {
-    const count = (this.#lengthCounts.get(length) ?? 0) + change;
-    if (count === 0) this.#lengthCounts.delete(length);
-    else this.#lengthCounts.set(length, count);
-    // The list is replaced, not changed, because `forEachMatch` may be iterating over it.
-    if (this.#lengths.length !== this.#lengthCounts.size)
-      this.#lengths = [...this.#lengthCounts.keys()];
+  #entryFor(length: number): PrefixLength {
+    const known = this.#lengths.find((entry) => entry.length === length);
+    if (known !== undefined) return known;
+    const entry = { length, count: 0, initials: 0 };
+    this.#lengths = [...this.#lengths, entry];
+    return entry;
   }
+}
+
+/** Thirty bits are the most that V8 never boxes. */
+function initialBit(key: string): number {
+  return 1 << (key.charCodeAt(0) % 30);
 }
