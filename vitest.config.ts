@@ -54,7 +54,7 @@ export default defineConfig({
     // Some tests check what is written to standard output.
     disableConsoleIntercept: true,
     // These only catch hangs: a machine that is ten times slower must pass as well.
-    testTimeout: 120_000,
+    testTimeout: IS_WHOLE_SWEEP ? 1_200_000 : 120_000,
     hookTimeout: 120_000,
     // Loading the modules again for each file would cost more than most files do, so tests must clean up.
     isolate: false,
