@@ -18,7 +18,7 @@ import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 92;
+export const INCIDENT_COUNT = 94;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,

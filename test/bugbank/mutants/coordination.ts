@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 
 import type * as Kv from '../../../src/core/kv/index.js';
+import { decodeChanges } from '../../../src/core/kv/model/change.js';
 import type { Operation, Statement } from '../../../src/core/kv/operations/index.js';
 import type * as LongPollsModule from '../../../src/core/replica/watch/long-polls.js';
 import type { ServerReplyBody } from '../../../src/core/wire/client-messages.js';
@@ -13,6 +14,7 @@ const LOG_CLOCK = 'src/core/replica/requests/log-clock.ts';
 const LOCKS = 'src/core/kv/locks.ts';
 const EXECUTOR = 'src/core/kv/executor.ts';
 const HISTORY = 'src/core/replica/watch/change-history.ts';
+const HISTORY_PASS = 'src/core/replica/watch/history-pass.ts';
 const LONG_POLLS = 'src/core/replica/watch/long-polls.ts';
 const WATCH_POLLS = 'src/core/replica/watch/watch-polls.ts';
 
@@ -77,6 +79,17 @@ async function longPollsOf(load: Load) {
     return responses;
   };
   return { polls, stateMachine, watchFrom };
+}
+
+/** The indices that watches with these cursors report of the entries 1 and 2. */
+async function indicesSeenFrom(load: Load, ...cursors: number[]) {
+  const { polls, stateMachine, watchFrom } = await longPollsOf(load);
+  for (const index of [1, 2]) polls.onPut(index, 'k', ONE);
+  stateMachine.appliedIdx = 3;
+  return watchFrom(...cursors).map((response) => {
+    const changes = response.kind === 'changes' ? decodeChanges(response.changes) : undefined;
+    return changes?.ok && changes.value.map(({ index }) => index);
+  });
 }
 
 export const COORDINATION_MUTANTS: readonly Mutant[] = [
@@ -277,6 +290,26 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       execute({ kind: 'setQuota', quotaBytes: 50 });
       execute(put('k'));
       assert.equal(machine.store.keyCount, 0);
+    },
+  },
+  {
+    id: 93,
+    title: 'a watch gets the earlier changes of another that shares its pass over the history',
+    takenFrom: 'rule W9',
+    edits: [{ file: HISTORY, find: 'of records.slice(first))', replace: 'of records)' }],
+    async kill(load) {
+      assert.deepEqual(await indicesSeenFrom(load, 1, 2), [[1, 2], [2]]);
+    },
+  },
+  {
+    id: 94,
+    title: 'a shared pass over the history starts at the cursor of its first watch',
+    takenFrom: 'rule W9',
+    edits: [
+      { file: HISTORY_PASS, find: 'known.since = Math.min(known.since, since);', replace: '' },
+    ],
+    async kill(load) {
+      assert.deepEqual(await indicesSeenFrom(load, 2, 1), [[2], [1, 2]]);
     },
   },
 ];
