@@ -64,4 +64,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [88, 49n],
   [89, 125n],
   [90, 20n],
+  [93, 2n],
+  [94, 2n],
 ]);

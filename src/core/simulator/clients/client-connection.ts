@@ -28,6 +28,7 @@ import {
 import type { EventQueue } from '../base/event-queue.js';
 import type { Life } from '../base/life.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
+import type { RequestOf } from '../../wire/requests.js';
 
 export interface ClientConnectionOptions {
   readonly queue: EventQueue;
@@ -118,6 +119,11 @@ export class ClientConnection implements NodeConnection {
       this.#reply({ id, body });
     };
     replica.submit({ reply }, request);
+    for (const body of companionsOf(request)) {
+      const companion = { ...request, body };
+      const check = this.#options.onRequest(companion);
+      replica.submit({ reply: (_id, answer) => check(answer) }, companion);
+    }
   }
 
   #reply(reply: ServerReply): void {
@@ -176,4 +182,17 @@ function bodyOf(frame: Uint8Array): Uint8Array {
 function valueOf<T>(decoded: Decoded<T>): T {
   if (!decoded.ok) throw new Error(`between client and server: ${decoded.error.reason}`);
   return decoded.value;
+}
+
+/**
+ * Watches that arrive together with this one, with other keys and cursors. The few simulated clients
+ * would rarely share a pass over the history by themselves (W9). The responses are only checked.
+ */
+function companionsOf({ id, body }: ReceivedRequest): readonly RequestOf<'watch'>[] {
+  if (body.kind !== 'watch' || id % 3 !== 0) return [];
+  const earlier = Math.max(0, body.since - (id % 23));
+  return [
+    { ...body, since: earlier, waitMs: 0 },
+    { ...body, selector: { key: '', isPrefix: true }, since: earlier + (id % 7), waitMs: 0 },
+  ];
 }
