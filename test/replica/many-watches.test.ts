@@ -188,6 +188,39 @@ describe('a watch that is catching up', () => {
   });
 });
 
+describe('watches whose responses do not fit into one turn', () => {
+  function withResponsesLeft() {
+    const node = nodeWith({ changeBytes: 16_384, valueBytes: 16_384 });
+    node.apply({ key: 'k', value: ONE });
+    const watchers = Array.from({ length: 3_000 }, () =>
+      node.watch({ key: 'k', isPrefix: false }, 0),
+    );
+    node.turn();
+    const waiting = watchers.filter(({ responses }) => responses.length === 0);
+    expect(waiting.length).toBeGreaterThan(0);
+    return { node, waiting };
+  }
+
+  it('get their changes in later turns', () => {
+    const { node, waiting } = withResponsesLeft();
+    node.settle();
+    for (const watcher of waiting) expect(watcher.responses).toEqual([node.changesFor(watcher)]);
+  });
+
+  it('are told that their history is gone if its page is reused meanwhile (W1, W5)', () => {
+    const { node, waiting } = withResponsesLeft();
+    for (let n = 0; n < 2_000; n++) node.apply({ key: 'x', value: ONE });
+    node.settle();
+    expect(waiting.filter(({ isGone, responses }) => !isGone || responses.length > 0)).toEqual([]);
+  });
+
+  it('are rejected with all other requests', () => {
+    const { node, waiting } = withResponsesLeft();
+    node.polls.rejectAll({ code: 'OMNIKV_NOT_LEADER', message: 'no leader', leader: 0 });
+    expect(waiting.every(({ isGone }) => isGone)).toBe(true);
+  });
+});
+
 describe('a response', () => {
   it('ends between entries once it is full, never within one (W2)', () => {
     const node = nodeWith();

@@ -14,7 +14,7 @@ import { persistentPoll } from './persistent.js';
 
 type Waiter = Settle<AnswerTo<'watch'>>;
 
-/** A poll lives for seconds, so the garbage collector copies it. A class keeps it small. */
+/** One request and the watches that wait for its response. */
 export class SharedPoll implements Waiter {
   readonly waiters = new Set<Waiter>();
   readonly cancellation = new Cancellation();

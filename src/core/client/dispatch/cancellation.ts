@@ -1,6 +1,6 @@
 /**
  * Aborts the calls that the client sends for itself, such as long polls, in place of an
- * `AbortController`. A controller and its listener would cost more than the rest of such a call.
+ * `AbortController`. A controller and its listener are too slow for thousands of polls a second.
  * A cancellation serves one call at a time.
  */
 export class Cancellation {

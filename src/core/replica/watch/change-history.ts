@@ -35,7 +35,7 @@ const RECORD_BYTES = 64 + 3 * MAX_INLINE_LENGTH;
 const VALUE_HEADER_BYTES = 16;
 /** A read starts at most about this far before the first record that it needs. */
 const MARK_BYTES = 512;
-/** One slice reads this many responses' worth of records, which takes a few milliseconds (R8). */
+/** One call of `select` reads at most about this many times the size of a response (R8). */
 const SLICE_RESPONSES = 2;
 
 export interface HistorySizes {
@@ -45,7 +45,7 @@ export interface HistorySizes {
   readonly responseBytes?: number;
 }
 
-/** The location of one record. Its page is reused once `index` is below the history's first. */
+/** The location of one record. Once `index` is below `firstIdx`, its page may hold other records. */
 export interface ChangeRecord {
   readonly index: number;
   readonly page: Page;

@@ -18,11 +18,11 @@ export interface Cursor {
 
 /** Every watch leaves the pass through exactly one of these callbacks, or through `remaining`. */
 export interface PassHandlers<Watch> {
-  /** `records` has all its changes before the index `next`, and may begin before its cursor. */
+  /** `records` has the watch's changes before the index `next`, and may begin before its cursor. */
   changed(watch: Watch, records: readonly ChangeRecord[], next: number): void;
   /** The watch has no change up to the applied index. */
   caughtUp(watch: Watch): void;
-  /** The history no longer reaches back to its cursor. */
+  /** The history no longer reaches back to the watch's cursor. */
   gone(watch: Watch): void;
 }
 

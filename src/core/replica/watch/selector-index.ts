@@ -74,7 +74,7 @@ export class SelectorIndex<T> {
   }
 }
 
-/** Thirty bits are the most that V8 never boxes. */
+/** The mask has 30 bits, so that V8 stores it as a small integer. */
 function initialBit(key: string): number {
   return 1 << (key.charCodeAt(0) % 30);
 }

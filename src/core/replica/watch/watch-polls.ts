@@ -1,9 +1,9 @@
 /**
  * The `watch` requests on one node, and its history of recent changes.
  *
- * A request is in one of four places. It is "due" until a pass over the history takes it. It leaves
- * the pass as "ready" if it has changes to send, and is otherwise "parked" until one of its keys
- * changes, which makes it due again.
+ * A new request is "due" until it joins a pass over the history. If the pass finds changes for it,
+ * the request is "ready" until they are sent. Otherwise it is "parked" until one of its keys changes,
+ * which makes it due again.
  */
 
 import type { Value } from '../../kv/model/value.js';
