@@ -17,9 +17,10 @@ const REAL_TIME = 'platform/node/real-time';
 
 // prettier-ignore
 const MODULES = {
-  codec:     { node: ['zlib'] },
+  codec:     { node: ['buffer', 'zlib'] },
   omnipaxos: {},
   kv:        { types: ['omnipaxos'] },
+  keyspace:  { imports: ['kv', 'lua'] },
   machine:   { imports: ['kv/operations'], types: ['kv'] },
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers'] },
   wire:      { imports: ['kv/model', 'kv/operations'], types: ['kv', 'omnipaxos'] },
@@ -28,7 +29,7 @@ const MODULES = {
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
-  replica:   { imports: ['kv', 'omnipaxos', 'storage', 'wire', PORTS] },
+  replica:   { imports: ['keyspace', 'kv', 'omnipaxos', 'storage', 'wire', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
   client:    { imports: ['kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
@@ -43,7 +44,7 @@ const MODULES = {
   files:     { imports: ['platform'], node: ANY },
   formats:   { imports: ['files', 'kv/model'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse'] },
   backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config'], node: ['path', 'timers'] },
-  redis:     { imports: ['client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
+  redis:     { imports: ['keyspace', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
   dashboard: { imports: ['admin', 'client', 'cluster', 'platform'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 

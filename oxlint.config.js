@@ -8,9 +8,16 @@
 const errors = (names) => Object.fromEntries(names.map((name) => [name, 'error']));
 const bannedSyntax = (...bans) => ({ 'eslint-js/no-restricted-syntax': ['error', ...bans] });
 
-const pureModules = ['omnipaxos', 'kv', 'storage', 'replica', 'simulator', 'load', 'checker'].map(
-  (name) => `src/core/${name}/**/*.ts`,
-);
+const pureModules = [
+  'omnipaxos',
+  'kv',
+  'keyspace',
+  'storage',
+  'replica',
+  'simulator',
+  'load',
+  'checker',
+].map((name) => `src/core/${name}/**/*.ts`);
 const promiseFreeModules = ['omnipaxos', 'kv', 'codec', 'wire', 'simulator', 'checker'].map(
   (name) => `src/core/${name}/**/*.ts`,
 );
@@ -251,7 +258,7 @@ export default {
     },
     {
       files: ['src/core/{codec,wire}/**/*.ts'],
-      excludeFiles: ['src/core/codec/checksum.ts'],
+      excludeFiles: ['src/core/codec/checksum.ts', 'src/core/codec/byte-string.ts'],
       rules: {
         'no-restricted-imports': [
           'error',
@@ -259,7 +266,7 @@ export default {
             patterns: [
               {
                 group: ['node:*'],
-                message: 'Bytes in, values out: only checksum.ts needs node:zlib.',
+                message: 'Bytes in, values out: only checksum.ts and byte-string.ts need Node.',
               },
             ],
           },

@@ -5,9 +5,9 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { OmnikvError } from '../../src/core/errors.js';
 import { keysOf } from '../../src/core/kv/operations/index.js';
 import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
-import { Glob } from '../../src/core/redis/commands/glob.js';
+import { Glob } from '../../src/core/keyspace/model/glob.js';
 import { fingerprintOf } from '../../src/core/redis/commands/scripts.js';
-import { errorReply } from '../../src/core/redis/model/reply.js';
+import { errorReply } from '../../src/core/keyspace/model/reply.js';
 import {
   plain,
   SimulatedCluster,

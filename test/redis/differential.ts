@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import type { Arguments } from '../../src/core/redis/model/connection.js';
-import type { ProtocolVersion } from '../../src/core/redis/resp/reply-writer.js';
+import type { ProtocolVersion } from '../../src/core/keyspace/model/reply-writer.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { untilListening } from '../support/until.js';

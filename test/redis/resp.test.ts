@@ -5,8 +5,8 @@ import {
   MAX_REDIS_COMMAND_BYTES,
   MAX_REDIS_INLINE_BYTES,
 } from '../../src/core/limits.js';
-import { errorReply, NULL_ARRAY, OK, type Reply } from '../../src/core/redis/model/reply.js';
-import { ReplyWriter } from '../../src/core/redis/resp/reply-writer.js';
+import { errorReply, NULL_ARRAY, OK, type Reply } from '../../src/core/keyspace/model/reply.js';
+import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
 import { RequestParser } from '../../src/core/redis/resp/request-parser.js';
 import { sweep } from '../support/sweep.js';
 import { prng } from '../wire/mutation.js';

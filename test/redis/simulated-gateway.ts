@@ -8,7 +8,7 @@ import { setImmediate } from 'node:timers/promises';
 import { CallbackClient } from '../../src/core/client/callback-client.js';
 import { Client, type Request, type Sender } from '../../src/core/client/client.js';
 import type { OmnikvError } from '../../src/core/errors.js';
-import { OK, type Reply } from '../../src/core/redis/model/reply.js';
+import { OK, type Reply } from '../../src/core/keyspace/model/reply.js';
 import type {
   Arguments,
   Connection,

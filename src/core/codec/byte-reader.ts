@@ -7,6 +7,7 @@
  * cannot overflow the stack.
  */
 
+import { readByteString, type ByteString } from './byte-string.js';
 import { readUtf8 } from './utf8.js';
 import { DecodeFailure } from './decode-failure.js';
 import { readU64 } from './fixed-width.js';
@@ -105,6 +106,12 @@ export class ByteReader {
     if (text === undefined) throw new DecodeFailure(`${what} is not UTF-8`);
     this.#position += length;
     return text;
+  }
+
+  byteString(maxBytes: number, what: string): ByteString {
+    const length = this.uintUpTo(maxBytes, what);
+    this.skip(length);
+    return readByteString(this.source, this.#position - length, this.#position);
   }
 
   /** The read position in `source`, for callers that create their own views. */

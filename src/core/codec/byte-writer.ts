@@ -9,6 +9,7 @@
 
 import { assert } from '../assert.js';
 import { utf8ByteLength } from '../text.js';
+import { writeByteString, type ByteString } from './byte-string.js';
 import { writeUtf8 } from './utf8.js';
 import { writeU64 } from './fixed-width.js';
 
@@ -118,6 +119,14 @@ export class ByteWriter {
     this.#reserve(sizeBytes);
     writeUtf8(text, sizeBytes, this.#buffer, this.#size);
     this.#size += sizeBytes;
+  }
+
+  /** Writes the length, followed by one byte for each character. */
+  byteString(bytes: ByteString): void {
+    this.uint(bytes.length);
+    this.#reserve(bytes.length);
+    writeByteString(bytes, this.#buffer, this.#size);
+    this.#size += bytes.length;
   }
 
   /** Writes a short string, as most keys are, in one pass. Returns false if it is not ASCII. */

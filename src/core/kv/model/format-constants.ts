@@ -20,6 +20,8 @@ export const COORDINATION_LEVEL = 2;
  * those of a user's machine.
  */
 export const NETWORK_LEVEL = 3;
+/** The level that adds the effects of Redis commands, with their databases and data types. */
+export const REDIS_LEVEL = 4;
 export const HIGHEST_LEVEL = 3;
 
 /** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
@@ -80,3 +82,12 @@ export const MAX_INVITATIONS = 64;
 export const MAX_ROSTER_NODES = 128;
 /** A host name of 253 characters, a colon and a port. */
 export const MAX_ADDRESS_BYTES = 259;
+
+/** The Redis databases that clients can select. */
+export const REDIS_DATABASES = 16;
+/** A further database, in which gateways record their subscriptions. No client can select it. */
+export const SUBSCRIPTIONS_DATABASE = REDIS_DATABASES;
+/** The limit on a Redis key or channel. Values, fields and members have `MAX_VALUE_BYTES`. */
+export const MAX_REDIS_KEY_BYTES = 64 * KiB;
+/** The limit on the effects and the replies of one log entry together. */
+export const MAX_REDIS_ENTRY_BYTES = 7 * MiB;

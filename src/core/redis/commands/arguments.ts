@@ -6,8 +6,8 @@ import { MAX_TTL_MS } from '../../kv/model/format-constants.js';
 import { MAX_I64, MIN_I64, parseI64 } from '../../kv/model/signed.js';
 import { parseU64, type Value } from '../../kv/model/value.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
-import { bytesOfText, textOfBytes, type ByteString } from '../model/byte-string.js';
-import { CommandError, LimitError, NOT_AN_INTEGER } from './errors.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
+import { CommandError, LimitError, NOT_AN_INTEGER } from '../../keyspace/model/errors.js';
 
 const DIGIT_0 = 0x30;
 const DIGIT_9 = 0x39;

@@ -3,8 +3,12 @@
 import { MIN_I64 } from '../../kv/model/signed.js';
 import type { Arguments } from '../model/connection.js';
 import { integerOf, keyOf } from './arguments.js';
-import { CommandError } from './errors.js';
-import { addLongDoubles, formatLongDouble, parseLongDouble } from './long-double.js';
+import { CommandError } from '../../keyspace/model/errors.js';
+import {
+  addLongDoubles,
+  formatLongDouble,
+  parseLongDouble,
+} from '../../keyspace/model/long-double.js';
 import { writeCommand, writeStep, type DataCommand, type Step, type Update } from './plan.js';
 import { add, sumAt } from './statements.js';
 

@@ -12,7 +12,7 @@ import {
   UNIX_SECONDS,
   type TimeFormat,
 } from './arguments.js';
-import { asCString, CommandError } from './errors.js';
+import { asCString, CommandError } from '../../keyspace/model/errors.js';
 import {
   readCommand,
   readStep,

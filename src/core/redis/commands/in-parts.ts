@@ -8,8 +8,8 @@ import { valueSizeBytes } from '../../kv/model/value.js';
 import type { Statement } from '../../kv/operations/index.js';
 import type { StatementReply } from '../../kv/operations/replies.js';
 import { MAX_KEYS_PER_DELETE, MAX_KEYS_PER_READ, MAX_REDIS_REPLY_BYTES } from '../../limits.js';
-import { bytesOfText } from '../model/byte-string.js';
-import { CommandError, LimitError } from './errors.js';
+import { bytesOfText } from '../../codec/byte-string.js';
+import { CommandError, LimitError } from '../../keyspace/model/errors.js';
 import { readStep, type Backend, type ReplyBuilder, type Step } from './plan.js';
 import { replyOfRead } from './statements.js';
 

@@ -5,12 +5,12 @@
  */
 
 import { MAX_KEY_BYTES, MAX_SCAN_LIMIT } from '../../limits.js';
-import { bytesOfText, textOfBytes, type ByteString } from '../model/byte-string.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { Arguments } from '../model/connection.js';
-import { OK, type Reply } from '../model/reply.js';
+import { OK, type Reply } from '../../keyspace/model/reply.js';
 import { integerOf } from './arguments.js';
-import { CommandError, syntaxError } from './errors.js';
-import { Glob } from './glob.js';
+import { CommandError, syntaxError } from '../../keyspace/model/errors.js';
+import { Glob } from '../../keyspace/model/glob.js';
 import { checkReplySize, deleteInParts } from './in-parts.js';
 import {
   NO_KEYS,

@@ -2,9 +2,9 @@
 
 import type { Statement } from '../../kv/operations/index.js';
 import type { Arguments } from '../model/connection.js';
-import { errorReply, OK, type Reply } from '../model/reply.js';
+import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { integerOf, keyOf } from './arguments.js';
-import { CommandError, syntaxError } from './errors.js';
+import { CommandError, syntaxError } from '../../keyspace/model/errors.js';
 import { deleteInParts, readInParts } from './in-parts.js';
 import {
   ALL_KEYS,

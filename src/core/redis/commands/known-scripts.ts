@@ -6,9 +6,9 @@
 
 import type { GuardTest } from '../../kv/operations/guard.js';
 import type { Statement } from '../../kv/operations/index.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 import { integerOf, MILLISECONDS, positiveTtlOf, SECONDS, ttlOf, valueOf } from './arguments.js';
-import { CommandError, LimitError } from './errors.js';
+import { CommandError, LimitError } from '../../keyspace/model/errors.js';
 import { constant, readStep, writeStep, type Step } from './plan.js';
 import {
   add,

@@ -6,9 +6,9 @@
 import type { Request, ResponseTo } from '../../client/index.js';
 import type { Statement } from '../../kv/operations/index.js';
 import type { StatementReply } from '../../kv/operations/replies.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments, CommandSignature } from '../model/connection.js';
-import type { Reply } from '../model/reply.js';
+import type { Reply } from '../../keyspace/model/reply.js';
 
 export type Plan = Step | Update | Task;
 

@@ -7,11 +7,11 @@ import { createHash } from 'node:crypto';
 
 import { MAX_REDIS_SCRIPTS } from '../../limits.js';
 import type { Logger } from '../../platform/ports/index.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments } from '../model/connection.js';
-import { OK, type Reply } from '../model/reply.js';
+import { OK, type Reply } from '../../keyspace/model/reply.js';
 import { integerOf, keyOf } from './arguments.js';
-import { CommandError, LimitError } from './errors.js';
+import { CommandError, LimitError } from '../../keyspace/model/errors.js';
 import { isFlushMode } from './key-space.js';
 import { KNOWN_SCRIPTS, type Script } from './known-scripts.js';
 import { constant, NO_KEYS, writeCommand, type DataCommand, type Step } from './plan.js';

@@ -8,10 +8,10 @@ import type { GuardTest } from '../../kv/operations/guard.js';
 import type { Statement } from '../../kv/operations/index.js';
 import type { StatementReply } from '../../kv/operations/replies.js';
 import type { ValueWithTtl } from '../../wire/client-messages.js';
-import type { ByteString } from '../model/byte-string.js';
-import { errorReply, OK, type Reply } from '../model/reply.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { bytesOf } from './arguments.js';
-import { NOT_AN_INTEGER } from './errors.js';
+import { NOT_AN_INTEGER } from '../../keyspace/model/errors.js';
 
 type Replies = readonly StatementReply[];
 

@@ -2,7 +2,7 @@
 
 import type { Statement } from '../../kv/operations/index.js';
 import type { Arguments } from '../model/connection.js';
-import { OK, type Reply } from '../model/reply.js';
+import { OK, type Reply } from '../../keyspace/model/reply.js';
 import {
   keyOf,
   MILLISECONDS,
@@ -13,7 +13,13 @@ import {
   valueOf,
   type TimeFormat,
 } from './arguments.js';
-import { CommandError, LimitError, replyOfError, syntaxError, wrongArity } from './errors.js';
+import {
+  CommandError,
+  LimitError,
+  replyOfError,
+  syntaxError,
+  wrongArity,
+} from '../../keyspace/model/errors.js';
 import { readInParts } from './in-parts.js';
 import {
   ALL_KEYS,

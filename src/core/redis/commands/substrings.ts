@@ -2,7 +2,7 @@
 
 import type { Arguments } from '../model/connection.js';
 import { checkValueSize, integerOf, keyOf } from './arguments.js';
-import { CommandError } from './errors.js';
+import { CommandError } from '../../keyspace/model/errors.js';
 import {
   readCommand,
   readStep,

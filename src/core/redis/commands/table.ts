@@ -3,7 +3,7 @@
 import type { Logger } from '../../platform/ports/index.js';
 import type { Arguments, CommandSignature, ConnectionCommand } from '../model/connection.js';
 import { COUNTER_COMMANDS } from './counters.js';
-import { asCString, wrongArity } from './errors.js';
+import { asCString, wrongArity } from '../../keyspace/model/errors.js';
 import { EXPIRY_COMMANDS } from './expiry.js';
 import { KEY_SPACE_COMMANDS } from './key-space.js';
 import { KEY_COMMANDS } from './keys.js';

@@ -1,8 +1,8 @@
 /** What the connection commands see of a connection and of the gateway that serves it. */
 
 import type { Command } from '../commands/table.js';
-import type { ByteString } from '../model/byte-string.js';
-import type { ProtocolVersion } from '../resp/reply-writer.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import type { ProtocolVersion } from '../../keyspace/model/reply-writer.js';
 
 export interface GatewayState {
   /** The version of omnikv. */

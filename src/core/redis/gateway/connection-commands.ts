@@ -4,9 +4,9 @@
  */
 
 import { MAX_REDIS_NAME_BYTES } from '../../limits.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments, ConnectionCommand } from '../model/connection.js';
-import { errorReply, OK, type ErrorReply, type Reply } from '../model/reply.js';
+import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
 import type { ClientState } from './client-state.js';
 import { REDIS_VERSION } from './info.js';
 import { withSubcommands } from './subcommands.js';

@@ -7,7 +7,7 @@ import type { Client } from '../../client/index.js';
 import { CLOSE_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
 import { LogThrottle } from '../../transport/log-throttle.js';
-import { bytesOfText, type ByteString } from '../model/byte-string.js';
+import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import { Engine } from '../pipeline/engine.js';
 import type { GatewayState } from './client-state.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';

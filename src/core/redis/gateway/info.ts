@@ -1,7 +1,7 @@
 /** The reply to INFO. It describes only the gateway, so that it works while there is no leader. */
 
 import type { Arguments } from '../model/connection.js';
-import type { Reply } from '../model/reply.js';
+import type { Reply } from '../../keyspace/model/reply.js';
 import type { ClientState, GatewayState } from './client-state.js';
 
 /** The version whose behaviour the gateway follows. Clients choose their commands by it. */

@@ -12,12 +12,12 @@ import type { Duplex } from 'node:stream';
 
 import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 import type { Connection } from '../model/connection.js';
-import { errorReply, type Reply } from '../model/reply.js';
+import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
 import { memoryOf } from '../pipeline/planner.js';
-import { ReplyWriter, type ProtocolVersion } from '../resp/reply-writer.js';
+import { ReplyWriter, type ProtocolVersion } from '../../keyspace/model/reply-writer.js';
 import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
 import type { ClientState, GatewayState } from './client-state.js';
 import type { MemoryBudget, MemoryUser } from './memory-budget.js';

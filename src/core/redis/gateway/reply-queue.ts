@@ -7,7 +7,7 @@
 
 import type { Writable } from 'node:stream';
 
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 
 const PORTION_BYTES = 64 * 1024;
 

@@ -2,11 +2,11 @@
 
 import { MAX_REDIS_COMMAND_BYTES } from '../../limits.js';
 import { epochMs } from '../../platform/node/real-time.js';
-import { Glob } from '../commands/glob.js';
+import { Glob } from '../../keyspace/model/glob.js';
 import { NO_KEYS } from '../commands/plan.js';
 import type { Command } from '../commands/table.js';
 import type { Arguments, ConnectionCommand } from '../model/connection.js';
-import { errorReply, type Reply } from '../model/reply.js';
+import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import type { ClientState } from './client-state.js';
 import { info } from './info.js';
 import { withSubcommands } from './subcommands.js';

@@ -1,5 +1,5 @@
 import type { Arguments, ConnectionCommand } from '../model/connection.js';
-import type { Reply } from '../model/reply.js';
+import type { Reply } from '../../keyspace/model/reply.js';
 import type { ClientState } from './client-state.js';
 
 interface Subcommand {

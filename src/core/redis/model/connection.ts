@@ -1,7 +1,7 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
-import type { ByteString } from './byte-string.js';
-import type { Reply } from './reply.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Reply } from '../../keyspace/model/reply.js';
 
 /** A command's name, followed by its arguments. */
 export type Arguments = readonly ByteString[];

@@ -6,9 +6,9 @@ import {
   MAX_TRANSACTION_BYTES,
   MAX_TRANSACTION_REPLY_BYTES,
 } from '../../kv/model/format-constants.js';
-import { replyOfError } from '../commands/errors.js';
-import { bytesOfText } from '../model/byte-string.js';
-import { errorReply, type ErrorReply } from '../model/reply.js';
+import { replyOfError } from '../../keyspace/model/errors.js';
+import { bytesOfText } from '../../codec/byte-string.js';
+import { errorReply, type ErrorReply } from '../../keyspace/model/reply.js';
 
 const UNAVAILABLE: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_NO_QUORUM',

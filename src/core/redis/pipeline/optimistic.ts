@@ -16,10 +16,10 @@ import { keysOf, type Check, type Statement, type Transaction } from '../../kv/o
 import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_KEYS_PER_READ } from '../../limits.js';
 import type { ValueWithTtl } from '../../wire/client-messages.js';
 import { bytesOf, valueOf } from '../commands/arguments.js';
-import { CommandError, LimitError, replyOfError } from '../commands/errors.js';
+import { CommandError, LimitError, replyOfError } from '../../keyspace/model/errors.js';
 import { constant, writeStep, type Step, type Update } from '../commands/plan.js';
 import { HAS_TTL, onlyIf, put, unless, wasSkipped } from '../commands/statements.js';
-import { NULL_ARRAY, type Reply } from '../model/reply.js';
+import { NULL_ARRAY, type Reply } from '../../keyspace/model/reply.js';
 import type { Cluster } from './cluster.js';
 import { repliesOf } from './failures.js';
 

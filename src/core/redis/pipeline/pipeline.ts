@@ -18,7 +18,7 @@ import { isTooLarge } from '../commands/in-parts.js';
 import type { Plan, Step, Task, Update } from '../commands/plan.js';
 import type { CommandTable } from '../commands/table.js';
 import type { Arguments, Connection } from '../model/connection.js';
-import type { ErrorReply, Reply } from '../model/reply.js';
+import type { ErrorReply, Reply } from '../../keyspace/model/reply.js';
 import { Run, type Batcher, type RunOwner } from './batcher.js';
 import type { Cluster } from './cluster.js';
 import { dependsOnContent, isUnknownOutcome, replyOfFailure } from './failures.js';

@@ -9,7 +9,7 @@ import { MAX_TRANSACTION_KEYS } from '../../kv/model/format-constants.js';
 import type { Check } from '../../kv/operations/index.js';
 import { MAX_KEYS_PER_READ, MAX_REDIS_MULTI_BYTES } from '../../limits.js';
 import { keyOf } from '../commands/arguments.js';
-import { LimitError, replyOfError } from '../commands/errors.js';
+import { LimitError, replyOfError } from '../../keyspace/model/errors.js';
 import { constant, readStep, type Plan, type Step, type Update } from '../commands/plan.js';
 import {
   checkSignature,
@@ -19,7 +19,13 @@ import {
   type TransactionCommand,
 } from '../commands/table.js';
 import type { Arguments, Connection } from '../model/connection.js';
-import { errorReply, NULL_ARRAY, OK, type ErrorReply, type Reply } from '../model/reply.js';
+import {
+  errorReply,
+  NULL_ARRAY,
+  OK,
+  type ErrorReply,
+  type Reply,
+} from '../../keyspace/model/reply.js';
 import type { Cluster } from './cluster.js';
 import { combine, runAtomically, unchanged } from './optimistic.js';
 

@@ -4,9 +4,9 @@
  * other's reads, so they wait in a queue, and all that are waiting share one read and one write.
  */
 
-import { replyOfError } from '../commands/errors.js';
+import { replyOfError } from '../../keyspace/model/errors.js';
 import type { Update } from '../commands/plan.js';
-import type { Reply } from '../model/reply.js';
+import type { Reply } from '../../keyspace/model/reply.js';
 import type { Cluster } from './cluster.js';
 import { runAtomically } from './optimistic.js';
 

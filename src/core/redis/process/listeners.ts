@@ -8,7 +8,7 @@ import { nodeSocketFiles } from '../../platform/node/socket-file.js';
 import type { Logger } from '../../platform/ports/index.js';
 import { listenAt } from '../../transport/socket-listener.js';
 import type { Gateway } from '../gateway/gateway.js';
-import { bytesOfText } from '../model/byte-string.js';
+import { bytesOfText } from '../../codec/byte-string.js';
 
 /** Only the owner can open the socket, so its clients need no password. */
 export async function listenOnSocket(

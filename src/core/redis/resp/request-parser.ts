@@ -12,7 +12,7 @@ import {
   MAX_REDIS_COMMAND_BYTES,
   MAX_REDIS_INLINE_BYTES,
 } from '../../limits.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 import { splitInline } from './inline-command.js';
 
 /** A command's name, followed by its arguments. */

@@ -1,9 +1,9 @@
 /** Encodes replies as RESP2 or RESP3, and collects them so that one write can carry many. */
 
-import type { ByteString } from '../model/byte-string.js';
-import type { Reply } from '../model/reply.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 
-export type ProtocolVersion = 2 | 3;
+export type { ProtocolVersion };
 
 /** Output is passed on at about this size, so that no reply has to fit into one string. */
 const PIECE_BYTES = 64 * 1024;
@@ -47,24 +47,45 @@ export class ReplyWriter {
         this.#output += isResp3 ? '_\r\n' : '*-1\r\n';
         return;
       case 'verbatim': {
-        const { text } = reply;
-        this.#output += isResp3 ? `=${text.length + 4}\r\ntxt:${text}\r\n` : bulk(text);
+        const { text, format = 'txt' } = reply;
+        this.#output += isResp3 ? `=${text.length + 4}\r\n${format}:${text}\r\n` : bulk(text);
         return;
       }
-      case 'map': {
-        const { length } = reply.items;
-        this.#writeItems(isResp3 ? `%${length / 2}\r\n` : `*${length}\r\n`, reply.items);
+      case 'double':
+        this.#output += isResp3 ? `,${reply.text}\r\n` : bulk(reply.text);
         return;
-      }
+      case 'bigNumber':
+        this.#output += isResp3 ? `(${reply.text}\r\n` : bulk(reply.text);
+        return;
+      case 'boolean':
+        this.#output += isResp3 ? `#${reply.value ? 't' : 'f'}\r\n` : `:${Number(reply.value)}\r\n`;
+        return;
+      case 'push':
+        this.#writeItems(`${isResp3 ? '>' : '*'}${reply.items.length}\r\n`, reply.items);
+        return;
+      case 'map':
       case 'set':
-        this.#writeItems(`${isResp3 ? '~' : '*'}${reply.items.length}\r\n`, reply.items);
+        this.#writeItems(headerOf(reply.kind, reply.items.length, this.protocol), reply.items);
+        return;
+      case 'lazy':
+        this.#writeItems(headerOf(reply.aggregate, reply.length, this.protocol), reply.items);
     }
   }
 
-  #writeItems(header: ByteString, items: readonly Reply[]): void {
+  #writeItems(header: ByteString, items: Iterable<Reply>): void {
     this.#output += header;
     for (const item of items) this.write(item);
   }
+}
+
+/** The line that precedes `length` items. The keys and the values of a map both count. */
+export function headerOf(
+  aggregate: Aggregate,
+  length: number,
+  protocol: ProtocolVersion,
+): ByteString {
+  if (protocol === 2 || aggregate === 'array') return `*${length}\r\n`;
+  return aggregate === 'map' ? `%${length / 2}\r\n` : `~${length}\r\n`;
 }
 
 function bulk(bytes: ByteString): ByteString {

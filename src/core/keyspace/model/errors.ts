@@ -1,7 +1,7 @@
 /** The errors of commands. An error that Redis 7 also has uses the text of Redis. */
 
-import type { ByteString } from '../model/byte-string.js';
-import { errorReply, type ErrorReply } from '../model/reply.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import { errorReply, type ErrorReply } from './reply.js';
 
 /**
  * A command fails with this reply. It has had no effect, unless the reply says otherwise, as that
@@ -24,6 +24,27 @@ export class LimitError extends CommandError {
   constructor(readonly reason: ByteString) {
     super(`ERR ${reason}`);
   }
+}
+
+/**
+ * Discards everything that the command, script or EXEC has done, and becomes its reply. This is for
+ * what Redis would have executed but omnikv cannot, such as work beyond a limit. A script cannot
+ * catch it, because the program does not expect its other commands to run without this one.
+ */
+export class DiscardError extends Error {
+  readonly reply: ErrorReply;
+
+  constructor(text: ByteString) {
+    super(text);
+    this.reply = errorReply(text);
+  }
+}
+
+/** Discards an EVALSHA whose script is not in the cache, so that the gateway sends its body. */
+export class MissingScript extends Error {}
+
+export function wrongType(): CommandError {
+  return new CommandError('WRONGTYPE Operation against a key holding the wrong kind of value');
 }
 
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';

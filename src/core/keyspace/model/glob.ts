@@ -6,7 +6,7 @@
  */
 
 import { MAX_KEY_BYTES } from '../../limits.js';
-import type { ByteString } from '../model/byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 
 /** One byte, or a table with a 1 for each byte that matches, or a run of any bytes. */
 type Token = number | Uint8Array | 'star';

@@ -1,6 +1,6 @@
 /** The reply to a Redis command, in a form that can be written as RESP2 and as RESP3. */
 
-import type { ByteString } from './byte-string.js';
+import type { ByteString } from '../../codec/byte-string.js';
 
 /**
  * A string is a bulk string, a number or bigint is an integer, and null is the null bulk string
@@ -20,8 +20,28 @@ export type Reply =
   | { readonly kind: 'map'; readonly items: readonly Reply[] }
   /** RESP2 writes an array. */
   | { readonly kind: 'set'; readonly items: readonly Reply[] }
-  /** A verbatim string of the format `txt`. RESP2 writes a bulk string. */
-  | { readonly kind: 'verbatim'; readonly text: ByteString };
+  /** An out-of-band message, such as one of pub/sub. RESP2 writes an array. */
+  | { readonly kind: 'push'; readonly items: readonly Reply[] }
+  /** `format` has three characters, and is `txt` by default. RESP2 writes a bulk string. */
+  | { readonly kind: 'verbatim'; readonly text: ByteString; readonly format?: ByteString }
+  /** RESP2 writes a bulk string. */
+  | { readonly kind: 'double' | 'bigNumber'; readonly text: ByteString }
+  /** RESP2 writes the integer 1 or 0. */
+  | { readonly kind: 'boolean'; readonly value: boolean }
+  | LazyReply;
+
+export type ProtocolVersion = 2 | 3;
+
+export type Aggregate = 'array' | 'map' | 'set';
+
+/** A large aggregate whose items are produced while it is sent. Only `Context.items` creates one. */
+export interface LazyReply {
+  readonly kind: 'lazy';
+  readonly aggregate: Aggregate;
+  /** The number of items. The keys and the values of a map both count. */
+  readonly length: number;
+  readonly items: Iterable<Reply>;
+}
 
 export interface ErrorReply {
   readonly kind: 'error';

@@ -1,0 +1,49 @@
+/**
+ * Redis arguments and replies are arbitrary bytes. They are held in strings, because V8
+ * slices, compares and joins strings much faster than it creates buffers.
+ */
+
+import { Buffer, isUtf8 } from 'node:buffer';
+
+import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.js';
+
+/** A string with one character, from 0 to 255, for each byte: Node's `latin1` encoding. */
+export type ByteString = string;
+
+/** Up to this length, a loop writes a string faster than a call into Node does. */
+const SHORT_LENGTH = 48;
+const NON_ASCII = /[\u0080-\uffff]/;
+
+/** Returns the UTF-8 bytes of a string. */
+export function bytesOfText(text: string): ByteString {
+  return NON_ASCII.test(text) ? Buffer.from(text, 'utf8').toString('latin1') : text;
+}
+
+/** Decodes UTF-8. Returns undefined if the bytes are not valid UTF-8. */
+export function textOfBytes(bytes: ByteString): string | undefined {
+  if (!NON_ASCII.test(bytes)) return bytes;
+  const buffer = Buffer.from(bytes, 'latin1');
+  return isUtf8(buffer) ? buffer.toString('utf8') : undefined;
+}
+
+/** Returns `bytes[from, to)` as a flat string that shares no memory with anything else. */
+export function readByteString(bytes: Uint8Array, from = 0, to = bytes.length): ByteString {
+  if (to - from <= MAX_SHORT_ASCII) return shortAscii(bytes, from, to - from);
+  return bufferOf(bytes).toString('latin1', from, to);
+}
+
+/** Writes the bytes at `offset`. The caller ensures that they fit. */
+export function writeByteString(bytes: ByteString, target: Uint8Array, offset: number): void {
+  const { length } = bytes;
+  if (length > SHORT_LENGTH) bufferOf(target).write(bytes, offset, 'latin1');
+  else for (let at = 0; at < length; at++) target[offset + at] = bytes.charCodeAt(at);
+}
+
+export function arrayOfBytes(bytes: ByteString): Uint8Array {
+  return Buffer.from(bytes, 'latin1');
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  if (bytes instanceof Buffer) return bytes;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

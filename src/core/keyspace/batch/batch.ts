@@ -1,0 +1,149 @@
+/**
+ * A batch of Redis commands, which a gateway sends to the leader, and its encoding. A batch is never
+ * stored, so its encoding belongs to the protocol and not to the disk format.
+ */
+
+import { ByteReader } from '../../codec/byte-reader.js';
+import { readByteString, type ByteString } from '../../codec/byte-string.js';
+import { ByteWriter } from '../../codec/byte-writer.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import type { Arguments } from '../model/command.js';
+import type { ProtocolVersion } from '../model/reply.js';
+
+/** One command or one EXEC, which takes effect atomically. */
+export interface Unit {
+  /** The commands of an EXEC, or one command. A unit that the gateway has dropped has none. */
+  readonly commands: readonly Arguments[];
+  readonly isTransaction: boolean;
+  /** Whether a blocking command is being tried again after one of its keys has changed. */
+  readonly isRetry: boolean;
+  readonly protocol: ProtocolVersion;
+  readonly db: number;
+  /** The serial number of the user's credential, or 0 for the gateway's own. */
+  readonly user: number;
+  readonly watches: readonly Watch[];
+}
+
+/** An EXEC aborts if the key was changed by an entry at or after `sinceIdx`. */
+export interface Watch {
+  readonly db: number;
+  readonly key: ByteString;
+  readonly sinceIdx: number;
+  /** Whether the key existed at `sinceIdx`, which decides whether a flush changed it. */
+  readonly existed: boolean;
+}
+
+const FLAGS = { isTransaction: 1, isRetry: 2, isResp3: 4, hasWatches: 8 } as const;
+/** A generous size of a unit or an argument without its bytes. */
+const HEADER_BYTES = 8;
+
+/** An upper bound for the unit's share of an encoded batch, unless `user` is huge. */
+export function unitBytes({ commands, watches }: Unit): number {
+  let sizeBytes = 2 * HEADER_BYTES;
+  for (const args of commands) {
+    sizeBytes += 3;
+    for (const argument of args) sizeBytes += argument.length + (argument.length < 128 ? 1 : 4);
+  }
+  for (const { key } of watches) sizeBytes += key.length + 2 * HEADER_BYTES;
+  return sizeBytes;
+}
+
+export function encodeBatch(units: readonly Unit[]): Uint8Array {
+  let sizeBytes = HEADER_BYTES;
+  for (const unit of units) sizeBytes += unitBytes(unit);
+  const writer = new ByteWriter(new Uint8Array(sizeBytes));
+  for (const unit of units) writeUnit(writer, unit);
+  return writer.finish();
+}
+
+function writeUnit(writer: ByteWriter, unit: Unit): void {
+  const { commands, watches } = unit;
+  writer.u8(
+    (unit.isTransaction ? FLAGS.isTransaction : 0) |
+      (unit.isRetry ? FLAGS.isRetry : 0) |
+      (unit.protocol === 3 ? FLAGS.isResp3 : 0) |
+      (watches.length > 0 ? FLAGS.hasWatches : 0),
+  );
+  writer.u8(unit.db);
+  writer.uint(unit.user);
+  writer.uint(commands.length);
+  for (const args of commands) {
+    writer.uint(args.length);
+    for (const argument of args) writer.byteString(argument);
+  }
+  if (watches.length === 0) return;
+  writer.uint(watches.length);
+  for (const { db, key, sinceIdx, existed } of watches) {
+    writer.u8(db);
+    writer.byteString(key);
+    writer.uint(sinceIdx);
+    writer.bool(existed);
+  }
+}
+
+const NO_WATCHES: readonly Watch[] = [];
+
+/**
+ * Decodes the units one by one, because a batch may be executed only in part. Arguments are slices
+ * of one string, so code that keeps one beyond the batch must copy it.
+ */
+export class BatchReader {
+  readonly #reader: ByteReader;
+  readonly #text: ByteString;
+
+  constructor(batch: Uint8Array) {
+    this.#reader = new ByteReader(batch);
+    this.#text = readByteString(batch);
+  }
+
+  /** Returns undefined after the last unit. Throws `DecodeFailure`. */
+  next(): Unit | undefined {
+    const reader = this.#reader;
+    if (reader.remainingBytes === 0) return undefined;
+    const flags = reader.u8();
+    const db = this.#database();
+    const user = reader.uint();
+    const commands: Arguments[] = [];
+    for (let left = reader.uint(); left > 0; left--) commands.push(this.#command());
+    const isTransaction = (flags & FLAGS.isTransaction) !== 0;
+    if (!isTransaction && commands.length > 1) throw new DecodeFailure('a unit of many commands');
+    return {
+      commands,
+      isTransaction,
+      isRetry: (flags & FLAGS.isRetry) !== 0,
+      protocol: (flags & FLAGS.isResp3) === 0 ? 2 : 3,
+      db,
+      user,
+      watches: (flags & FLAGS.hasWatches) === 0 ? NO_WATCHES : this.#watches(),
+    };
+  }
+
+  #command(): Arguments {
+    const args: ByteString[] = [];
+    for (let left = this.#reader.uint(); left > 0; left--) args.push(this.#bytes());
+    if (args.length === 0) throw new DecodeFailure('a command without a name');
+    return args;
+  }
+
+  #watches(): readonly Watch[] {
+    const reader = this.#reader;
+    const watches: Watch[] = [];
+    for (let left = reader.uint(); left > 0; left--) {
+      const db = this.#database();
+      watches.push({ db, key: this.#bytes(), sinceIdx: reader.uint(), existed: reader.bool() });
+    }
+    return watches;
+  }
+
+  #database(): number {
+    return this.#reader.uintUpTo(REDIS_DATABASES - 1, 'database');
+  }
+
+  #bytes(): ByteString {
+    const reader = this.#reader;
+    const length = reader.uint();
+    reader.skip(length);
+    return this.#text.slice(reader.offset - length, reader.offset);
+  }
+}

@@ -1,0 +1,51 @@
+/** What a gateway learns from the log for its blocked clients and subscribers, and its encoding. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteWriter } from '../../codec/byte-writer.js';
+import { decodeAll, type Decoded } from '../../codec/decoded.js';
+import { oneOf } from '../../codec/fields.js';
+import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
+import { MAX_VALUE_BYTES } from '../../limits.js';
+
+/** `index` is that of the log entry. */
+export type RedisEvent = { readonly index: number } & (
+  | /** A blocking command on this key may have an answer now. */
+    { readonly kind: 'key'; readonly db: number; readonly key: ByteString }
+  /** The database was flushed or swapped, so the same holds for all its keys. */
+  | { readonly kind: 'database'; readonly db: number }
+  | { readonly kind: 'message'; readonly channel: ByteString; readonly message: ByteString }
+);
+
+const eventKind = oneOf({ key: 1, database: 2, message: 3 }, 'event kind');
+
+export function writeEvent(writer: ByteWriter, event: RedisEvent): void {
+  writer.uint(event.index);
+  eventKind.write(writer, event.kind);
+  if (event.kind === 'message') {
+    writer.byteString(event.channel);
+    writer.byteString(event.message);
+    return;
+  }
+  writer.u8(event.db);
+  if (event.kind === 'key') writer.byteString(event.key);
+}
+
+/** Decodes the events of one response, which follow each other without a count. */
+export function decodeEvents(bytes: Uint8Array): Decoded<readonly RedisEvent[]> {
+  return decodeAll(bytes, (reader) => {
+    const name = (): ByteString => reader.byteString(MAX_REDIS_KEY_BYTES, 'name length');
+    const events: RedisEvent[] = [];
+    while (reader.remainingBytes > 0) {
+      const index = reader.uint();
+      const kind = eventKind.read(reader);
+      if (kind === 'database') events.push({ index, kind, db: reader.u8() });
+      else if (kind === 'key') events.push({ index, kind, db: reader.u8(), key: name() });
+      else {
+        const channel = name();
+        const message = reader.byteString(MAX_VALUE_BYTES, 'message length');
+        events.push({ index, kind, channel, message });
+      }
+    }
+    return events;
+  });
+}

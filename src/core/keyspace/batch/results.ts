@@ -1,0 +1,109 @@
+/**
+ * The leader's answer to a batch, and its encoding. Replies are RESP bytes in the protocol of their
+ * unit, so the gateway passes them on unchanged.
+ *
+ * A session stores these bytes for a retry, but no node interprets them, so their encoding belongs
+ * to the protocol and not to the disk format.
+ */
+
+import { ByteReader } from '../../codec/byte-reader.js';
+import { readByteString, type ByteString } from '../../codec/byte-string.js';
+import type { ByteWriter } from '../../codec/byte-writer.js';
+import { oneOf } from '../../codec/fields.js';
+import type { Wait } from '../model/command.js';
+
+export type UnitResult =
+  /** The reply of one command, or the null of an EXEC whose watched key has changed. */
+  | { readonly kind: 'reply'; readonly reply: ByteString }
+  /** The reply of each command of an EXEC. */
+  | { readonly kind: 'transaction'; readonly replies: readonly ByteString[] }
+  /** A blocking command found nothing. `reply` is for its timeout. */
+  | { readonly kind: 'blocked'; readonly reply: ByteString; readonly wait: Wait }
+  /** The unit changed nothing. `error` is the text of its error reply, which begins with a code. */
+  | { readonly kind: 'discarded'; readonly error: ByteString };
+
+/** Why the unit after the last result did not run. */
+export type Stop =
+  /** The batch is complete, or the round was full. The rest can be sent again as it is. */
+  | 'none'
+  /** The unit has an EVALSHA whose script the leader lacks, and must be sent with EVAL instead. */
+  | 'needsScripts'
+  /** The unit only reads, and has a large reply. It must be sent in a batch without writes. */
+  | 'largeRead';
+
+export interface BatchResult {
+  /** The results of the first units. The other units had no effect. */
+  readonly results: readonly UnitResult[];
+  readonly stop: Stop;
+  /** Every change that the units did not see is in an entry at or after this index. */
+  readonly sinceIdx: number;
+}
+
+/** `rest` is a last result whose reply consists of all the bytes that follow. */
+const code = oneOf(
+  {
+    reply: 1,
+    transaction: 2,
+    blocked: 3,
+    discarded: 4,
+    rest: 5,
+    none: 6,
+    needsScripts: 7,
+    largeRead: 8,
+  },
+  'result kind',
+);
+
+/** An answer consists of its index, its results, and a `Stop` or the rest. */
+export function beginResults(writer: ByteWriter, sinceIdx: number): void {
+  writer.uint(sinceIdx);
+}
+
+export function writeResult(writer: ByteWriter, result: UnitResult): void {
+  code.write(writer, result.kind);
+  if (result.kind === 'transaction') writeStrings(writer, result.replies);
+  else writer.byteString(result.kind === 'discarded' ? result.error : result.reply);
+  if (result.kind !== 'blocked') return;
+  const { keys, timeoutMs, retry = [] } = result.wait;
+  writeStrings(writer, keys);
+  writer.uint(Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER));
+  writeStrings(writer, retry);
+}
+
+export function endResults(writer: ByteWriter, end: Stop | 'rest'): void {
+  code.write(writer, end);
+}
+
+function writeStrings(writer: ByteWriter, strings: readonly ByteString[]): void {
+  writer.uint(strings.length);
+  for (const string of strings) writer.byteString(string);
+}
+
+/** Decodes a whole answer, whose parts have been joined. Throws `DecodeFailure`. */
+export function decodeResults(bytes: Uint8Array): BatchResult {
+  const reader = new ByteReader(bytes);
+  const text = readByteString(bytes);
+  const string = (): ByteString => {
+    const length = reader.uint();
+    reader.skip(length);
+    return text.slice(reader.offset - length, reader.offset);
+  };
+  const strings = (): ByteString[] =>
+    Array.from({ length: reader.uintUpTo(reader.remainingBytes, 'count') }, string);
+  const sinceIdx = reader.uint();
+  const results: UnitResult[] = [];
+  for (;;) {
+    const kind = code.read(reader);
+    if (kind === 'reply') results.push({ kind, reply: string() });
+    else if (kind === 'transaction') results.push({ kind, replies: strings() });
+    else if (kind === 'discarded') results.push({ kind, error: string() });
+    else if (kind === 'blocked') {
+      const [reply, keys, timeoutMs, retry] = [string(), strings(), reader.uint(), strings()];
+      const wait = { keys, timeoutMs, retry: retry.length > 0 ? retry : undefined };
+      results.push({ kind, reply, wait });
+    } else if (kind === 'rest') {
+      results.push({ kind: 'reply', reply: text.slice(reader.offset) });
+      return { results, stop: 'none', sinceIdx };
+    } else return { results, stop: kind, sinceIdx };
+  }
+}

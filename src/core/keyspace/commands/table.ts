@@ -1,0 +1,16 @@
+/** The commands that the leader executes. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Command } from '../model/command.js';
+
+export const COMMANDS: readonly Command[] = [];
+
+/** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
+const BY_NAME = new Map<string, Command>();
+for (const command of COMMANDS) {
+  BY_NAME.set(command.name, command).set(command.name.toUpperCase(), command);
+}
+
+export function findCommand(name: ByteString): Command | undefined {
+  return BY_NAME.get(name) ?? BY_NAME.get(name.toLowerCase());
+}

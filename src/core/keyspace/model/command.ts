@@ -1,0 +1,164 @@
+/** What a Redis command declares, and what it can use while the leader executes it. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Page } from '../../kv/redis/collection.js';
+import type { CollectionOf, CollectionType, Edit, RedisValue } from '../../kv/redis/effect.js';
+import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
+
+/** A command's name, followed by its arguments. */
+export type Arguments = readonly ByteString[];
+
+export interface CommandSignature {
+  /** The name in lower case. */
+  readonly name: string;
+  /** The number of arguments including the name, or the negated minimum, as in Redis. */
+  readonly arity: number;
+  /** The arity of each subcommand, by its name in lower case. Other subcommands are rejected. */
+  readonly subcommands?: Readonly<Record<string, number>>;
+}
+
+/** Where COMMAND INFO says that the keys are. A negative `last` counts from the end. */
+export type KeyPositions = readonly [first: number, last: number, step: number];
+
+export const NO_KEYS: KeyPositions = [0, 0, 0];
+export const ONE_KEY: KeyPositions = [1, 1, 1];
+export const TWO_KEYS: KeyPositions = [1, 2, 1];
+export const ALL_KEYS: KeyPositions = [1, -1, 1];
+
+export interface Command extends CommandSignature {
+  /**
+   * A `read` has no effects, so it needs no log entry. A `write` needs the role of a writer. A
+   * `script` may write, and its rights are checked for each command that it calls.
+   */
+  readonly access: 'read' | 'write' | 'script';
+  readonly keys: KeyPositions;
+  /** The command may call `Context.block`, so the later commands of its connection must wait. */
+  readonly mayBlock?: boolean;
+  /** Scripts may not call the command. */
+  readonly isBannedInScripts?: boolean;
+  /** Only a gateway sends the command. Clients and scripts find it unknown. */
+  readonly isInternal?: boolean;
+  /**
+   * Executes the command, whose arity has been checked. It may throw a `CommandError`, which keeps
+   * its earlier effects, so it checks its arguments and the types of its keys first.
+   */
+  run(args: Arguments, context: Context): Reply;
+}
+
+/** Both methods throw a `DiscardError` once the budget of the command, script or EXEC is used up. */
+export interface Meter {
+  /** One unit stands for 10 to 20 ns of CPU time. A loop over elements charges for each. */
+  charge(units: number): void;
+  /** Counts memory that is about to be allocated. */
+  allocate(bytes: number): void;
+}
+
+/** What a blocking command waits for. */
+export interface Wait {
+  readonly keys: readonly ByteString[];
+  /** 0 means without end. */
+  readonly timeoutMs: number;
+  /** The command for the next attempts, if it differs, such as XREAD with `$` resolved. */
+  readonly retry?: Arguments | undefined;
+}
+
+export interface Context extends Meter {
+  /** The selected database. SELECT replaces it until the end of the EXEC or the script. */
+  db: Database;
+  /** The protocol in which the reply will be written, or in which a script will see it. */
+  protocol: ProtocolVersion;
+  /** The leader's Unix time, which stands still during a command, script or EXEC. */
+  readonly wallMs: number;
+  /** Whether a blocking command is being tried again after one of its keys has changed. */
+  readonly isRetry: boolean;
+  /** Whether the user may write. */
+  readonly mayWrite: boolean;
+  /** What the store uses and may use under the quota. */
+  readonly usage: { readonly usedBytes: number; readonly quotaBytes: number | undefined };
+
+  database(index: number): Database;
+  swapDatabases(a: number, b: number): void;
+  /** Returns a number from 0 up to, but not including, 1. */
+  random(): number;
+  /** Throws a `DiscardError` unless the user may use keys and channels that begin like `name`. */
+  checkRights(name: ByteString): void;
+  publish(channel: ByteString, message: ByteString): void;
+  /** Returns the command with this name, in any case. */
+  find(name: ByteString): Command | undefined;
+  /** Runs a command for a script, whose arity the caller has checked. A `CommandError` is returned. */
+  call(command: Command, args: Arguments): Reply;
+  /**
+   * Asks the gateway to try again when one of the keys changes. Inside EXEC or a script, and at the
+   * timeout, the client gets `otherwise`, which this method returns.
+   */
+  block(wait: Wait, otherwise: Reply): Reply;
+  /**
+   * Builds and charges for a reply of exactly `length` items. A large reply to a lone read is sent
+   * in parts, so `items` may run later: it may use collections that the command has fetched, but
+   * not this context. The result must be the command's whole reply.
+   */
+  items(aggregate: Aggregate, length: number, items: Iterable<Reply>): Reply;
+  /** Identifies the node, so that a cache of compiled scripts can outlive the command. */
+  readonly node: object;
+}
+
+/**
+ * One database, with the effects of earlier commands. Every method checks the user's rights and the
+ * limits on keys, values and TTLs, charges for its own work, and treats an overdue key as missing.
+ * A collection that was fetched before an edit of its key is stale; use the one that `edit` returns.
+ */
+export interface Database {
+  readonly index: number;
+  /** The number of keys, and of those with a TTL. */
+  counts(): { readonly keyCount: number; readonly expiringCount: number };
+  get(key: ByteString): RedisValue | undefined;
+  has(key: ByteString): boolean;
+  /** Throws WRONGTYPE if the key holds something else, as `collection` does. */
+  string(key: ByteString): ByteString | undefined;
+  collection<Type extends CollectionType>(
+    key: ByteString,
+    type: Type,
+  ): CollectionOf<Type> | undefined;
+  /** The time left, which is at least 1 ms. Undefined if the key is missing or has no TTL. */
+  ttlMs(key: ByteString): number | undefined;
+
+  /** Replaces whatever the key holds. `ttl` is at least 1 ms, or `keep`, or undefined for none. */
+  set(key: ByteString, value: ByteString, ttl?: number | 'keep'): void;
+  /** Overwrites part of a string, which is created or padded with zeros. Returns the new length. */
+  patch(key: ByteString, offset: number, bytes: ByteString): number;
+  /** Sets or (undefined) removes the TTL of a key that exists. */
+  expire(key: ByteString, ttlMs: number | undefined): void;
+  /** Returns whether the key existed. */
+  delete(key: ByteString): boolean;
+  /** Replaces `targetKey` by a copy of a key that exists, with its TTL. */
+  copy(key: ByteString, target: Database, targetKey: ByteString): void;
+  /**
+   * Edits the key's collection, which is created if the key is missing, and deleted if it ends
+   * empty (except a stream). Returns the collection after the edit. Throws WRONGTYPE.
+   */
+  edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type>;
+  /** Deletes all keys. */
+  clear(): void;
+
+  /** Examines about `count` keys, and returns those that begin with `prefix`. */
+  page(cursor: number, count: number, prefix: ByteString): Page<ByteString>;
+  randomKey(): ByteString | undefined;
+}
+
+export function readCommand(
+  name: string,
+  arity: number,
+  run: Command['run'],
+  more: Partial<Command> = {},
+): Command {
+  return { name, arity, access: 'read', keys: ONE_KEY, run, ...more };
+}
+
+export function writeCommand(
+  name: string,
+  arity: number,
+  run: Command['run'],
+  more: Partial<Command> = {},
+): Command {
+  return { name, arity, access: 'write', keys: ONE_KEY, run, ...more };
+}

@@ -1,0 +1,32 @@
+/** The checks that Redis makes before it runs or queues a command. */
+
+import type { Arguments, CommandSignature } from './command.js';
+import { asCString, wrongArity } from './errors.js';
+
+/** Redis quotes at most about this many bytes of an unknown command's arguments. */
+const QUOTED_BYTES = 128;
+
+/** Returns the message for a wrong number of arguments or an unknown subcommand. */
+export function checkSignature(
+  { name, arity, subcommands }: CommandSignature,
+  args: Arguments,
+): string | undefined {
+  if (subcommands === undefined || args.length === 1) return checkArity(name, arity, args);
+  const subcommand = args[1]!.toLowerCase();
+  if (Object.hasOwn(subcommands, subcommand)) {
+    return checkArity(`${name}|${subcommand}`, subcommands[subcommand]!, args);
+  }
+  return `unknown subcommand '${asCString(args[1]!)}'. Try ${name.toUpperCase()} HELP.`;
+}
+
+export function unknownCommand(args: Arguments): string {
+  let quoted = '';
+  for (let at = 1; at < args.length && quoted.length < QUOTED_BYTES; at++) {
+    quoted += `'${asCString(args[at]!, QUOTED_BYTES - quoted.length)}' `;
+  }
+  return `unknown command '${asCString(args[0]!)}', with args beginning with: ${quoted}`;
+}
+
+function checkArity(name: string, arity: number, { length }: Arguments): string | undefined {
+  return length === arity || (arity < 0 && length >= -arity) ? undefined : wrongArity(name);
+}

@@ -1,0 +1,103 @@
+/**
+ * The contract of Redis's collections: hashes, lists, sets, sorted sets and streams.
+ *
+ * A collection changes only through edits, which the log stores. Its content, its order and its
+ * `sizeBytes` depend only on those edits, and never on the shape of a tree, so they are equal on all
+ * nodes and survive a snapshot. No operation on one element takes time in proportion to the size.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+
+export interface Editable<Self, Edit> {
+  /** The number of elements. */
+  readonly size: number;
+  /** What the collection counts under the quota, which approximates its memory. */
+  readonly sizeBytes: number;
+  /**
+   * Returns an equal collection in constant time, which shares its structure with this one. Edits
+   * of the fork never show here. This collection must not be edited while the fork is in use.
+   */
+  fork(): Self;
+  /** Applies an edit in place. It cannot fail, and ignores positions that do not exist. */
+  apply(edit: Edit): void;
+  /** Yields small edits that turn an empty collection into an equal one. */
+  rebuild(): Iterable<Edit>;
+}
+
+/** A page of a scan. `cursor` continues the scan on any node, and is 0 at its end. */
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly cursor: number;
+}
+
+export type HashEdit =
+  | { readonly kind: 'hashPut'; readonly field: ByteString; readonly value: ByteString }
+  | { readonly kind: 'hashRemove'; readonly field: ByteString };
+
+export type HashField = readonly [field: ByteString, value: ByteString];
+
+/** A small hash keeps the order of insertion, as in Redis. */
+export interface Hash extends Editable<Hash, HashEdit> {
+  readonly type: 'hash';
+  get(field: ByteString): ByteString | undefined;
+  /** `rank` must be below `size`. */
+  at(rank: number): HashField;
+  entries(): Iterable<HashField>;
+  /** Returns about `count` fields, or all of a small hash. */
+  page(cursor: number, count: number): Page<HashField>;
+}
+
+/** Positions count from 0 at the head. An insertion at `size` appends. */
+export type ListEdit =
+  | { readonly kind: 'listInsert'; readonly at: number; readonly value: ByteString }
+  | { readonly kind: 'listReplace'; readonly at: number; readonly value: ByteString }
+  | { readonly kind: 'listRemove'; readonly at: number; readonly count: number };
+
+export interface List extends Editable<List, ListEdit> {
+  readonly type: 'list';
+  /** `position` must be below `size`. */
+  at(position: number): ByteString;
+  /** Yields the positions from `from` up to, but not including, `to`; the last first if reversed. */
+  range(from: number, to: number, isReversed?: boolean): Iterable<ByteString>;
+}
+
+export type SetEdit =
+  | { readonly kind: 'setAdd'; readonly member: ByteString }
+  | { readonly kind: 'setRemove'; readonly member: ByteString };
+
+/** A small set of integers is in numeric order, as in Redis. */
+export interface MemberSet extends Editable<MemberSet, SetEdit> {
+  readonly type: 'set';
+  has(member: ByteString): boolean;
+  /** `rank` must be below `size`. */
+  at(rank: number): ByteString;
+  members(): Iterable<ByteString>;
+  /** Returns about `count` members, or all of a small set. */
+  page(cursor: number, count: number): Page<ByteString>;
+}
+
+/** A score is never NaN. */
+export type SortedSetEdit =
+  | { readonly kind: 'zsetPut'; readonly member: ByteString; readonly score: number }
+  | { readonly kind: 'zsetRemove'; readonly member: ByteString }
+  | { readonly kind: 'zsetRemoveRange'; readonly rank: number; readonly count: number };
+
+export interface ScoredMember {
+  readonly member: ByteString;
+  readonly score: number;
+}
+
+/** The members are ordered by score, and then by their bytes. Ranks count from 0. */
+export interface SortedSet extends Editable<SortedSet, SortedSetEdit> {
+  readonly type: 'zset';
+  scoreOf(member: ByteString): number | undefined;
+  rankOf(member: ByteString): number | undefined;
+  /** `rank` must be below `size`. */
+  at(rank: number): ScoredMember;
+  /** Counts the members for which `isBefore` holds, by bisection. They must precede all others. */
+  countBefore(isBefore: (score: number, member: ByteString) => boolean): number;
+  /** Yields the ranks from `from` up to, but not including, `to`; the last first if reversed. */
+  range(from: number, to: number, isReversed?: boolean): Iterable<ScoredMember>;
+  /** Returns about `count` members, or all of a small set. */
+  page(cursor: number, count: number): Page<ScoredMember>;
+}

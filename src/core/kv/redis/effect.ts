@@ -1,0 +1,46 @@
+/**
+ * The effects of Redis commands. The leader executes a command, and the log holds what it changed,
+ * so the behaviour of commands and scripts is no part of the disk format.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type {
+  Hash,
+  HashEdit,
+  List,
+  ListEdit,
+  MemberSet,
+  SetEdit,
+  SortedSet,
+  SortedSetEdit,
+} from './collection.js';
+
+export type Collection = Hash | List | MemberSet | SortedSet;
+export type CollectionType = Collection['type'];
+export type CollectionOf<Type extends CollectionType> = Extract<Collection, { type: Type }>;
+export type Edit = HashEdit | ListEdit | SetEdit | SortedSetEdit;
+
+/** What a Redis key holds. */
+export type RedisValue = ByteString | Collection;
+
+/** The effects on one key. */
+export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
+  | /** Replaces whatever the key holds by a string, and removes its TTL unless `keepsTtl`. */
+    { readonly kind: 'set'; readonly value: ByteString; readonly keepsTtl: boolean }
+  /** Overwrites part of a string, which is created or padded with zeros as needed. The TTL stays. */
+  | { readonly kind: 'patch'; readonly offset: number; readonly bytes: ByteString }
+  | { readonly kind: 'drop'; readonly isExpired: boolean }
+  /** Replaces whatever the key holds by a copy of a collection, without a TTL. */
+  | { readonly kind: 'copy'; readonly fromDb: number; readonly fromKey: ByteString }
+  /** Sets a TTL, which the next clock entry starts, or (undefined) removes it. */
+  | { readonly kind: 'expire'; readonly ttlMs: number | undefined }
+  /** Creates the collection if the key is missing, and drops any but a stream if it ends empty. */
+  | { readonly kind: 'edit'; readonly edit: Edit }
+);
+
+/** `clear` and `swap` leave the native keys alone, which are dropped or moved one by one. */
+export type Effect =
+  | KeyEffect
+  | { readonly kind: 'clear'; readonly db: number }
+  | { readonly kind: 'swap'; readonly db: number; readonly otherDb: number }
+  | { readonly kind: 'publish'; readonly channel: ByteString; readonly message: ByteString };
