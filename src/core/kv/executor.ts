@@ -14,6 +14,7 @@ import {
   type Transaction,
 } from './operations/index.js';
 import type { OperationReply } from './operations/replies.js';
+import type { RedisData } from './redis/redis-data.js';
 import type { Store } from './store.js';
 
 /** With this much of the quota left, an operation on one key fits without being measured. */
@@ -24,14 +25,16 @@ const QUOTA_EXCEEDED: OperationReply = { kind: 'quotaExceeded' };
 export class Executor {
   readonly #store: Store;
   readonly #locks: Locks;
+  readonly #redis: RedisData;
   #quotaBytes: number | undefined;
   /** The replicated time, which the owner keeps current. */
   nowMs = 0;
   readonly #isHeld = (ticket: number): boolean => this.#locks.stateOf(ticket).kind === 'held';
 
-  constructor(store: Store, locks: Locks, quotaBytes: number | undefined) {
+  constructor(store: Store, locks: Locks, redis: RedisData, quotaBytes: number | undefined) {
     this.#store = store;
     this.#locks = locks;
+    this.#redis = redis;
     this.#quotaBytes = quotaBytes;
   }
 
@@ -40,7 +43,7 @@ export class Executor {
   }
 
   get usedBytes(): number {
-    return this.#store.usedBytes + this.#locks.usedBytes;
+    return this.#store.usedBytes + this.#locks.usedBytes + this.#redis.usedBytes;
   }
 
   execute(operation: StoreOperation, index: number): OperationReply {

@@ -25,6 +25,8 @@ import type { VersionedValue } from './model/value.js';
 import type { Command, OperationReply } from './operations/command.js';
 import { keysOf, type ApplicationOperation, type Operation } from './operations/index.js';
 import { isMachineOperation } from './operations/machine.js';
+import { applyEffects } from './redis/apply-effects.js';
+import { RedisData } from './redis/redis-data.js';
 import { Store } from './store.js';
 
 /**
@@ -38,6 +40,7 @@ export class KvApplication implements Application {
   readonly #hashSeed: number | undefined;
   #store!: Store;
   #locks!: Locks;
+  #redis!: RedisData;
   #executor!: Executor;
   #isLoading = false;
 
@@ -46,6 +49,12 @@ export class KvApplication implements Application {
     this.#reset(undefined);
   }
 
+  /** The Redis keys that are not native strings. Loading a snapshot replaces the object. */
+  get redis(): RedisData {
+    return this.#redis;
+  }
+
+  /** The number of native keys. */
   get keyCount(): number {
     return this.#store.size;
   }
@@ -79,13 +88,21 @@ export class KvApplication implements Application {
 
   /** Whether a TTL may be waiting for the clock entry that starts it. */
   get hasUnstartedTtls(): boolean {
-    return this.#store.expiries.hasUnstarted || this.#locks.expiries.hasUnstarted;
+    return (
+      this.#store.expiries.hasUnstarted ||
+      this.#locks.expiries.hasUnstarted ||
+      this.#redis.hasUnstartedTtls
+    );
   }
 
   /** The earliest deadline of a key or a ticket, in log time; Infinity if there is none. */
   get nextDeadlineMs(): number {
     const ofKeys = this.#store.expiries.nextDeadlineMs ?? Infinity;
-    return Math.min(ofKeys, this.#locks.expiries.nextDeadlineMs ?? Infinity);
+    return Math.min(
+      ofKeys,
+      this.#locks.expiries.nextDeadlineMs ?? Infinity,
+      this.#redis.nextDeadlineMs,
+    );
   }
 
   /** Replaces the observer. */
@@ -98,10 +115,18 @@ export class KvApplication implements Application {
     return this.#executor.execute(operation, index);
   }
 
+  /** Applies the encoded Redis effects of the entry at `index`. The leader has checked the quota. */
+  applyEffects(effects: Uint8Array, index: number): void {
+    applyEffects(this.#store, this.#redis, effects, index);
+  }
+
   advance({ nowMs }: LogTime, index: number): void {
     this.#executor.nowMs = nowMs;
     this.#store.advance(nowMs, index);
     this.#locks.advance(nowMs, index);
+    this.#redis.advance(nowMs, (db, key) => {
+      this.#observer.onEffect?.(index, { kind: 'drop', db, key, isExpired: true });
+    });
   }
 
   /** Prefetches the keys of the next commands into the CPU cache. Does not change the state. */
@@ -234,7 +259,8 @@ export class KvApplication implements Application {
     this.#store = new Store(this.#hashSeed);
     this.#store.observer = this.#observer;
     this.#locks = new Locks((ticket) => this.#observer.onTicket(ticket));
-    this.#executor = new Executor(this.#store, this.#locks, quotaBytes);
+    this.#redis = new RedisData();
+    this.#executor = new Executor(this.#store, this.#locks, this.#redis, quotaBytes);
   }
 }
 

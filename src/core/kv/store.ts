@@ -62,6 +62,10 @@ export class Store implements KeySpace {
     return row === NO_ROW ? undefined : this.#rows.get(row);
   }
 
+  has(key: string): boolean {
+    return this.#table.find(key) !== NO_ROW;
+  }
+
   expiryOf(key: string): Expiry {
     if (this.expiries.size === 0) return NO_EXPIRY;
     const row = this.#table.find(key);
@@ -69,27 +73,38 @@ export class Store implements KeySpace {
   }
 
   set(key: string, value: Value, version: number, ttl: TtlChange): void {
+    this.setWithExpiry(key, value, version, ttl === 'keep' ? ttl : expiryOfTtl(ttl));
+  }
+
+  setWithExpiry(key: string, value: Value, version: number, expiry: Expiry | 'keep'): void {
     let row = this.#table.find(key);
     if (row === NO_ROW) {
       row = this.#rows.add(key, value, version);
       this.#table.add(key, row);
       this.#keys.added(row, this.size);
     } else this.#rows.set(row, value, version);
-    if (ttl !== 'keep') this.expiries.set(row, expiryOfTtl(ttl));
+    if (expiry !== 'keep') this.expiries.set(row, expiry);
     this.observer.onPut(version, key, value);
   }
 
   touch(key: string, ttlMs: number | undefined): boolean {
-    const row = this.#table.find(key);
-    if (row !== NO_ROW) this.expiries.set(row, expiryOfTtl(ttlMs));
-    return row !== NO_ROW;
+    return this.setExpiry(key, expiryOfTtl(ttlMs));
   }
 
-  remove(key: string, index: number): boolean {
+  /** Returns false if the key does not exist. */
+  setExpiry(key: string, expiry: Expiry): boolean {
+    const row = this.#table.find(key);
+    if (row === NO_ROW) return false;
+    this.expiries.set(row, expiry);
+    this.observer.onTouch?.(key);
+    return true;
+  }
+
+  remove(key: string, index: number, isExpired = false): boolean {
     const row = this.#table.find(key);
     if (row === NO_ROW) return false;
     this.#removeRow(row, key);
-    this.observer.onDelete(index, key, false);
+    this.observer.onDelete(index, key, isExpired);
     return true;
   }
 

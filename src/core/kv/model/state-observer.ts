@@ -1,15 +1,23 @@
+import type { Effect } from '../redis/effect.js';
 import type { Value } from './value.js';
 
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being
- * applied, which is how watches and lock waiters learn of them. A change of only an expiry is not
- * reported. An observer must not read or change the state from within these calls, and must copy a
+ * applied, which is how watches and lock waiters learn of them.
+ * An observer must not read or change the state from within these calls, and must copy a
  * binary value that it keeps. One entry reports each key at most once.
  */
 export interface StateObserver {
   /** `index` is that of the entry, and the key's new version. */
   onPut(index: number, key: string, value: Value): void;
   onDelete(index: number, key: string, isExpired: boolean): void;
+  /** Only the TTL of a native key has changed. */
+  onTouch?(key: string): void;
+  /**
+   * A Redis effect was applied, possibly to a native key. A Redis key that expires, or that a
+   * native delete removes, is reported as a `drop`.
+   */
+  onEffect?(index: number, effect: Effect): void;
   /**
    * The ticket (a client's place in a lock's queue) has begun to hold its lock after waiting, or
    * has ended.

@@ -1,0 +1,170 @@
+/** One Redis database: its keys, and an index of their expiries. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
+import type { Page } from './collection.js';
+import type { Collection, Edit, RedisValue } from './effect.js';
+import { hashOfName, NameIndex, type Named } from './name-index.js';
+import { Tree } from './tree.js';
+import { applyEdit, createCollection, isDroppedWhenEmpty, typeOfEdit, usageOf } from './values.js';
+
+export interface RedisEntry {
+  readonly value: RedisValue;
+  readonly expiry: Expiry;
+}
+
+export interface RedisDatabase {
+  readonly size: number;
+  readonly expiringCount: number;
+  /** What the keys count under the quota. */
+  readonly usedBytes: number;
+  /** Later effects may edit a collection in place, unless `RedisData.pin` is called first. */
+  get(key: ByteString): RedisEntry | undefined;
+  /** `rank` must be below `size`. */
+  keyAt(rank: number): ByteString;
+  /** Returns about `count` keys, in the order of a fixed hash. A cursor is below 2^30. */
+  page(cursor: number, count: number): Page<ByteString>;
+}
+
+export interface StoredEntry extends RedisEntry, Named {
+  /** The collection may be edited in place only while this is the database's current epoch. */
+  readonly epoch: number;
+}
+
+export interface Expiring {
+  readonly expiry: Expiry;
+  readonly key: ByteString;
+}
+
+/** The epoch of a value that others may refer to. */
+const SHARED = 0;
+
+export class Database implements RedisDatabase {
+  #entries = new NameIndex<StoredEntry>();
+  /** Ordered by expiry and key. TTLs that have not started are negative, and so come first. */
+  readonly #expiring = new Tree<Expiring>();
+  #usedBytes = 0;
+  #epoch = SHARED + 1;
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get expiringCount(): number {
+    return this.#expiring.size;
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  get hasUnstartedTtls(): boolean {
+    return (this.#expiring.at(0)?.expiry ?? NO_EXPIRY) < 0;
+  }
+
+  /** The key with the earliest deadline. */
+  get firstDeadline(): Expiring | undefined {
+    return this.#expiring.size === 0 ? undefined : this.#expiring.firstFrom(isUnstarted);
+  }
+
+  get(key: ByteString): RedisEntry | undefined {
+    return this.#entries.get(key);
+  }
+
+  keyAt(rank: number): ByteString {
+    return this.#entries.at(rank).name;
+  }
+
+  page(cursor: number, count: number): Page<ByteString> {
+    return this.#entries.page(cursor, count, ({ name }) => name);
+  }
+
+  /** The entries in the order of a scan. The database must not change meanwhile. */
+  entries(): Iterable<StoredEntry> {
+    return this.#entries.items();
+  }
+
+  /** From now on, each existing collection is forked before its next edit. */
+  pin(): void {
+    this.#epoch += 1;
+  }
+
+  /** Returns the current entries in constant time. Later changes do not show in them. */
+  freeze(): Iterable<StoredEntry> {
+    const frozen = this.#entries;
+    this.#entries = frozen.fork();
+    this.pin();
+    return frozen.items();
+  }
+
+  /** Stores a value. A collection is forked before its next edit, so keys can share one. */
+  put(key: ByteString, value: RedisValue, expiry: Expiry): void {
+    this.#put(key, value, expiry, SHARED);
+  }
+
+  setExpiry(key: ByteString, expiry: Expiry): void {
+    const entry = this.#entries.get(key);
+    if (entry !== undefined) this.#put(entry.name, entry.value, expiry, entry.epoch);
+  }
+
+  /** Returns false if the key does not exist. */
+  remove(key: ByteString): boolean {
+    const old = this.#entries.remove(key);
+    if (old === undefined) return false;
+    this.#usedBytes -= usageOf(key, old.value);
+    this.#moveExpiry(key, old.expiry, NO_EXPIRY);
+    return true;
+  }
+
+  /** A value of another type is replaced, although no leader creates such an edit. */
+  edit(key: ByteString, edit: Edit): void {
+    const collection = this.#editable(key, edit);
+    const oldBytes = collection.sizeBytes;
+    applyEdit(collection, edit);
+    this.#usedBytes += collection.sizeBytes - oldBytes;
+    if (isDroppedWhenEmpty(collection)) this.remove(key);
+  }
+
+  /** Turns every waiting TTL into a deadline. */
+  startTtls(nowMs: number): void {
+    if (!this.hasUnstartedTtls) return;
+    const waiting = [...this.#expiring.range(0, this.#expiring.countBefore(isUnstarted))];
+    for (const { key, expiry } of waiting) this.setExpiry(key, nowMs - expiry);
+  }
+
+  #editable(key: ByteString, edit: Edit): Collection {
+    const type = typeOfEdit(edit);
+    const entry = this.#entries.get(key);
+    if (entry === undefined || typeof entry.value === 'string' || entry.value.type !== type) {
+      const created = createCollection(type);
+      this.#put(key, created, NO_EXPIRY, this.#epoch);
+      return created;
+    }
+    if (entry.epoch === this.#epoch) return entry.value;
+    const fork = entry.value.fork();
+    this.#put(entry.name, fork, entry.expiry, this.#epoch);
+    return fork;
+  }
+
+  #put(name: ByteString, value: RedisValue, expiry: Expiry, epoch: number): void {
+    const old = this.#entries.put({ hash: hashOfName(name), name, value, expiry, epoch });
+    this.#usedBytes += usageOf(name, value) - (old === undefined ? 0 : usageOf(name, old.value));
+    this.#moveExpiry(name, old?.expiry ?? NO_EXPIRY, expiry);
+  }
+
+  #moveExpiry(key: ByteString, from: Expiry, to: Expiry): void {
+    if (from === to) return;
+    if (from !== NO_EXPIRY) this.#expiring.remove(this.#rankOf(from, key));
+    if (to !== NO_EXPIRY) this.#expiring.insert(this.#rankOf(to, key), { expiry: to, key });
+  }
+
+  #rankOf(expiry: Expiry, key: ByteString): number {
+    return this.#expiring.countBefore(
+      (other) => other.expiry < expiry || (other.expiry === expiry && other.key < key),
+    );
+  }
+}
+
+function isUnstarted({ expiry }: Expiring): boolean {
+  return expiry < 0;
+}

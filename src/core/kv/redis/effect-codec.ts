@@ -1,0 +1,108 @@
+/**
+ * The encoding of effects. Each begins with a tag; an effect on a key continues with its database
+ * and the key. The effects of an entry follow each other without a count, and none refers to an
+ * earlier one, so the leader can rewind its writer to discard some.
+ */
+
+import { ByteReader } from '../../codec/byte-reader.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteWriter } from '../../codec/byte-writer.js';
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import { MAX_VALUE_BYTES } from '../../limits.js';
+import { readTtl, writeTtl } from '../model/expiry.js';
+import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../model/format-constants.js';
+import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
+import type { Effect, KeyEffect } from './effect.js';
+
+/** An `edit` has the tag of its edit. */
+const TAGS = {
+  set: 1,
+  patch: 2,
+  drop: 3,
+  copy: 4,
+  expire: 5,
+  clear: 6,
+  swap: 7,
+  publish: 8,
+} as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
+
+export function writeEffect(writer: ByteWriter, effect: Effect): void {
+  writer.u8(effect.kind === 'edit' ? formatOfEdit(effect.edit).tag : TAGS[effect.kind]);
+  if (effect.kind === 'publish') {
+    writer.byteString(effect.channel);
+    writer.byteString(effect.message);
+    return;
+  }
+  writer.uint(effect.db);
+  if (effect.kind === 'swap') writer.uint(effect.otherDb);
+  else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
+}
+
+/** Yields the effects of an entry. Throws `DecodeFailure` when it reaches malformed bytes. */
+export function* readEffects(bytes: Uint8Array): Generator<Effect, void> {
+  const reader = new ByteReader(bytes);
+  while (reader.remainingBytes > 0) yield readEffect(reader);
+}
+
+export function readEffect(reader: ByteReader): Effect {
+  const tag = reader.u8();
+  if (tag === TAGS.publish) {
+    return { kind: 'publish', channel: readRedisKey(reader), message: readElement(reader) };
+  }
+  const db = readDatabase(reader);
+  if (tag === TAGS.clear) return { kind: 'clear', db };
+  if (tag === TAGS.swap) return { kind: 'swap', db, otherDb: readDatabase(reader) };
+  const key = readRedisKey(reader);
+  switch (tag) {
+    case TAGS.set:
+      return { kind: 'set', db, key, value: readElement(reader), keepsTtl: reader.bool() };
+    case TAGS.patch: {
+      const offset = reader.uint();
+      const bytes = readElement(reader);
+      if (offset + bytes.length > MAX_VALUE_BYTES) throw new DecodeFailure('a patch is too long');
+      return { kind: 'patch', db, key, offset, bytes };
+    }
+    case TAGS.drop:
+      return { kind: 'drop', db, key, isExpired: reader.bool() };
+    case TAGS.copy:
+      return { kind: 'copy', db, key, fromDb: readDatabase(reader), fromKey: readRedisKey(reader) };
+    case TAGS.expire:
+      return { kind: 'expire', db, key, ttlMs: readTtl(reader) };
+    default:
+      return { kind: 'edit', db, key, edit: formatOfTag(tag).read(reader) };
+  }
+}
+
+export function readDatabase(reader: ByteReader): number {
+  return reader.uintUpTo(SUBSCRIPTIONS_DATABASE, 'database');
+}
+
+export function readRedisKey(reader: ByteReader): ByteString {
+  return reader.byteString(MAX_REDIS_KEY_BYTES, 'key length');
+}
+
+function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
+  writer.byteString(effect.key);
+  switch (effect.kind) {
+    case 'set':
+      writer.byteString(effect.value);
+      writer.bool(effect.keepsTtl);
+      return;
+    case 'patch':
+      writer.uint(effect.offset);
+      writer.byteString(effect.bytes);
+      return;
+    case 'drop':
+      writer.bool(effect.isExpired);
+      return;
+    case 'copy':
+      writer.uint(effect.fromDb);
+      writer.byteString(effect.fromKey);
+      return;
+    case 'expire':
+      writeTtl(writer, effect.ttlMs);
+      return;
+    case 'edit':
+      formatOfEdit(effect.edit).write(writer, effect.edit);
+  }
+}

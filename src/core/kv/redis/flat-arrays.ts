@@ -1,0 +1,11 @@
+/**
+ * Small collections are stored in flat arrays that are never modified. A fork can share them, and
+ * a copy has none of the spare capacity that V8 gives to an array that grows.
+ */
+
+/** Up to this size, a hash or a sorted set is flat, and a scan may return all of it at once. */
+export const MAX_FLAT_SIZE = 128;
+/** A flat collection with more content than this is scanned in pages, like a large one. */
+export const MAX_WHOLE_PAGE_BYTES = 64 * 1024;
+
+export const NO_ITEMS: readonly never[] = [];

@@ -1,0 +1,53 @@
+/** The rules for Redis values that applying an effect and the leader's execution share. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
+import type { Editable } from './collection.js';
+import { EDIT_FORMATS } from './edit-codec.js';
+import type { Collection, CollectionOf, CollectionType, Edit, RedisValue } from './effect.js';
+import { StoredHash } from './hash.js';
+import { StoredList } from './list.js';
+import { StoredSet } from './member-set.js';
+import { StoredSortedSet } from './sorted-set.js';
+
+interface TypeRules<Type extends CollectionType> {
+  readonly create: () => CollectionOf<Type>;
+  /** Whether the key still exists when the collection has no elements. */
+  readonly mayBeEmpty: boolean;
+}
+
+const COLLECTION_TYPES: { readonly [Type in CollectionType]: TypeRules<Type> } = {
+  hash: { create: () => new StoredHash(), mayBeEmpty: false },
+  list: { create: () => new StoredList(), mayBeEmpty: false },
+  set: { create: () => new StoredSet(), mayBeEmpty: false },
+  zset: { create: () => new StoredSortedSet(), mayBeEmpty: false },
+};
+
+export function createCollection<Type extends CollectionType>(type: Type): CollectionOf<Type> {
+  return COLLECTION_TYPES[type].create();
+}
+
+export function typeOfEdit(edit: Edit): CollectionType {
+  return EDIT_FORMATS[edit.kind].type;
+}
+
+/** The collection must be of the edit's type. */
+export function applyEdit(collection: Collection, edit: Edit): void {
+  (collection as Editable<Collection, Edit>).apply(edit);
+}
+
+export function isDroppedWhenEmpty(collection: Collection): boolean {
+  return collection.size === 0 && !COLLECTION_TYPES[collection.type].mayBeEmpty;
+}
+
+/** Overwrites part of a string, which is padded with zeros up to `offset`. */
+export function patched(old: ByteString, offset: number, bytes: ByteString): ByteString {
+  if (offset >= old.length) return old.padEnd(offset, '\0') + bytes;
+  return old.slice(0, offset) + bytes + old.slice(offset + bytes.length);
+}
+
+/** What a key counts under the quota. */
+export function usageOf(key: ByteString, value: RedisValue): number {
+  const valueBytes = typeof value === 'string' ? value.length : value.sizeBytes;
+  return KEY_OVERHEAD_BYTES + key.length + valueBytes;
+}
