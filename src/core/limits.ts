@@ -308,7 +308,7 @@ export const SNAPSHOT_RUN_BYTES = MiB;
  * skipped different snapshots (D38).
  */
 export const KEPT_DIGESTS = 4;
-/** The largest chunk that a reader accepts. Older versions wrote chunks of this size. */
+/** The most row records or machine state in a chunk. Older versions wrote chunks of this size. */
 export const MAX_SNAPSHOT_CHUNK_BYTES = MiB;
 export const MAX_SNAPSHOT_CHUNK_ITEMS = 16_384;
 /**
@@ -316,6 +316,10 @@ export const MAX_SNAPSHOT_CHUNK_ITEMS = 16_384;
  * values, and a chunk must not block the event loop for long.
  */
 export const MAX_SNAPSHOT_TABLE_ITEMS = 256;
+/** The most Redis strings and elements of collections in one chunk. */
+export const MAX_SNAPSHOT_REDIS_ITEMS = 4_096;
+/** The largest chunk that a peer may send: a session with the largest stored Redis reply fits. */
+export const MAX_SENT_CHUNK_BYTES = 8 * MiB;
 
 /** The size of one segment file of the log (D16, D19). */
 export const DEFAULT_SEGMENT_BYTES = 8 * MiB;

@@ -8,6 +8,7 @@ import { CurrentDigest } from '../../src/core/server/current-digest.js';
 
 /** A state of so many keys, which counts how often it is gone over. */
 class State {
+  readonly redis = { memoryBytes: 0 };
   appliedIdx = 1;
   isLoading = false;
   count = 0;

@@ -1,13 +1,14 @@
 /**
- * Converts an old cluster's state for a new cluster: drops locks, credentials and invitations
- * (D40), and ages deadlines (D41).
+ * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations and the
+ * subscriptions of Redis gateways (D40), and ages deadlines (D41).
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old
  * cluster.
  */
 
-import { isDue, NO_EXPIRY } from '../kv/model/expiry.js';
+import { isDue, NO_EXPIRY, type Expiry } from '../kv/model/expiry.js';
+import { SUBSCRIPTIONS_DATABASE } from '../kv/model/format-constants.js';
 import type { CommandReply } from '../kv/operations/replies.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
@@ -50,14 +51,20 @@ export class RestoredState {
         this.droppedTicketCount += part.tickets.length;
         return undefined;
       case 'rows':
-        for (const expiry of part.expiries ?? []) {
-          if (expiry !== NO_EXPIRY) this.expiringKeyCount += 1;
-          if (isDue(expiry, this.ageing.logMs)) this.overdueKeyCount += 1;
-        }
+        for (const expiry of part.expiries ?? []) this.#countExpiry(expiry);
+        return part;
+      case 'redisKeys':
+        if (part.db === SUBSCRIPTIONS_DATABASE) return undefined;
+        for (const { expiry } of part.pieces) this.#countExpiry(expiry);
         return part;
       case 'machineState':
         return part;
     }
+  }
+
+  #countExpiry(expiry: Expiry): void {
+    if (expiry !== NO_EXPIRY) this.expiringKeyCount += 1;
+    if (isDue(expiry, this.ageing.logMs)) this.overdueKeyCount += 1;
   }
 
   #convertHead(head: Extract<StatePart, { kind: 'head' }>): StatePart {

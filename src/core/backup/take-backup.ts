@@ -10,7 +10,9 @@
 import type { ClusterLocation } from '../cluster/directory/find-cluster.js';
 import { errorIdOf } from '../errors.js';
 import { writeOutput } from '../files/index.js';
+import { SUBSCRIPTIONS_DATABASE } from '../kv/model/format-constants.js';
 import { countKeys } from '../kv/model/record.js';
+import type { SnapshotPart } from '../wire/snapshot-codec.js';
 import { stopIfAborted } from './ended.js';
 import { openNewSnapshot } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';
@@ -44,7 +46,7 @@ export async function takeBackup(
     try {
       for (const { part, snapshotIdx, chunk } of readOpenSnapshot(snapshot.file, snapshot.name)) {
         report.snapshotIdx = snapshotIdx;
-        report.keyCount += part.kind === 'rows' ? countKeys(part.records) : 0;
+        report.keyCount += keyCountOf(part);
         report.sizeBytes += chunk.length;
         yield chunk;
       }
@@ -60,4 +62,10 @@ export async function takeBackup(
     throw error;
   }
   return report;
+}
+
+function keyCountOf(part: SnapshotPart): number {
+  if (part.kind === 'rows') return countKeys(part.records);
+  if (part.kind !== 'redisKeys' || part.db === SUBSCRIPTIONS_DATABASE) return 0;
+  return part.pieces.filter(({ isContinued }) => !isContinued).length;
 }

@@ -44,7 +44,7 @@ export class Digest {
   }
 
   /** Adds a value by its encoding. */
-  encoded<T>(field: Field<T>, value: T): this {
+  encoded<T>(field: Pick<Field<T>, 'write'>, value: T): this {
     const writer = new ByteWriter(new Uint8Array(64));
     field.write(writer, value);
     return this.bytes(writer.finish());

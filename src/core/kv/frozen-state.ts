@@ -14,6 +14,8 @@ import type { Ticket } from './model/ticket.js';
 import { replySizeBytes } from './operations/replies.js';
 import type { FrozenRows, RowsPart } from './table/frozen-rows.js';
 import { RECORD_BYTES } from './model/record.js';
+import type { FrozenRedisData } from './redis/redis-data.js';
+import { redisParts, splitRedisPart, type RedisKeysPart } from './redis/snapshot-parts.js';
 import { ticketBytes } from './locks.js';
 import type { OneShot } from './one-shots.js';
 import type { Session } from './sessions.js';
@@ -53,8 +55,8 @@ export interface Coordination {
 
 /**
  * A piece of a snapshot. The order is: head, sessions, replies by idempotency key (`oneShots`),
- * tickets and rows. A user's machine has `machineState` instead of the last two. Each kind but the
- * head may take several parts.
+ * tickets, rows and Redis keys. A user's machine has `machineState` instead of the last three. Each
+ * kind but the head may take several parts.
  */
 export type StatePart =
   | StateHead
@@ -67,7 +69,8 @@ export type ContentPart =
   /** A piece of the encoded state of a user's machine. */
   | { readonly kind: 'machineState'; readonly bytes: Uint8Array }
   | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
-  | RowsPart;
+  | RowsPart
+  | RedisKeysPart;
 
 /** What the application contributes to the head of a snapshot. */
 type ContentHead = Pick<StateHead, 'rowCount' | 'firstFreeRow'> & Pick<Coordination, 'quotaBytes'>;
@@ -121,12 +124,19 @@ export function frozenKeys(
   head: ContentHead,
   tickets: readonly Ticket[],
   rows: FrozenRows,
+  redis: FrozenRedisData,
 ): FrozenContent {
   function* parts(): Generator<ContentPart> {
     for (const some of slicesOf(tickets, ticketBytes)) yield { kind: 'tickets', tickets: some };
     for (let part = rows.next(); part !== undefined; part = rows.next()) yield part;
+    yield* redisParts(redis.databases);
   }
-  return { ...head, parts: parts(), keptBytes: () => rows.keptBytes, thaw: () => rows.thaw() };
+  return {
+    ...head,
+    parts: parts(),
+    keptBytes: () => rows.keptBytes + redis.keptBytes(),
+    thaw: () => rows.thaw(),
+  };
 }
 
 /** Splits a part into equivalent smaller ones, each with at most `count` items. */
@@ -150,6 +160,9 @@ export function* splitPart(part: StatePart, count: number): Generator<StatePart,
       for (let at = 0; at < part.tickets.length; at += count) {
         yield { kind: 'tickets', tickets: part.tickets.slice(at, at + count) };
       }
+      return;
+    case 'redisKeys':
+      yield* splitRedisPart(part, count);
       return;
     case 'rows':
       yield* splitRows(part, count);

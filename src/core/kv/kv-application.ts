@@ -27,6 +27,7 @@ import { keysOf, type ApplicationOperation, type Operation } from './operations/
 import { isMachineOperation } from './operations/machine.js';
 import { applyEffects } from './redis/apply-effects.js';
 import { RedisData } from './redis/redis-data.js';
+import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
 import { Store } from './store.js';
 
 /**
@@ -73,7 +74,7 @@ export class KvApplication implements Application {
     return this.#executor.quotaBytes;
   }
 
-  /** What the keys and tickets count under the quota. */
+  /** What all keys and tickets count under the quota. */
   get usedBytes(): number {
     return this.#executor.usedBytes;
   }
@@ -207,17 +208,23 @@ export class KvApplication implements Application {
   contentBytes(level: number): number {
     const freeRowCount = this.#store.rows.rowCount - this.keyCount;
     const freeRowBytes = level === BASE_LEVEL ? RECORD_BYTES : SPARSE_ROW_BYTES;
-    return this.keyCount * RECORD_BYTES + freeRowCount * freeRowBytes + this.valueLength;
+    const rowBytes = this.keyCount * RECORD_BYTES + freeRowCount * freeRowBytes;
+    return rowBytes + this.valueLength + this.#redis.storedBytes;
   }
 
   memoryUse(replyBytes: number): MemoryUse {
-    return estimateMemory(this.#store, this.#locks, replyBytes);
+    return estimateMemory(this.#store, this.#locks, this.#redis, replyBytes);
   }
 
   freeze(): FrozenContent {
     const { rowCount, firstFreeRow } = this.#store.rows;
     const head = { rowCount, firstFreeRow, quotaBytes: this.quotaBytes };
-    return frozenKeys(head, this.#locks.copyTickets(), this.#store.rows.freeze());
+    return frozenKeys(
+      head,
+      this.#locks.copyTickets(),
+      this.#store.rows.freeze(),
+      this.#redis.freeze(),
+    );
   }
 
   beginLoading(head: StateHead): void {
@@ -230,6 +237,7 @@ export class KvApplication implements Application {
   load(part: ContentPart): void {
     assert(part.kind !== 'machineState', "the store's snapshot holds no state of a machine");
     if (part.kind === 'rows') this.#store.load(part);
+    else if (part.kind === 'redisKeys') loadRedisPart(this.#redis, part);
     else for (const ticket of part.tickets) this.#locks.add(ticket);
   }
 
@@ -243,6 +251,10 @@ export class KvApplication implements Application {
     for (const { key, value, version } of this.#store.entries()) {
       digest.text(key).versionedValue({ value, version });
       digestExpiry(digest, this.#store.expiryOf(key));
+    }
+    // A state without Redis keys has no such parts, so it keeps its digest (O5).
+    for (const part of redisParts(this.#redis.entries())) {
+      digest.encoded({ write: writeRedisPart }, part);
     }
   }
 

@@ -220,6 +220,7 @@ export class KvStateMachine {
         return;
       case 'tickets':
       case 'rows':
+      case 'redisKeys':
       case 'machineState':
         this.#application.load(part);
         return;

@@ -6,6 +6,7 @@
  */
 
 import type { Locks } from './locks.js';
+import type { RedisData } from './redis/redis-data.js';
 import type { Store } from './store.js';
 
 /**
@@ -19,14 +20,19 @@ const EXPIRY_MEMORY_BYTES = 40;
 const SLOT_OVERHEAD = 1.125;
 
 export interface MemoryUse {
-  /** The part on the JavaScript heap: long keys, large strings, locks and sessions' replies. */
+  /** The part on the JavaScript heap: long keys, large strings, locks, Redis keys and replies. */
   readonly heapBytes: number;
   readonly totalBytes: number;
   /** The part of `heapBytes` and of `totalBytes` that the stored replies of sessions take. */
   readonly replyBytes: number;
 }
 
-export function estimateMemory(store: Store, locks: Locks, replyBytes: number): MemoryUse {
+export function estimateMemory(
+  store: Store,
+  locks: Locks,
+  redis: RedisData,
+  replyBytes: number,
+): MemoryUse {
   const { values, keyHeapBytes, rowCount } = store.rows;
   const keyCount = store.size;
   // A ticket (a holder or waiter of a lock) is a few objects and two strings.
@@ -37,9 +43,15 @@ export function estimateMemory(store: Store, locks: Locks, replyBytes: number): 
   const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;
   const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
   return {
-    heapBytes: keyHeapBytes + values.heapBytes + lockBytes + replyBytes,
+    heapBytes: keyHeapBytes + values.heapBytes + lockBytes + redis.memoryBytes + replyBytes,
     totalBytes: Math.ceil(
-      rowBytes + keyHeapBytes + valueBytes + expiryBytes + lockBytes + replyBytes,
+      rowBytes +
+        keyHeapBytes +
+        valueBytes +
+        expiryBytes +
+        lockBytes +
+        redis.memoryBytes +
+        replyBytes,
     ),
     replyBytes,
   };

@@ -12,11 +12,15 @@ import type { Clock } from '../platform/ports/index.js';
 import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS, MAX_DIGEST_KEYS_AT_WORK } from '../limits.js';
 
 type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isLoading'> & {
-  readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'>;
+  readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'> & {
+    readonly redis: Pick<KvStateMachine['store']['redis'], 'memoryBytes'>;
+  };
 };
 
 /** After a digest, a busy node waits this many times its duration before computing the next. */
 const PAUSE_FACTOR = 999;
+/** Redis data that takes this much memory is digested in about the time of one native key. */
+const REDIS_BYTES_PER_KEY = 128;
 
 export class CurrentDigest {
   readonly #stateMachine: State;
@@ -36,7 +40,8 @@ export class CurrentDigest {
   read(isAtRest: boolean): string | undefined {
     if (this.#stateMachine.isLoading) return undefined;
     const { appliedIdx, store } = this.#stateMachine;
-    const { keyCount, valueLength } = store;
+    const { valueLength } = store;
+    const keyCount = store.keyCount + store.redis.memoryBytes / REDIS_BYTES_PER_KEY;
     if (this.#last.appliedIdx === appliedIdx) return this.#last.text;
     const maxKeys = isAtRest ? MAX_DIGEST_KEYS : MAX_DIGEST_KEYS_AT_WORK;
     if (keyCount > maxKeys || valueLength >= maxKeys * DIGEST_VALUE_LENGTH) return undefined;

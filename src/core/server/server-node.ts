@@ -319,12 +319,12 @@ export class ServerNode {
 
   #describeStore(): StoreStatus {
     const { level, store } = this.#stateMachine;
-    const { keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } = store;
+    const { keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes, redis } = store;
     const { longPollCount } = this.#replica;
     return {
       level,
-      keyCount,
-      expiringKeyCount,
+      keyCount: keyCount + redis.keyCount,
+      expiringKeyCount: expiringKeyCount + redis.expiringCount,
       ticketCount,
       longPollCount,
       usedBytes,

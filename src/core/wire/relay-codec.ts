@@ -15,7 +15,7 @@
  * valid client requests are relayed.
  */
 
-import { MAX_CLIENT_FRAME_BYTES } from '../limits.js';
+import { MAX_CLIENT_FRAME_BYTES, MAX_SENT_CHUNK_BYTES } from '../limits.js';
 import type { ClientRequest, ServerReply } from './client-messages.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
@@ -98,7 +98,7 @@ export function encodeRelay(message: SideMessage): Uint8Array {
       writeChunkName(writer, message);
       writer.bool(message.bytes !== undefined);
       if (message.bytes !== undefined) writer.bytes(message.bytes);
-      return endFrame(writer, FRAME_KIND.chunk, MAX_BODY_BYTES);
+      return endFrame(writer, FRAME_KIND.chunk, MAX_SENT_CHUNK_BYTES + TYPICAL_BYTES);
   }
 }
 
@@ -123,7 +123,7 @@ export function decodeRelay(
     }
     if (frameKind === FRAME_KIND.chunk) {
       const name = readChunkName(reader);
-      const bytes = reader.bool() ? reader.view(MAX_CLIENT_FRAME_BYTES, 'chunk') : undefined;
+      const bytes = reader.bool() ? reader.view(MAX_SENT_CHUNK_BYTES, 'chunk') : undefined;
       return { kind: 'chunk', ...name, bytes };
     }
     const first = reader.u8();

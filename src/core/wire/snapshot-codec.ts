@@ -13,6 +13,7 @@
  *                         | optional current configuration
  *                         version 2 adds: feature level | log time | Unix time | quota or 0
  *                         version 3 adds: the access state, see kv/model/access.ts
+ *                         version 4 has a boolean before the access state, which may be absent
  *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
  *            3 one-shots  each: index | nonce | reply
  *            4 rows       first row | size of the records | records | for each row with data
@@ -21,6 +22,7 @@
  *            6 rows with expiries   size of the expiries | an f64 for each row | as kind 4
  *            7 tickets    each: id | name | limit | TTL | label | optional fence | expiry
  *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
+ *            9 Redis keys    see kv/redis/snapshot-parts.ts
  *           20 head of a user's machine   its name | as kind 1
  *           21 state of a user's machine  a piece of text, see machine/machine-application.ts
  *
@@ -54,9 +56,10 @@ import { optional, record, uint, uintUpTo } from '../codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';
-import { HIGHEST_LEVEL } from '../kv/model/format-constants.js';
+import { REDIS_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
+import { readRedisPart, writeRedisPart } from '../kv/redis/snapshot-parts.js';
 import { isSparse, readSparseRecords, writeSparseRecords } from './sparse-rows.js';
 
 /** The version of the row record layout. */
@@ -69,8 +72,9 @@ export const DIGEST_FORMAT = 1;
 export const CHUNK_HEADER_BYTES = 32;
 
 const optionalConfiguration = optional(configuration);
+const optionalAccess = optional(accessStateField);
 const coordination = record<Coordination>({
-  level: uintUpTo(HIGHEST_LEVEL, 'feature level'),
+  level: uintUpTo(REDIS_LEVEL, 'feature level'),
   nowMs: uint,
   wallMs: uint,
   quotaBytes: {
@@ -88,6 +92,8 @@ const BASE_VERSION = 1;
 const COORDINATION_VERSION = 2;
 /** Only a cluster that uses the network has access state, and so needs this version. */
 const ACCESS_VERSION = 3;
+/** From feature level 4 on, a snapshot may hold Redis keys and the replies to Redis commands. */
+const REDIS_VERSION = 4;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -100,6 +106,7 @@ const KIND = {
   rowsWithExpiries: 6,
   tickets: 7,
   sparseRows: 8,
+  redisKeys: 9,
   machineHead: 20,
   machineState: 21,
 } as const;
@@ -301,7 +308,8 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
       writer.uint(part.firstFreeRow + 1);
       optionalConfiguration.write(writer, part.configuration);
       if (part.coordination !== undefined) coordination.write(writer, part.coordination);
-      if (part.access !== undefined) accessStateField.write(writer, part.access);
+      if (versionOf(part) >= REDIS_VERSION) optionalAccess.write(writer, part.access);
+      else if (part.access !== undefined) accessStateField.write(writer, part.access);
       return;
     case 'sessions':
       for (const session of part.sessions) {
@@ -323,6 +331,9 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
     case 'tickets':
       for (const each of part.tickets) ticket.write(writer, each);
       return;
+    case 'redisKeys':
+      writeRedisPart(writer, part);
+      return;
     case 'machineState':
       writer.bytes(part.bytes);
       return;
@@ -333,6 +344,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
 }
 
 function versionOf(head: SnapshotHead): number {
+  if ((head.coordination?.level ?? 0) >= REDIS_LEVEL) return REDIS_VERSION;
   if (head.access !== undefined) return ACCESS_VERSION;
   return head.coordination === undefined ? BASE_VERSION : COORDINATION_VERSION;
 }
@@ -356,6 +368,8 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
       return readRowsWithExpiries(reader);
     case KIND.tickets:
       return { kind: 'tickets', tickets: readItems(reader, () => ticket.read(reader)) };
+    case KIND.redisKeys:
+      return readRedisPart(reader);
     case KIND.end:
       return { kind: 'end', chunkCount: reader.uint(), digest: reader.uint() };
     default:
@@ -367,7 +381,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > ACCESS_VERSION) {
+  if (version < BASE_VERSION || version > REDIS_VERSION) {
     throw new DecodeFailure(`version ${version} of snapshots is not known`);
   }
   return {
@@ -382,7 +396,9 @@ function readHead(reader: ByteReader): SnapshotHead {
     // Snapshots from older versions end before this field.
     configuration: reader.remainingBytes === 0 ? undefined : optionalConfiguration.read(reader),
     ...(version >= COORDINATION_VERSION && { coordination: coordination.read(reader) }),
-    ...(version >= ACCESS_VERSION && { access: accessStateField.read(reader) }),
+    ...((version === ACCESS_VERSION || (version >= REDIS_VERSION && reader.bool())) && {
+      access: accessStateField.read(reader),
+    }),
   };
 }
 

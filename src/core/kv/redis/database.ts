@@ -38,12 +38,15 @@ export interface Expiring {
 
 /** The epoch of a value that others may refer to. */
 const SHARED = 0;
+/** About what a snapshot stores for a key besides its name and value. */
+const STORED_KEY_BYTES = 6;
 
 export class Database implements RedisDatabase {
   #entries = new NameIndex<StoredEntry>();
   /** Ordered by expiry and key. TTLs that have not started are negative, and so come first. */
   readonly #expiring = new Tree<Expiring>();
   #usedBytes = 0;
+  #storedBytes = 0;
   #epoch = SHARED + 1;
 
   get size(): number {
@@ -56,6 +59,11 @@ export class Database implements RedisDatabase {
 
   get usedBytes(): number {
     return this.#usedBytes;
+  }
+
+  /** About what the keys take in a snapshot. */
+  get storedBytes(): number {
+    return this.#storedBytes;
   }
 
   get hasUnstartedTtls(): boolean {
@@ -111,7 +119,7 @@ export class Database implements RedisDatabase {
   remove(key: ByteString): boolean {
     const old = this.#entries.remove(key);
     if (old === undefined) return false;
-    this.#usedBytes -= usageOf(key, old.value);
+    this.#count(key, old.value, -1);
     this.#moveExpiry(key, old.expiry, NO_EXPIRY);
     return true;
   }
@@ -119,9 +127,9 @@ export class Database implements RedisDatabase {
   /** A value of another type is replaced, although no leader creates such an edit. */
   edit(key: ByteString, edit: Edit): void {
     const collection = this.#editable(key, edit);
-    const oldBytes = collection.sizeBytes;
+    this.#count(key, collection, -1);
     applyEdit(collection, edit);
-    this.#usedBytes += collection.sizeBytes - oldBytes;
+    this.#count(key, collection, 1);
     if (isDroppedWhenEmpty(collection)) this.remove(key);
   }
 
@@ -148,8 +156,17 @@ export class Database implements RedisDatabase {
 
   #put(name: ByteString, value: RedisValue, expiry: Expiry, epoch: number): void {
     const old = this.#entries.put({ hash: hashOfName(name), name, value, expiry, epoch });
-    this.#usedBytes += usageOf(name, value) - (old === undefined ? 0 : usageOf(name, old.value));
+    if (old !== undefined) this.#count(name, old.value, -1);
+    this.#count(name, value, 1);
     this.#moveExpiry(name, old?.expiry ?? NO_EXPIRY, expiry);
+  }
+
+  /** Adds a key to the sums, or subtracts it. */
+  #count(key: ByteString, value: RedisValue, sign: 1 | -1): void {
+    const valueBytes =
+      typeof value === 'string' ? value.length : (value.storedBytes ?? value.sizeBytes);
+    this.#usedBytes += sign * usageOf(key, value);
+    this.#storedBytes += sign * (STORED_KEY_BYTES + key.length + valueBytes);
   }
 
   #moveExpiry(key: ByteString, from: Expiry, to: Expiry): void {

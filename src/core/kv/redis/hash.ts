@@ -33,6 +33,10 @@ export class StoredHash implements Hash {
     return COLLECTION_BYTES + size * (fieldBytes + ELEMENT_BYTES) + this.#contentBytes;
   }
 
+  get storedBytes(): number {
+    return 3 * this.size + this.#contentBytes;
+  }
+
   fork(): Hash {
     const fork = new StoredHash();
     fork.#fields = this.#fields instanceof NameIndex ? this.#fields.fork() : this.#fields;

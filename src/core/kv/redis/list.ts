@@ -24,6 +24,10 @@ export class StoredList implements List {
     return LIST_BYTES + this.#values.weight;
   }
 
+  get storedBytes(): number {
+    return this.#values.weight - (ELEMENT_BYTES - 4) * this.size;
+  }
+
   fork(): List {
     return new StoredList(this.#values.fork());
   }

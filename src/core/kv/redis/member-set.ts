@@ -30,6 +30,10 @@ export class StoredSet implements MemberSet {
     return COLLECTION_BYTES + size * memberBytes + this.#contentBytes;
   }
 
+  get storedBytes(): number {
+    return 2 * this.size + this.#contentBytes;
+  }
+
   fork(): MemberSet {
     const fork = new StoredSet();
     fork.#members = this.#members instanceof NameIndex ? this.#members.fork() : this.#members;

@@ -10,14 +10,27 @@ import {
   REDIS_DATABASES,
   SUBSCRIPTIONS_DATABASE,
 } from '../model/format-constants.js';
-import { Database, type RedisDatabase } from './database.js';
+import { Database, type RedisDatabase, type StoredEntry } from './database.js';
 
 export type { RedisDatabase, RedisEntry } from './database.js';
+
+/** About what a change copies of the trees that a frozen view shares. */
+const COPIED_BYTES_PER_CHANGE = 512;
+/** A key's item in the index of expiries, and its deadline. */
+const EXPIRY_MEMORY_BYTES = 64;
+
+export interface FrozenRedisData {
+  /** The entries of each database. They can be iterated once. */
+  readonly databases: readonly Iterable<StoredEntry>[];
+  /** Estimates the memory that is held only for this view. */
+  keptBytes(): number;
+}
 
 export class RedisData {
   readonly #databases = Array.from({ length: SUBSCRIPTIONS_DATABASE + 1 }, () => new Database());
   /** Every native request reads these sums, so they are kept until a database may have changed. */
   #totals: Totals | undefined;
+  #changeCount = 0;
 
   /** The result is valid until the next entry is applied. */
   database(index: number): RedisDatabase {
@@ -38,6 +51,16 @@ export class RedisData {
     return this.#sums.usedBytes;
   }
 
+  /** Estimates the memory, all of which is on the heap. */
+  get memoryBytes(): number {
+    return this.#sums.memoryBytes;
+  }
+
+  /** About what the keys take in a snapshot. */
+  get storedBytes(): number {
+    return this.#sums.storedBytes;
+  }
+
   get hasUnstartedTtls(): boolean {
     return this.#sums.hasUnstartedTtls;
   }
@@ -52,9 +75,29 @@ export class RedisData {
     for (const database of this.#databases) database.pin();
   }
 
+  /** The entries of each database, which must not change meanwhile. */
+  entries(): readonly Iterable<StoredEntry>[] {
+    return this.#databases.map((database) => database.entries());
+  }
+
+  /** Returns a view that later changes do not affect, in constant time. */
+  freeze(): FrozenRedisData {
+    const { memoryBytes } = this;
+    const changeCount = this.#changeCount;
+    return {
+      databases: this.#databases.map((database) => database.freeze()),
+      keptBytes: () => {
+        const droppedBytes = Math.max(0, memoryBytes - this.memoryBytes);
+        const copiedBytes = (this.#changeCount - changeCount) * COPIED_BYTES_PER_CHANGE;
+        return Math.min(memoryBytes, droppedBytes + copiedBytes);
+      },
+    };
+  }
+
   /** Returns a database for an immediate change. */
   writable(index: number): Database {
     this.#totals = undefined;
+    this.#changeCount += 1;
     return this.#databases[index]!;
   }
 
@@ -73,7 +116,8 @@ export class RedisData {
    */
   advance(nowMs: number, onExpired: (db: number, key: ByteString) => void): void {
     if (this.hasUnstartedTtls) {
-      for (const db of this.#databases.keys()) this.writable(db).startTtls(nowMs);
+      for (const database of this.#databases) database.startTtls(nowMs);
+      this.#totals = undefined;
     }
     for (let count = 0; count < MAX_EXPIRED_PER_ENTRY; count++) {
       const deadlineMs = this.nextDeadlineMs;
@@ -94,6 +138,8 @@ interface Totals {
   keyCount: number;
   expiringCount: number;
   usedBytes: number;
+  memoryBytes: number;
+  storedBytes: number;
   hasUnstartedTtls: boolean;
   nextDeadlineMs: number;
 }
@@ -103,6 +149,8 @@ function totalsOf(databases: readonly Database[]): Totals {
     keyCount: 0,
     expiringCount: 0,
     usedBytes: 0,
+    memoryBytes: 0,
+    storedBytes: 0,
     hasUnstartedTtls: false,
     nextDeadlineMs: Infinity,
   };
@@ -112,6 +160,8 @@ function totalsOf(databases: readonly Database[]): Totals {
     const deadlineMs = database.firstDeadline?.expiry ?? Infinity;
     totals.nextDeadlineMs = Math.min(totals.nextDeadlineMs, deadlineMs);
     totals.hasUnstartedTtls ||= database.hasUnstartedTtls;
+    totals.memoryBytes += database.usedBytes + database.expiringCount * EXPIRY_MEMORY_BYTES;
+    totals.storedBytes += database.storedBytes;
     if (db >= REDIS_DATABASES) continue;
     totals.keyCount += database.size;
     totals.expiringCount += database.expiringCount;

@@ -43,6 +43,10 @@ export class StoredSortedSet implements SortedSet {
     return 2 * COLLECTION_BYTES + size * (ELEMENT_BYTES + scoreBytes) + this.#contentBytes;
   }
 
+  get storedBytes(): number {
+    return (2 + SCORE_BYTES) * this.size + this.#contentBytes;
+  }
+
   fork(): SortedSet {
     const fork = new StoredSortedSet();
     const trees = this.#trees;
