@@ -2,8 +2,10 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Command } from '../model/command.js';
+import { CONNECTION_COMMANDS } from './connection.js';
+import { DATA_COMMANDS } from './data-commands.js';
 
-export const COMMANDS: readonly Command[] = [];
+export const COMMANDS: readonly Command[] = [...DATA_COMMANDS, ...CONNECTION_COMMANDS];
 
 /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
 const BY_NAME = new Map<string, Command>();

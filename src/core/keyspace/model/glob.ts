@@ -1,95 +1,117 @@
 /**
- * The patterns of KEYS and SCAN, which match bytes: `*`, `?`, `[a-z]`, `[^a]` and `\` escapes.
+ * The patterns of KEYS, SCAN and PSUBSCRIBE, which match bytes: `*`, `?`, `[a-z]`, `[^a]` and `\`
+ * escapes.
  *
- * A match takes at most (pattern length × key length) steps. A regular expression could take
- * exponential time.
+ * The pattern is interpreted in place, so it needs no memory. A match takes at most (pattern length
+ * × subject length) steps. A regular expression could take exponential time.
  */
 
-import { MAX_KEY_BYTES } from '../../limits.js';
 import type { ByteString } from '../../codec/byte-string.js';
+import { MAX_KEY_BYTES } from '../../limits.js';
+import type { Meter } from './command.js';
 
-/** One byte, or a table with a 1 for each byte that matches, or a run of any bytes. */
-type Token = number | Uint8Array | 'star';
+const STAR = 0x2a;
+const DASH = 0x2d;
+const QUESTION_MARK = 0x3f;
+const OPENING_BRACKET = 0x5b;
+const BACKSLASH = 0x5c;
+const CLOSING_BRACKET = 0x5d;
+const CARET = 0x5e;
 
-const ANY_BYTE = new Uint8Array(256).fill(1);
-/** A pattern with more tokens has more than `MAX_KEY_BYTES` that are not stars, and matches no key. */
-const MAX_TOKENS = 2 * MAX_KEY_BYTES + 2;
+/** A long match is charged in instalments, so that the meter can stop it. */
+const STEPS_PER_CHARGE = 4_096;
+const STEPS_PER_UNIT = 2;
 
 export class Glob {
-  readonly #tokens: Token[] = [];
+  readonly #pattern: ByteString;
 
   constructor(pattern: ByteString) {
-    const tokens = this.#tokens;
-    for (let at = 0; at < pattern.length && tokens.length < MAX_TOKENS; at++) {
-      const character = pattern[at];
-      if (character === '*') {
-        if (tokens.at(-1) !== 'star') tokens.push('star');
-      } else if (character === '?') tokens.push(ANY_BYTE);
-      else if (character === '[') {
-        const table = new Uint8Array(256);
-        at = readClass(pattern, at + 1, table);
-        tokens.push(table);
-      } else {
-        if (character === '\\' && at + 1 < pattern.length) at += 1;
-        tokens.push(pattern.charCodeAt(at));
-      }
-    }
+    this.#pattern = pattern;
   }
 
-  /** The bytes with which every match begins. */
+  /** The bytes with which every match begins, up to the longest prefix that a credential can have. */
   get prefix(): ByteString {
+    const pattern = this.#pattern;
     let prefix = '';
-    for (const token of this.#tokens) {
-      if (typeof token !== 'number') break;
-      prefix += String.fromCharCode(token);
+    for (let at = 0; at < pattern.length && prefix.length < MAX_KEY_BYTES; at++) {
+      if ('*?['.includes(pattern[at]!)) break;
+      if (pattern[at] === '\\' && at + 1 < pattern.length) at += 1;
+      prefix += pattern[at]!;
     }
     return prefix;
   }
 
-  matches(key: ByteString): boolean {
-    const tokens = this.#tokens;
+  /** Pass a meter unless the length of the pattern or of the subject has a small bound. */
+  matches(subject: ByteString, meter?: Pick<Meter, 'charge'>): boolean {
+    const pattern = this.#pattern;
+    if (pattern === '*') return true;
+    // Redis matches the empty string with no other run of stars.
+    if (subject === '') return pattern === '';
     let next = 0;
+    let at = 0;
     // After a mismatch, only the latest star needs to consume one more byte.
     let afterStar = -1;
     let starEnd = 0;
-    for (let at = 0; at < key.length;) {
-      const token = tokens[next];
-      const byte = key.charCodeAt(at);
-      if (token === 'star') {
+    let steps = 0;
+    for (;;) {
+      if (++steps >= STEPS_PER_CHARGE) {
+        meter?.charge(Math.ceil(steps / STEPS_PER_UNIT));
+        steps = 0;
+      }
+      if (next < pattern.length && pattern.charCodeAt(next) === STAR) {
         afterStar = next += 1;
         starEnd = at;
-      } else if (typeof token === 'number' ? token === byte : token?.[byte] === 1) {
-        next += 1;
+        if (next === pattern.length) at = subject.length;
+        continue;
+      }
+      if (at === subject.length) break;
+      const end = next < pattern.length ? matchToken(pattern, next, subject.charCodeAt(at)) : -next;
+      steps += Math.abs(end) - next;
+      if (end > 0) {
+        next = end;
         at += 1;
-      } else if (afterStar < 0) return false;
+      } else if (afterStar < 0) break;
       else {
         next = afterStar;
         at = starEnd += 1;
       }
     }
-    return next + (tokens[next] === 'star' ? 1 : 0) === tokens.length;
+    meter?.charge(1 + Math.ceil(steps / STEPS_PER_UNIT));
+    return at === subject.length && next === pattern.length;
   }
 }
 
-/** Fills the table, and returns the position of the closing bracket or the end of the pattern. */
-function readClass(pattern: ByteString, from: number, table: Uint8Array): number {
-  const isNegated = pattern[from] === '^';
-  const member = isNegated ? 0 : 1;
-  table.fill(1 - member);
+/** Returns the position after the token at `from`, negated if the token does not match the byte. */
+function matchToken(pattern: ByteString, from: number, byte: number): number {
+  const first = pattern.charCodeAt(from);
+  if (first === OPENING_BRACKET) return matchClass(pattern, from + 1, byte);
+  if (first === QUESTION_MARK) return from + 1;
+  const at = first === BACKSLASH && from + 1 < pattern.length ? from + 1 : from;
+  return pattern.charCodeAt(at) === byte ? at + 1 : -(at + 1);
+}
+
+/** A class without a closing bracket extends to the end of the pattern. */
+function matchClass(pattern: ByteString, from: number, byte: number): number {
+  const { length } = pattern;
+  const isNegated = pattern.charCodeAt(from) === CARET;
+  let isListed = false;
   let at = isNegated ? from + 1 : from;
-  for (; at < pattern.length && pattern[at] !== ']'; at++) {
-    if (pattern[at] === '\\' && at + 1 < pattern.length) {
+  for (; at < length && pattern.charCodeAt(at) !== CLOSING_BRACKET; at++) {
+    const first = pattern.charCodeAt(at);
+    if (first === BACKSLASH && at + 1 < length) {
       at += 1;
-      table[pattern.charCodeAt(at)] = member;
-    } else if (pattern[at + 1] === '-' && at + 2 < pattern.length) {
-      const ends = [signed(pattern.charCodeAt(at)), signed(pattern.charCodeAt(at + 2))];
-      const [low, high] = [Math.min(...ends), Math.max(...ends)];
-      if (low < 0) table.fill(member, 256 + low, 257 + Math.min(high, -1));
-      if (high >= 0) table.fill(member, Math.max(low, 0), high + 1);
+      if (pattern.charCodeAt(at) === byte) isListed = true;
+    } else if (at + 2 < length && pattern.charCodeAt(at + 1) === DASH) {
       at += 2;
-    } else table[pattern.charCodeAt(at)] = member;
+      if (isBetween(signed(byte), signed(first), signed(pattern.charCodeAt(at)))) isListed = true;
+    } else if (first === byte) isListed = true;
   }
-  return at;
+  const end = Math.min(at + 1, length);
+  return isListed === isNegated ? -end : end;
+}
+
+function isBetween(number: number, a: number, b: number): boolean {
+  return number >= Math.min(a, b) && number <= Math.max(a, b);
 }
 
 /** Redis compares the ends of a range as C's `char`, which is signed on x86. */

@@ -1,0 +1,69 @@
+/** What the popping commands of lists and sorted sets share, with and without blocking. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { CollectionOf } from '../../../kv/redis/effect.js';
+import { integerFrom, optionOf } from '../../model/arguments.js';
+import type { Arguments, Command, Context } from '../../model/command.js';
+import { doubleOf } from '../../model/double.js';
+import { CommandError, syntaxError } from '../../model/errors.js';
+
+/** The declaration of a command whose keys are followed by a timeout. */
+export const BLOCKS_ON_KEYS: Partial<Command> = { keys: [1, -2, 1], mayBlock: true };
+
+/** Parses a timeout in seconds, and returns it in milliseconds. */
+export function timeoutOf(bytes: ByteString, { wallMs }: Context): number {
+  const timeoutMs = Math.ceil(
+    1_000 * doubleOf(bytes, 'ERR timeout is not a float or out of range'),
+  );
+  if (timeoutMs < 0) throw new CommandError('ERR timeout is negative');
+  if (wallMs + timeoutMs >= 2 ** 63) throw new CommandError('ERR timeout is out of range');
+  return Math.min(Math.abs(timeoutMs), Number.MAX_SAFE_INTEGER);
+}
+
+/**
+ * Returns the first of the keys that exists. Another type is an error, except for a client that is
+ * blocked already, which keeps waiting.
+ */
+export function firstReady<Type extends 'list' | 'zset'>(
+  { db, isRetry }: Context,
+  keys: readonly ByteString[],
+  type: Type,
+): { readonly key: ByteString; readonly collection: CollectionOf<Type> } | undefined {
+  for (const key of keys) {
+    if (isRetry) {
+      const value = db.get(key);
+      if (typeof value !== 'object' || value.type !== type) continue;
+    }
+    const collection = db.collection(key, type);
+    if (collection !== undefined) return { key, collection };
+  }
+  return undefined;
+}
+
+export interface MultiPop<End> {
+  readonly keys: readonly ByteString[];
+  readonly end: End;
+  readonly count: number;
+}
+
+/** Parses `numkeys key... end [COUNT count]`, which begins at `from`. */
+export function multiPopOf<End>(
+  args: Arguments,
+  from: number,
+  endOf: (bytes: ByteString) => End,
+): MultiPop<End> {
+  const endAt = from + 1 + keyCountOf(args[from]!);
+  if (endAt >= args.length) throw syntaxError();
+  const end = endOf(args[endAt]!);
+  let count = 1;
+  if (endAt + 1 < args.length) {
+    if (optionOf(args[endAt + 1]) !== 'count' || endAt + 2 === args.length) throw syntaxError();
+    count = integerFrom(1, args[endAt + 2]!, 'ERR count should be greater than 0');
+    if (endAt + 3 < args.length) throw syntaxError();
+  }
+  return { keys: args.slice(from + 1, endAt), end, count };
+}
+
+export function keyCountOf(bytes: ByteString): number {
+  return integerFrom(1, bytes, 'ERR numkeys should be greater than 0');
+}

@@ -1,0 +1,37 @@
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { Meter } from '../../model/command.js';
+import { copyUnits, ITEM_BYTES, lookupUnits } from './costs.js';
+
+/** V8 hashes only the length of a longer string, so all such keys of a `Map` may collide. */
+const MAX_HASHED_LENGTH = 16_383;
+
+/** A temporary map from the members of collections to values, which charges for its work. */
+export class MemberMap<Value> {
+  readonly #values = new Map<ByteString, Value>();
+  readonly #meter: Meter;
+  #longCount = 0;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
+
+  get entries(): ReadonlyMap<ByteString, Value> {
+    return this.#values;
+  }
+
+  get(member: ByteString): Value | undefined {
+    const collisionCount = member.length > MAX_HASHED_LENGTH ? this.#longCount : 0;
+    this.#meter.charge(lookupUnits(member) + collisionCount * copyUnits(member.length));
+    return this.#values.get(member);
+  }
+
+  /** Stores the value that `update` derives from the member's current one. */
+  update(member: ByteString, update: (old: Value | undefined) => Value): void {
+    const old = this.get(member);
+    if (old === undefined) {
+      this.#meter.allocate(ITEM_BYTES);
+      if (member.length > MAX_HASHED_LENGTH) this.#longCount += 1;
+    }
+    this.#values.set(member, update(old));
+  }
+}

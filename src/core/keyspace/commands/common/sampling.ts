@@ -1,0 +1,71 @@
+/** Random choices for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. */
+
+import { bigIntegerOf, optionOf, signedCountOf } from '../../model/arguments.js';
+import type { Arguments, Context } from '../../model/command.js';
+import { CommandError, syntaxError } from '../../model/errors.js';
+import { reserveItems, SEEK_UNITS } from './costs.js';
+
+interface Ranked<Item> {
+  readonly size: number;
+  at(rank: number): Item;
+}
+
+const MAX_PAIRS = 2n ** 62n - 1n;
+
+export function pickOne<Item>(context: Context, collection: Ranked<Item>): Item {
+  context.charge(SEEK_UNITS);
+  return collection.at(Math.floor(context.random() * collection.size));
+}
+
+/**
+ * Picks up to `count` distinct elements, or exactly `-count` elements that may repeat. Repeats can
+ * make a reply far larger than the collection, so their bytes count as allocated.
+ */
+export function pickMany<Item>(
+  context: Context,
+  collection: Ranked<Item>,
+  count: number,
+  sizeOf: (item: Item) => number,
+): Item[] {
+  if (count >= 0) return pickDistinct(context, collection, count);
+  reserveItems(context, -count);
+  return Array.from({ length: -count }, () => {
+    const item = pickOne(context, collection);
+    context.allocate(sizeOf(item));
+    return item;
+  });
+}
+
+/** Runs the first steps of a Fisher-Yates shuffle, and stores only the ranks that it has moved. */
+export function pickDistinct<Item>(
+  context: Context,
+  collection: Ranked<Item>,
+  count: number,
+): Item[] {
+  const { size } = collection;
+  if (count >= size) {
+    reserveItems(context, size, SEEK_UNITS);
+    return Array.from({ length: size }, (_, rank) => collection.at(rank));
+  }
+  reserveItems(context, 2 * count, SEEK_UNITS);
+  const moved = new Map<number, number>();
+  return Array.from({ length: count }, (_, step) => {
+    const chosen = step + Math.floor(context.random() * (size - step));
+    const rank = moved.get(chosen) ?? chosen;
+    moved.set(chosen, moved.get(step) ?? step);
+    return collection.at(rank);
+  });
+}
+
+/** Parses `key count [option]`, in which the option asks for pairs. */
+export function sampleOf(
+  args: Arguments,
+  option: 'withvalues' | 'withscores',
+): { readonly count: number; readonly wantsPairs: boolean } {
+  const count = signedCountOf(args[2]!);
+  if (args.length === 3) return { count, wantsPairs: false };
+  if (args.length > 4 || optionOf(args[3]) !== option) throw syntaxError();
+  const exact = bigIntegerOf(args[2]!);
+  if (exact > MAX_PAIRS || exact < -MAX_PAIRS) throw new CommandError('ERR value is out of range');
+  return { count, wantsPairs: true };
+}

@@ -1,0 +1,96 @@
+/** What SCAN, HSCAN, SSCAN and ZSCAN share. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { Page } from '../../../kv/redis/collection.js';
+import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../limits.js';
+import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
+import type { Arguments, Context, Meter } from '../../model/command.js';
+import { CommandError, syntaxError } from '../../model/errors.js';
+import { Glob } from '../../model/glob.js';
+import type { Reply } from '../../model/reply.js';
+import { reserveItems, SEEK_UNITS } from './costs.js';
+
+const CURSOR = /^(?:([+-]?)0{0,64}(\d{1,20}))?$/;
+const DEFAULT_COUNT = 10;
+
+export interface ScanOptions {
+  readonly glob: Glob;
+  readonly count: number;
+  readonly type: string | undefined;
+}
+
+/** Parses a cursor like C's `strtoul`, which accepts a sign and the empty string. */
+export function cursorOf(bytes: ByteString): number {
+  const small = parseSmallInteger(bytes);
+  if (small !== undefined && small >= 0) return small;
+  const match = CURSOR.exec(bytes);
+  const cursor = BigInt(match?.[2] ?? 0);
+  if (match === null || cursor >= 2n ** 64n) throw new CommandError('ERR invalid cursor');
+  const unsigned = BigInt.asUintN(64, match[1] === '-' ? -cursor : cursor);
+  return Math.min(Number(unsigned), Number.MAX_SAFE_INTEGER);
+}
+
+export function scanOptionsOf(args: Arguments, subject: 'keys' | 'elements'): ScanOptions {
+  let pattern = '*';
+  let count = DEFAULT_COUNT;
+  let type: string | undefined;
+  for (let at = subject === 'keys' ? 2 : 3; at < args.length; at += 2) {
+    const option = optionOf(args[at]);
+    const value = args[at + 1];
+    if (value === undefined) throw syntaxError();
+    if (option === 'match') pattern = value;
+    else if (option === 'type' && subject === 'keys') type = optionOf(value);
+    else if (option !== 'count' || (count = integerOf(value)) < 1) throw syntaxError();
+  }
+  return { glob: new Glob(pattern), count: Math.min(count, MAX_SCAN_LIMIT), type };
+}
+
+/** Reads a page of about `count` items, or of fewer if they would make too large a reply. */
+export function boundedPage<Item>(
+  meter: Meter,
+  count: number,
+  read: (count: number) => Page<Item>,
+  sizeOf: (item: Item) => number,
+): Page<Item> {
+  for (let limit = count; ; limit = Math.ceil(limit / 4)) {
+    const page = read(limit);
+    meter.charge(SEEK_UNITS);
+    reserveItems(meter, page.items.length);
+    let sizeBytes = 0;
+    for (const item of page.items) sizeBytes += sizeOf(item);
+    if (sizeBytes <= MAX_SCAN_BYTES || limit === 1) return page;
+  }
+}
+
+/**
+ * Executes HSCAN, SSCAN or ZSCAN. `stringsOf` returns what the reply holds for an element, beginning
+ * with the string that the pattern must match.
+ */
+export function scanElements<Item>(
+  args: Arguments,
+  context: Context,
+  fetch: (key: ByteString) => { page(cursor: number, count: number): Page<Item> } | undefined,
+  stringsOf: (item: Item) => readonly [ByteString, ByteString?],
+): Reply {
+  const cursor = cursorOf(args[2]!);
+  const collection = fetch(args[1]!);
+  if (collection === undefined) return ['0', []];
+  const { glob, count } = scanOptionsOf(args, 'elements');
+  const page = boundedPage(
+    context,
+    count,
+    (limit) => {
+      const { items, cursor: next } = collection.page(cursor, limit);
+      context.charge(items.length * SEEK_UNITS);
+      return { items: items.map(stringsOf), cursor: next };
+    },
+    ([name, value = '']) => name.length + value.length,
+  );
+  const strings: ByteString[] = [];
+  for (const [name, value] of page.items) {
+    if (!glob.matches(name, context)) continue;
+    strings.push(name);
+    if (value !== undefined) strings.push(value);
+  }
+  return [String(page.cursor), strings];
+}

@@ -1,0 +1,48 @@
+/** Converts the times in commands to TTLs. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import { isI64 } from '../../../kv/model/signed.js';
+import { integerOf } from '../../model/arguments.js';
+import { CommandError } from '../../model/errors.js';
+
+/** How a command states an expiry. */
+export interface TimeFormat {
+  readonly unitMs: number;
+  readonly isAbsolute: boolean;
+}
+
+export const SECONDS: TimeFormat = { unitMs: 1_000, isAbsolute: false };
+export const MILLISECONDS: TimeFormat = { unitMs: 1, isAbsolute: false };
+export const UNIX_SECONDS: TimeFormat = { unitMs: 1_000, isAbsolute: true };
+export const UNIX_MILLISECONDS: TimeFormat = { unitMs: 1, isAbsolute: true };
+
+/** Returns the TTL in ms, which is 0 or less if the time has passed. */
+export function ttlOf(
+  bytes: ByteString,
+  { unitMs, isAbsolute }: TimeFormat,
+  wallMs: number,
+  command: string,
+): number {
+  const timeMs = integerOf(bytes) * unitMs;
+  if (!Number.isSafeInteger(timeMs)) {
+    const exactMs = BigInt(bytes) * BigInt(unitMs);
+    const deadlineMs = isAbsolute ? exactMs : exactMs + BigInt(Math.floor(wallMs));
+    if (!isI64(exactMs) || !isI64(deadlineMs)) throw invalidExpireTime(command);
+  }
+  return isAbsolute ? timeMs - Math.floor(wallMs) : timeMs;
+}
+
+/** Like `ttlOf`, for SET and its relatives, which accept only positive numbers. */
+export function positiveTtlOf(
+  bytes: ByteString,
+  format: TimeFormat,
+  wallMs: number,
+  command: string,
+): number {
+  if (integerOf(bytes) <= 0) throw invalidExpireTime(command);
+  return ttlOf(bytes, format, wallMs, command);
+}
+
+function invalidExpireTime(command: string): CommandError {
+  return new CommandError(`ERR invalid expire time in '${command}' command`);
+}

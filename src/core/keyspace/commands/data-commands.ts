@@ -1,0 +1,48 @@
+/** The commands on keys, strings, hashes, lists, sets and sorted sets. */
+
+import type { Command } from '../model/command.js';
+import { HASH_COMMANDS } from './hashes.js';
+import { DATABASE_COMMANDS } from './keys/databases.js';
+import { EXPIRY_COMMANDS } from './keys/expiry.js';
+import { INTROSPECTION_COMMANDS } from './keys/introspection.js';
+import { KEY_COMMANDS } from './keys/keys.js';
+import { LISTING_COMMANDS } from './keys/listing.js';
+import { SORT_COMMANDS } from './keys/sort.js';
+import { LIST_ELEMENT_COMMANDS } from './lists/elements.js';
+import { LIST_POP_COMMANDS } from './lists/pops.js';
+import { SET_ALGEBRA_COMMANDS } from './sets/algebra.js';
+import { SET_MEMBER_COMMANDS } from './sets/members.js';
+import { SORTED_SET_ALGEBRA_COMMANDS } from './sorted-sets/algebra.js';
+import { SORTED_SET_MEMBER_COMMANDS } from './sorted-sets/members.js';
+import { SORTED_SET_POP_COMMANDS } from './sorted-sets/pops.js';
+import { SORTED_SET_RANGE_COMMANDS } from './sorted-sets/ranges.js';
+import { BITFIELD_COMMANDS } from './strings/bitfield.js';
+import { BIT_COMMANDS } from './strings/bits.js';
+import { COUNTER_COMMANDS } from './strings/counters.js';
+import { LCS_COMMAND } from './strings/lcs.js';
+import { SUBSTRING_COMMANDS } from './strings/substrings.js';
+import { VALUE_COMMANDS } from './strings/values.js';
+
+export const DATA_COMMANDS: readonly Command[] = [
+  ...VALUE_COMMANDS,
+  ...SUBSTRING_COMMANDS,
+  ...COUNTER_COMMANDS,
+  ...BIT_COMMANDS,
+  ...BITFIELD_COMMANDS,
+  LCS_COMMAND,
+  ...KEY_COMMANDS,
+  ...EXPIRY_COMMANDS,
+  ...LISTING_COMMANDS,
+  ...DATABASE_COMMANDS,
+  ...INTROSPECTION_COMMANDS,
+  ...SORT_COMMANDS,
+  ...HASH_COMMANDS,
+  ...LIST_ELEMENT_COMMANDS,
+  ...LIST_POP_COMMANDS,
+  ...SET_MEMBER_COMMANDS,
+  ...SET_ALGEBRA_COMMANDS,
+  ...SORTED_SET_MEMBER_COMMANDS,
+  ...SORTED_SET_RANGE_COMMANDS,
+  ...SORTED_SET_POP_COMMANDS,
+  ...SORTED_SET_ALGEBRA_COMMANDS,
+];

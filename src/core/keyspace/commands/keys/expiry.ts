@@ -1,0 +1,78 @@
+/** The commands that set and report TTLs. */
+
+import { optionOf } from '../../model/arguments.js';
+import { readCommand, writeCommand, type Arguments, type Command } from '../../model/command.js';
+import { asCString, CommandError } from '../../model/errors.js';
+import {
+  MILLISECONDS,
+  SECONDS,
+  ttlOf,
+  UNIX_MILLISECONDS,
+  UNIX_SECONDS,
+  type TimeFormat,
+} from '../common/times.js';
+
+const CONDITIONS = ['nx', 'xx', 'gt', 'lt'];
+const MAX_QUOTED_BYTES = 1_024;
+
+export const EXPIRY_COMMANDS: readonly Command[] = [
+  expireCommand('expire', SECONDS),
+  expireCommand('pexpire', MILLISECONDS),
+  expireCommand('expireat', UNIX_SECONDS),
+  expireCommand('pexpireat', UNIX_MILLISECONDS),
+  writeCommand('persist', 2, (args, { db }) => {
+    if (db.ttlMs(args[1]!) === undefined) return 0;
+    db.expire(args[1]!, undefined);
+    return 1;
+  }),
+  ttlCommand('ttl', SECONDS),
+  ttlCommand('pttl', MILLISECONDS),
+  ttlCommand('expiretime', UNIX_SECONDS),
+  ttlCommand('pexpiretime', UNIX_MILLISECONDS),
+];
+
+function expireCommand(name: string, format: TimeFormat): Command {
+  return writeCommand(name, -3, (args, { db, wallMs }) => {
+    const conditions = args.length > 3 ? conditionsOf(args) : undefined;
+    const ttlMs = ttlOf(args[2]!, format, wallMs, name);
+    const key = args[1]!;
+    if (!db.has(key)) return 0;
+    if (conditions !== undefined && !areMet(conditions, db.ttlMs(key) ?? Infinity, ttlMs)) return 0;
+    if (ttlMs > 0) db.expire(key, ttlMs);
+    else db.delete(key);
+    return 1;
+  });
+}
+
+/** A key without a TTL has an infinite `oldMs`. */
+function areMet(conditions: ReadonlySet<string>, oldMs: number, newMs: number): boolean {
+  if (conditions.has(oldMs === Infinity ? 'xx' : 'nx')) return false;
+  if (conditions.has('gt')) return newMs > oldMs;
+  return !conditions.has('lt') || newMs < oldMs;
+}
+
+function conditionsOf(args: Arguments): ReadonlySet<string> {
+  const conditions = new Set<string>();
+  for (const option of args.slice(3)) {
+    const condition = optionOf(option);
+    if (!CONDITIONS.includes(condition)) {
+      throw new CommandError(`ERR Unsupported option ${asCString(option, MAX_QUOTED_BYTES)}`);
+    }
+    conditions.add(condition);
+  }
+  if (conditions.has('nx') && conditions.size > 1) {
+    throw new CommandError('ERR NX and XX, GT or LT options at the same time are not compatible');
+  }
+  if (conditions.has('gt') && conditions.has('lt')) {
+    throw new CommandError('ERR GT and LT options at the same time are not compatible');
+  }
+  return conditions;
+}
+
+function ttlCommand(name: string, { unitMs, isAbsolute }: TimeFormat): Command {
+  return readCommand(name, 2, (args, { db, wallMs }) => {
+    const ttlMs = db.ttlMs(args[1]!);
+    if (ttlMs === undefined) return db.has(args[1]!) ? -1 : -2;
+    return Math.round((ttlMs + (isAbsolute ? Math.floor(wallMs) : 0)) / unitMs);
+  });
+}

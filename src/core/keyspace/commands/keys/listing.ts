@@ -1,0 +1,60 @@
+/**
+ * The commands that find keys. They pass the literal prefix of their pattern to the database, which
+ * checks it against the prefix of the user's credential.
+ */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import { MAX_SCAN_LIMIT } from '../../../limits.js';
+import {
+  NO_KEYS,
+  readCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../../model/command.js';
+import { Glob } from '../../model/glob.js';
+import type { Reply } from '../../model/reply.js';
+import { reserveItems } from '../common/costs.js';
+import { boundedPage, cursorOf, scanOptionsOf } from '../common/scanning.js';
+import { typeOf } from './keys.js';
+
+/** Each page is a round trip to a quorum, so a smaller COUNT is raised to this. */
+const MIN_PAGE_KEYS = 1_000;
+
+export const LISTING_COMMANDS: readonly Command[] = [
+  readCommand('scan', -2, scan, { keys: NO_KEYS }),
+  readCommand('keys', 2, listKeys, { keys: NO_KEYS }),
+  readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
+];
+
+function scan(args: Arguments, context: Context): Reply {
+  const { db } = context;
+  const cursor = cursorOf(args[1]!);
+  const { glob, count, type } = scanOptionsOf(args, 'keys');
+  const { prefix } = glob;
+  const page = boundedPage(
+    context,
+    Math.max(count, MIN_PAGE_KEYS),
+    (limit) => db.page(cursor, limit, prefix),
+    (key) => key.length,
+  );
+  const keys = page.items.filter(
+    (key) => glob.matches(key, context) && (type === undefined || typeOf(db.get(key)) === type),
+  );
+  return [String(page.cursor), keys];
+}
+
+function listKeys(args: Arguments, context: Context): Reply {
+  const glob = new Glob(args[1]!);
+  const { prefix } = glob;
+  const keys: ByteString[] = [];
+  let cursor = 0;
+  do {
+    const page = context.db.page(cursor, MAX_SCAN_LIMIT, prefix);
+    const matching = page.items.filter((key) => glob.matches(key, context));
+    reserveItems(context, matching.length, 1);
+    for (const key of matching) keys.push(key);
+    cursor = page.cursor;
+  } while (cursor !== 0);
+  return context.items('array', keys.length, keys);
+}

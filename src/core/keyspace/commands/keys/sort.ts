@@ -1,0 +1,171 @@
+/** SORT orders the elements of a list, set or sorted set, and can look up other keys for each. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { List, MemberSet, SortedSet } from '../../../kv/redis/collection.js';
+import { integerOf, optionOf } from '../../model/arguments.js';
+import {
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../../model/command.js';
+import { isOutOfRange, parseLenientDouble } from '../../model/double.js';
+import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
+import type { Reply } from '../../model/reply.js';
+import { chargeForSort, copyUnits, lookupUnits, reserveItems } from '../common/costs.js';
+import { compareBytes, mapped } from '../common/elements.js';
+import { encodingOf } from './introspection.js';
+
+type Sortable = List | MemberSet | SortedSet;
+
+interface Options {
+  isDescending: boolean;
+  isAlphabetic: boolean;
+  /** A BY pattern without a star gives all elements the same weight. */
+  keepsOrder: boolean;
+  offset: number;
+  count: number;
+  by: ByteString | undefined;
+  target: ByteString | undefined;
+  readonly gets: ByteString[];
+}
+
+export const SORT_COMMANDS: readonly Command[] = [
+  writeCommand('sort', -2, (args, context) => sort(args[1]!, optionsOf(args, true), context)),
+  readCommand('sort_ro', -2, (args, context) => sort(args[1]!, optionsOf(args, false), context)),
+];
+
+function optionsOf(args: Arguments, mayStore: boolean): Options {
+  const options: Options = {
+    isDescending: false,
+    isAlphabetic: false,
+    keepsOrder: false,
+    offset: 0,
+    count: Infinity,
+    by: undefined,
+    target: undefined,
+    gets: [],
+  };
+  for (let at = 2; at < args.length; at++) {
+    const option = optionOf(args[at]);
+    const left = args.length - at - 1;
+    if (option === 'asc' || option === 'desc') options.isDescending = option === 'desc';
+    else if (option === 'alpha') options.isAlphabetic = true;
+    else if (option === 'limit' && left >= 2) {
+      options.offset = Math.max(integerOf(args[++at]!), 0);
+      const count = integerOf(args[++at]!);
+      options.count = count < 0 ? Infinity : count;
+    } else if (option === 'store' && left >= 1 && mayStore) options.target = args[++at];
+    else if (option === 'get' && left >= 1) options.gets.push(args[++at]!);
+    else if (option === 'by' && left >= 1) {
+      options.by = args[++at]!;
+      if (!options.by.includes('*')) options.keepsOrder = true;
+    } else throw syntaxError();
+  }
+  return options;
+}
+
+function sort(key: ByteString, options: Options, context: Context): Reply {
+  const { db } = context;
+  const source = db.get(key);
+  if (typeof source === 'string') throw wrongType();
+  let elements: ByteString[] = [];
+  if (source?.type === 'list' || source?.type === 'set' || source?.type === 'zset') {
+    elements = select(source, options, context);
+  } else if (source !== undefined) throw wrongType();
+  const { gets, target } = options;
+  reserveItems(context, elements.length * gets.length);
+  const values =
+    gets.length === 0
+      ? elements
+      : elements.flatMap((element) => gets.map((pattern) => lookUp(pattern, element, context)));
+  if (target === undefined) return context.items('array', values.length, values);
+  db.delete(target);
+  values.forEach((value, at) =>
+    db.edit(target, 'list', { kind: 'listInsert', at, value: value ?? '' }),
+  );
+  return values.length;
+}
+
+/** Returns the elements within the limit, in order. */
+function select(source: Sortable, options: Options, context: Context): ByteString[] {
+  const { size } = source;
+  const from = Math.min(options.offset, size);
+  const to = Math.min(from + options.count, size);
+  if (options.keepsOrder && source.type !== 'set') {
+    reserveItems(context, to - from);
+    const { isDescending } = options;
+    if (isDescending) return [...rangeOf(source, size - to, size - from, true)];
+    return [...rangeOf(source, from, to, false)];
+  }
+  reserveItems(context, size);
+  const all = [...(source.type === 'set' ? source.members() : rangeOf(source, 0, size, false))];
+  if (!options.keepsOrder) return sorted(all, options, context).slice(from, to);
+  // A set has no order to keep. Redis sorts it for STORE and in scripts, which may rely on that.
+  const isNumeric = options.target === undefined && encodingOf(context, source) === 'intset';
+  const alphabetic = { ...options, isAlphabetic: true, by: undefined };
+  return (isNumeric ? all : sorted(all, alphabetic, context)).slice(from, to);
+}
+
+function rangeOf(
+  source: List | SortedSet,
+  from: number,
+  to: number,
+  isReversed: boolean,
+): Iterable<ByteString> {
+  if (source.type === 'list') return source.range(from, to, isReversed);
+  return mapped(source.range(from, to, isReversed), ({ member }) => member);
+}
+
+/** Orders by a number and then by a string. Alphabetically, a missing weight precedes all others. */
+function sorted(elements: readonly ByteString[], options: Options, context: Context): ByteString[] {
+  const { by, isAlphabetic, isDescending } = options;
+  reserveItems(context, elements.length);
+  let totalBytes = 0;
+  const weighted = elements.map((element) => {
+    const weight = by === undefined ? element : lookUp(by, element, context);
+    const text = isAlphabetic ? (weight ?? '') : element;
+    totalBytes += text.length;
+    const number = isAlphabetic ? Number(weight !== null) : numberOf(weight ?? '0', context);
+    return { element, number, text };
+  });
+  chargeForSort(context, elements.length, totalBytes);
+  const sign = isDescending ? -1 : 1;
+  weighted.sort((a, b) => {
+    if (a.number === b.number) return sign * compareBytes(a.text, b.text);
+    return a.number < b.number ? -sign : sign;
+  });
+  return weighted.map(({ element }) => element);
+}
+
+function numberOf(weight: ByteString, context: Context): number {
+  context.charge(weight.length);
+  const number = parseLenientDouble(weight);
+  if (number !== undefined && !isOutOfRange(number, weight)) return number;
+  throw new CommandError("ERR One or more scores can't be converted into double");
+}
+
+/** Reads the string `prefix*suffix` or the field `prefix*suffix->field`, with the element for the star. */
+function lookUp(pattern: ByteString, element: ByteString, context: Context): ByteString | null {
+  context.charge(lookupUnits(pattern) + copyUnits(element.length));
+  const value = pattern === '#' ? element : valueAt(pattern, element, context);
+  // Repeated patterns and elements can make the result far larger than the store.
+  context.allocate(value?.length ?? 0);
+  return value ?? null;
+}
+
+function valueAt(
+  pattern: ByteString,
+  element: ByteString,
+  { db }: Context,
+): ByteString | undefined {
+  const star = pattern.indexOf('*');
+  if (star < 0) return undefined;
+  const arrow = pattern.indexOf('->', star + 1);
+  const hasField = arrow >= 0 && arrow + 2 < pattern.length;
+  const suffix = pattern.slice(star + 1, hasField ? arrow : pattern.length);
+  const value = db.get(pattern.slice(0, star) + element + suffix);
+  if (typeof value !== 'object') return hasField ? undefined : value;
+  return hasField && value.type === 'hash' ? value.get(pattern.slice(arrow + 2)) : undefined;
+}

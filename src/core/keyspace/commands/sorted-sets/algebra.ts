@@ -1,0 +1,228 @@
+/**
+ * The intersection, union and difference of sorted sets. A missing key is empty, and the members of
+ * a plain set have the score 1.
+ */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { MemberSet, ScoredMember, SortedSet } from '../../../kv/redis/collection.js';
+import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+  type Meter,
+} from '../../model/command.js';
+import { doubleOf } from '../../model/double.js';
+import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
+import type { Reply } from '../../model/reply.js';
+import {
+  chargeForSort,
+  ITEM_BYTES,
+  lookupUnits,
+  reserveItems,
+  STEP_UNITS,
+} from '../common/costs.js';
+import { compareBytes, mapped } from '../common/elements.js';
+import { MemberMap } from '../common/member-map.js';
+import { membersReply, storeMembers } from './scored-members.js';
+
+interface Operand {
+  readonly source: SortedSet | MemberSet | undefined;
+  weight: number;
+}
+
+type Aggregate = (total: number, score: number) => number;
+
+interface Query {
+  readonly operands: readonly Operand[];
+  aggregate: Aggregate;
+  hasScores: boolean;
+  /** 0 means none. */
+  limit: number;
+}
+
+/** Returns the members in any order. */
+type Operation = (meter: Meter, query: Query) => ScoredMember[];
+
+const sum: Aggregate = (total, score) => orZero(total + score);
+const AGGREGATES = new Map<string, Aggregate>([
+  ['sum', sum],
+  ['min', (total, score) => (score < total ? score : total)],
+  ['max', (total, score) => (score > total ? score : total)],
+]);
+
+export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
+  ...commandsOf('zinter', intersection, ['weights', 'aggregate']),
+  ...commandsOf('zunion', union, ['weights', 'aggregate']),
+  ...commandsOf('zdiff', difference, []),
+  readCommand('zintercard', -3, countIntersection, { keys: NO_KEYS }),
+];
+
+/** Declares the command that returns the result, and the one that stores it. */
+function commandsOf(name: string, operation: Operation, options: readonly string[]): Command[] {
+  const read = (args: Arguments, context: Context): Reply => {
+    const query = queryOf(args, 1, [...options, 'withscores'], context);
+    const members = sort(context, operation(context, query));
+    return membersReply(context, members.length, members, query.hasScores);
+  };
+  const store = (args: Arguments, context: Context): Reply => {
+    const members = operation(context, queryOf(args, 2, options, context));
+    return storeMembers(context.db, args[1]!, members);
+  };
+  return [readCommand(name, -3, read, { keys: NO_KEYS }), writeCommand(`${name}store`, -4, store)];
+}
+
+function countIntersection(args: Arguments, context: Context): Reply {
+  return intersection(context, queryOf(args, 1, ['limit'], context)).length;
+}
+
+/** Parses `numkeys key...`, which begins at `from`, and then the options that the command allows. */
+function queryOf(
+  args: Arguments,
+  from: number,
+  allowed: readonly string[],
+  context: Context,
+): Query {
+  const keyCount = integerOf(args[from]!);
+  if (keyCount < 1) {
+    throw new CommandError(`ERR at least 1 input key is needed for '${optionOf(args[0])}' command`);
+  }
+  const end = from + 1 + keyCount;
+  if (end > args.length) throw syntaxError();
+  const operands = args.slice(from + 1, end).map((key) => operandOf(context, key));
+  const query: Query = { operands, aggregate: sum, hasScores: false, limit: 0 };
+  for (let at = end; at < args.length; at++) {
+    const option = optionOf(args[at]);
+    const left = args.length - at - 1;
+    if (!allowed.includes(option)) throw syntaxError();
+    if (option === 'withscores') query.hasScores = true;
+    else if (option === 'weights' && left >= keyCount) {
+      for (const operand of operands) {
+        context.charge(args[++at]!.length);
+        operand.weight = doubleOf(args[at]!, 'ERR weight value is not a float');
+      }
+    } else if (option === 'limit' && left >= 1) {
+      query.limit = integerFrom(0, args[++at]!, "ERR LIMIT can't be negative");
+    } else {
+      const aggregate = option === 'aggregate' ? AGGREGATES.get(optionOf(args[++at])) : undefined;
+      if (aggregate === undefined) throw syntaxError();
+      query.aggregate = aggregate;
+    }
+  }
+  return query;
+}
+
+function operandOf({ db }: Context, key: ByteString): Operand {
+  const source = db.get(key);
+  if (typeof source === 'string') throw wrongType();
+  if (source === undefined || source.type === 'zset' || source.type === 'set') {
+    return { source, weight: 1 };
+  }
+  throw wrongType();
+}
+
+function sizeOf({ source }: Operand): number {
+  return source?.size ?? 0;
+}
+
+function membersOf({ source }: Operand): Iterable<ScoredMember> {
+  if (source === undefined) return [];
+  if (source.type === 'zset') return source.range(0, source.size);
+  return mapped(source.members(), (member) => ({ member, score: 1 }));
+}
+
+function scoreIn(meter: Meter, { source }: Operand, member: ByteString): number | undefined {
+  meter.charge(lookupUnits(member));
+  if (source?.type === 'set') return source.has(member) ? 1 : undefined;
+  return source?.scoreOf(member);
+}
+
+/** A sum of doubles depends on its order, and Redis begins with the smallest operand. */
+function bySize(operands: readonly Operand[]): Operand[] {
+  return operands.toSorted((a, b) => sizeOf(a) - sizeOf(b));
+}
+
+/** Opposite infinities, and an infinity with the weight 0, give 0. */
+function orZero(score: number): number {
+  return Number.isNaN(score) ? 0 : score;
+}
+
+function intersection(meter: Meter, { operands, aggregate, limit }: Query): ScoredMember[] {
+  const [smallest, ...others] = bySize(operands);
+  return filterMap(meter, smallest!, limit, ({ member, score }) => {
+    let total = orZero(score * smallest!.weight);
+    for (const operand of others) {
+      const other = scoreIn(meter, operand, member);
+      if (other === undefined) return undefined;
+      total = aggregate(total, other * operand.weight);
+    }
+    return total;
+  });
+}
+
+function union(meter: Meter, { operands, aggregate }: Query): ScoredMember[] {
+  const { entries } = totalsOf(meter, bySize(operands), aggregate);
+  reserveItems(meter, entries.size);
+  return Array.from(entries, ([member, score]) => ({ member, score }));
+}
+
+function totalsOf(
+  meter: Meter,
+  operands: readonly Operand[],
+  aggregate: Aggregate,
+): MemberMap<number> {
+  const totals = new MemberMap<number>(meter);
+  for (const operand of operands) {
+    for (const { member, score } of membersOf(operand)) {
+      const weighted = orZero(score * operand.weight);
+      totals.update(member, (total) =>
+        total === undefined ? weighted : aggregate(total, weighted),
+      );
+    }
+  }
+  return totals;
+}
+
+function difference(meter: Meter, { operands: [first, ...others] }: Query): ScoredMember[] {
+  const otherCount = others.reduce((count, operand) => count + sizeOf(operand), 0);
+  // With many small operands, one lookup in their union is cheaper than a lookup in each.
+  const usesUnion = sizeOf(first!) * (others.length - 1) > otherCount;
+  const excluded = usesUnion ? totalsOf(meter, others, sum) : undefined;
+  const isExcluded = (member: ByteString): boolean =>
+    excluded === undefined
+      ? others.some((operand) => scoreIn(meter, operand, member) !== undefined)
+      : excluded.get(member) !== undefined;
+  return filterMap(meter, first!, 0, ({ member, score }) =>
+    isExcluded(member) ? undefined : score,
+  );
+}
+
+/** Keeps the members to which `rescore` gives a score. A limit of 0 means none. */
+function filterMap(
+  meter: Meter,
+  operand: Operand,
+  limit: number,
+  rescore: (member: ScoredMember) => number | undefined,
+): ScoredMember[] {
+  const members: ScoredMember[] = [];
+  for (const scored of membersOf(operand)) {
+    meter.charge(STEP_UNITS);
+    const score = rescore(scored);
+    if (score === undefined) continue;
+    meter.allocate(ITEM_BYTES);
+    if (members.push({ member: scored.member, score }) === limit) break;
+  }
+  return members;
+}
+
+function sort(meter: Meter, members: ScoredMember[]): ScoredMember[] {
+  const totalBytes = members.reduce((count, { member }) => count + member.length, 0);
+  chargeForSort(meter, members.length, totalBytes);
+  return members.sort((a, b) => {
+    if (a.score === b.score) return compareBytes(a.member, b.member);
+    return a.score < b.score ? -1 : 1;
+  });
+}

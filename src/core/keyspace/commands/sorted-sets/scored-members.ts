@@ -1,0 +1,50 @@
+/** Replies with the members of a sorted set, and stores them. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collection.js';
+import type { Context, Database } from '../../model/command.js';
+import { doubleReply } from '../../model/double.js';
+import type { Reply } from '../../model/reply.js';
+import { mapped, pairsReply } from '../common/elements.js';
+
+/** Printing a score takes much longer than writing any other item of a reply. */
+export const SCORE_UNITS = 25;
+
+export function pairOf({ member, score }: ScoredMember): readonly [Reply, Reply] {
+  return [member, doubleReply(score)];
+}
+
+export function membersReply(
+  context: Context,
+  count: number,
+  members: Iterable<ScoredMember>,
+  hasScores: boolean,
+): Reply {
+  if (hasScores) {
+    context.charge(count * SCORE_UNITS);
+    return pairsReply(context, count, mapped(members, pairOf));
+  }
+  const names = mapped(members, ({ member }) => member);
+  return context.items('array', count, names);
+}
+
+/** Stores -0 as 0, as Redis does in a small sorted set. */
+export function putScore(
+  db: Database,
+  key: ByteString,
+  member: ByteString,
+  score: number,
+): SortedSet {
+  return db.edit(key, 'zset', { kind: 'zsetPut', member, score: score === 0 ? 0 : score });
+}
+
+/** Replaces whatever the key holds, and returns the number of members. */
+export function storeMembers(
+  db: Database,
+  key: ByteString,
+  members: readonly ScoredMember[],
+): Reply {
+  db.delete(key);
+  for (const { member, score } of members) putScore(db, key, member, score);
+  return members.length;
+}

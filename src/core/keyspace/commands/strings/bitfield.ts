@@ -1,0 +1,174 @@
+/** BITFIELD reads and writes integers of any width at any bit of a string. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import { bigIntegerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
+import {
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../../model/command.js';
+import { CommandError, syntaxError } from '../../model/errors.js';
+import type { Reply } from '../../model/reply.js';
+import { bitOffsetOf, byteAt } from './bits.js';
+
+const OPERATION_UNITS = 150;
+
+interface Field {
+  readonly isSigned: boolean;
+  readonly width: number;
+  readonly offset: number;
+}
+
+type Overflow = 'wrap' | 'sat' | 'fail';
+
+interface Operation {
+  readonly kind: 'get' | 'set' | 'incrby';
+  readonly field: Field;
+  readonly operand: bigint;
+  readonly overflow: Overflow;
+}
+
+export const BITFIELD_COMMANDS: readonly Command[] = [
+  writeCommand('bitfield', -2, (args, context) =>
+    execute(args[1]!, operationsOf(args, context), context),
+  ),
+  readCommand('bitfield_ro', -2, (args, context) => {
+    const operations = operationsOf(args, context);
+    if (operations.every(({ kind }) => kind === 'get'))
+      return execute(args[1]!, operations, context);
+    throw new CommandError('ERR BITFIELD_RO only supports the GET subcommand');
+  }),
+];
+
+/** A string with the bytes that a command has changed so far. */
+class EditedString {
+  readonly #original: ByteString;
+  readonly #changed = new Map<number, number>();
+
+  constructor(original: ByteString) {
+    this.#original = original;
+  }
+
+  read(field: Field): bigint {
+    const bits = this.#bytesAround(field) >> BigInt(paddingOf(field));
+    return field.isSigned ? BigInt.asIntN(field.width, bits) : BigInt.asUintN(field.width, bits);
+  }
+
+  /** Extends the string to the end of the field, even if the bits stay the same. */
+  write(field: Field, number: bigint): void {
+    const difference = BigInt.asUintN(field.width, number ^ this.read(field));
+    let bytes = this.#bytesAround(field) ^ (difference << BigInt(paddingOf(field)));
+    for (let at = lastByteOf(field); at >= field.offset >>> 3; at--, bytes >>= 8n) {
+      const byte = Number(bytes & 0xffn);
+      if (byte !== this.#byteAt(at) || at >= this.#original.length) this.#changed.set(at, byte);
+    }
+  }
+
+  /** Returns the runs of adjacent changed bytes, the last first, so that the string grows once. */
+  patches(): { offset: number; bytes: ByteString }[] {
+    const patches: { offset: number; bytes: ByteString }[] = [];
+    for (const [offset, byte] of [...this.#changed].sort(([a], [b]) => a - b)) {
+      const last = patches.at(-1);
+      const bytes = String.fromCharCode(byte);
+      if (last !== undefined && last.offset + last.bytes.length === offset) last.bytes += bytes;
+      else patches.push({ offset, bytes });
+    }
+    return patches.reverse();
+  }
+
+  #bytesAround(field: Field): bigint {
+    let bytes = 0n;
+    for (let at = field.offset >>> 3; at <= lastByteOf(field); at++) {
+      bytes = (bytes << 8n) | BigInt(this.#byteAt(at));
+    }
+    return bytes;
+  }
+
+  #byteAt(position: number): number {
+    return this.#changed.get(position) ?? byteAt(this.#original, position);
+  }
+}
+
+function lastByteOf({ offset, width }: Field): number {
+  return Math.floor((offset + width - 1) / 8);
+}
+
+/** The number of bits after the field in its last byte. */
+function paddingOf({ offset, width }: Field): number {
+  return 7 - ((offset + width - 1) % 8);
+}
+
+function execute(key: ByteString, operations: readonly Operation[], { db }: Context): Reply {
+  const value = new EditedString(db.string(key) ?? '');
+  const replies = operations.map(({ kind, field, operand, overflow }) => {
+    const old = value.read(field);
+    if (kind === 'get') return old;
+    // Redis reads a negative value for an unsigned field as a very large one.
+    const given = field.isSigned ? operand : BigInt.asUintN(64, operand);
+    const next = fit(kind === 'set' ? given : old + operand, field, overflow);
+    value.write(field, next ?? old);
+    if (next === undefined) return null;
+    return kind === 'set' ? old : next;
+  });
+  for (const { offset, bytes } of value.patches()) db.patch(key, offset, bytes);
+  return replies;
+}
+
+/** Returns undefined if the number does not fit and the operation must fail. */
+function fit(number: bigint, { isSigned, width }: Field, overflow: Overflow): bigint | undefined {
+  const wrapped = isSigned ? BigInt.asIntN(width, number) : BigInt.asUintN(width, number);
+  if (wrapped === number || overflow === 'wrap') return wrapped;
+  if (overflow === 'fail') return undefined;
+  const max = (1n << BigInt(isSigned ? width - 1 : width)) - 1n;
+  if (number > max) return max;
+  return isSigned ? -max - 1n : 0n;
+}
+
+function operationsOf(args: Arguments, context: Context): Operation[] {
+  const operations: Operation[] = [];
+  let overflow: Overflow = 'wrap';
+  for (let at = 2; at < args.length;) {
+    context.charge(OPERATION_UNITS);
+    const kind = optionOf(args[at]);
+    const left = args.length - at - 1;
+    if (kind === 'overflow' && left >= 1) {
+      overflow = overflowOf(args[at + 1]!);
+      at += 2;
+    } else if (kind === 'get' && left >= 2) {
+      operations.push({
+        kind,
+        field: fieldOf(args[at + 1]!, args[at + 2]!),
+        operand: 0n,
+        overflow,
+      });
+      at += 3;
+    } else if ((kind === 'set' || kind === 'incrby') && left >= 3) {
+      const field = fieldOf(args[at + 1]!, args[at + 2]!);
+      operations.push({ kind, field, operand: bigIntegerOf(args[at + 3]!), overflow });
+      at += 4;
+    } else throw syntaxError();
+  }
+  return operations;
+}
+
+function overflowOf(bytes: ByteString): Overflow {
+  const mode = optionOf(bytes);
+  if (mode === 'wrap' || mode === 'sat' || mode === 'fail') return mode;
+  throw new CommandError('ERR Invalid OVERFLOW type specified');
+}
+
+function fieldOf(type: ByteString, position: ByteString): Field {
+  const isSigned = type.startsWith('i');
+  const width = parseSmallInteger(type.slice(1)) ?? 0;
+  if ((!isSigned && !type.startsWith('u')) || width < 1 || width > (isSigned ? 64 : 63)) {
+    throw new CommandError(
+      'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.',
+    );
+  }
+  const offset = position.startsWith('#')
+    ? bitOffsetOf(position.slice(1), width)
+    : bitOffsetOf(position);
+  return { isSigned, width, offset };
+}
