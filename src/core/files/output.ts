@@ -11,7 +11,7 @@ import * as fs from 'node:fs';
 import { open } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { hostname } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve as absolute } from 'node:path';
 import { pipeline, type Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
@@ -34,6 +34,9 @@ type Chunks = AsyncIterable<Uint8Array>;
 const STANDARD_OUTPUT: ReadonlySet<string> = new Set(['-', '/dev/stdout', '/dev/fd/1']);
 const PARTIAL_FILE = /\.omnikv-([0-9a-f]{8})-(\d+)\.tmp$/;
 const READER_POLL_MS = 20;
+
+/** The partial files that this process is writing. */
+const ownPartialFiles = new Set<string>();
 
 export function isStandardOutput(path: string): boolean {
   return STANDARD_OUTPUT.has(path);
@@ -141,6 +144,21 @@ async function writeNewFile(path: string, chunks: Chunks, options: WriteOutputOp
   const host = createHash('sha256').update(hostname()).digest('hex').slice(0, 8);
   removePartialFiles(dirname(path), host, options);
   const partial = `${path}.omnikv-${host}-${process.pid}.tmp`;
+  if (ownPartialFiles.has(absolute(partial))) throw taken(path, 'is being written');
+  ownPartialFiles.add(absolute(partial));
+  try {
+    await writeAndPublish(partial, path, chunks, options);
+  } finally {
+    ownPartialFiles.delete(absolute(partial));
+  }
+}
+
+async function writeAndPublish(
+  partial: string,
+  path: string,
+  chunks: Chunks,
+  options: WriteOutputOptions,
+) {
   const file = await open(partial, 'ax', 0o600);
   try {
     for await (const chunk of chunks) {
@@ -160,19 +178,37 @@ async function writeNewFile(path: string, chunks: Chunks, options: WriteOutputOp
 function publish(partial: string, path: string): void {
   try {
     fs.linkSync(partial, path);
-    fs.unlinkSync(partial);
   } catch {
     // The name is taken, or the file system has no hard links, like FAT and many shared folders.
-    rejectExisting(path);
+    renameExclusively(partial, path);
+    return;
+  }
+  fs.rmSync(partial, { force: true });
+}
+
+/** Creating the name first is atomic. After a mere check, another writer could still take it. */
+function renameExclusively(partial: string, path: string): void {
+  try {
+    fs.closeSync(fs.openSync(path, 'wx', 0o600));
+  } catch (error) {
+    throw codeOf(error) === 'EEXIST' ? taken(path, 'already exists') : error;
+  }
+  try {
     fs.renameSync(partial, path);
+  } catch (error) {
+    fs.rmSync(path, { force: true });
+    throw error;
   }
 }
 
 function rejectExisting(path: string): void {
   const found = fs.lstatSync(path, { throwIfNoEntry: false });
-  if (found === undefined) return;
-  const what = found.isDirectory() ? 'is a directory' : 'already exists';
-  throw new OmnikvError('OMNIKV_IO', `${path} ${what}`, {
+  if (found !== undefined)
+    throw taken(path, found.isDirectory() ? 'is a directory' : 'already exists');
+}
+
+function taken(path: string, what: string): OmnikvError {
+  return new OmnikvError('OMNIKV_IO', `${path} ${what}`, {
     suggestions: ['Choose another name: a backup or an export never replaces anything.'],
   });
 }
@@ -183,7 +219,7 @@ function removePartialFiles(directory: string, host: string, { note }: WriteOutp
     for (const name of fs.readdirSync(directory)) {
       const [, writerHost, pid] = PARTIAL_FILE.exec(name) ?? [];
       const path = join(directory, name);
-      if (writerHost === undefined) continue;
+      if (writerHost === undefined || ownPartialFiles.has(absolute(path))) continue;
       if (writerHost !== host) note?.(`${path} is an unfinished file from another host`);
       else if (!isOtherProcess(Number(pid))) {
         fs.unlinkSync(path);

@@ -1,0 +1,64 @@
+/** Writers that meet in one directory never replace or remove each other's files. */
+
+import fs, { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+
+import { writeOutput } from '../../src/core/files/index.js';
+
+let root: string;
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'omnikv-output-'));
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+  rmSync(root, { recursive: true });
+});
+
+/** Writes `text` to the file `name`, and runs `meanwhile` while the file is unfinished. */
+async function write(name: string, text: string, meanwhile?: () => Promise<void>): Promise<void> {
+  async function* chunks() {
+    await meanwhile?.();
+    yield Buffer.from(text);
+  }
+  await writeOutput(join(root, name), chunks(), { isBinary: false });
+}
+
+function files(): Record<string, string> {
+  const read = (name: string) => [name, readFileSync(join(root, name), 'utf8')] as const;
+  return Object.fromEntries(readdirSync(root).map(read));
+}
+
+it('one process writes several files at once, and one name only once', async () => {
+  await write('a', 'first', async () => {
+    await write('b', 'second');
+    await expect(write('a', 'third')).rejects.toMatchObject({ code: 'OMNIKV_IO' });
+  });
+  expect(files()).toEqual({ a: 'first', b: 'second' });
+});
+
+it('without hard links, a rival cannot take the name just before the rename', async () => {
+  const { renameSync } = fs;
+  let rival: unknown = 'not run';
+  vi.spyOn(fs, 'linkSync').mockImplementation(() => {
+    throw Object.assign(new Error('no hard links'), { code: 'EPERM' });
+  });
+  vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
+    try {
+      rival = 'succeeded';
+      writeFileSync(to, 'rival', { flag: 'wx' });
+    } catch (error) {
+      rival = error;
+    }
+    renameSync(from, to);
+  });
+  syncBuiltinESMExports();
+  await write('a', 'first');
+  expect(rival).toMatchObject({ code: 'EEXIST' });
+  expect(files()).toEqual({ a: 'first' });
+});
