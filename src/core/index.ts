@@ -1,11 +1,12 @@
 /**
  * The library: replicated state machines, and the replicated log with its storages and its
- * configuration. The key-value client is in `omnikv/client`.
+ * configuration. The key-value client is in `omnikv/client`, which loads less code.
  *
  * Anything that this file does not export is internal and may change in any version.
  */
 
-export { connect } from './compat/client.js';
+export { connect } from './api/main-connect.js';
+export type { Kv } from './client/kv/kv.js';
 export type { Client, Value } from './compat/client-types.js';
 export type { LegacyMessage, Message, MessageBody } from './compat/messages.js';
 export type { OmniPaxosStatus } from './compat/protocol-status.js';

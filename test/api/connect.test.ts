@@ -9,6 +9,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { connect, type ConnectOptions } from '../../src/core/api/index.js';
 import { initCluster } from '../../src/core/cluster/index.js';
+import * as library from '../../src/core/index.js';
 
 let root: string;
 
@@ -29,7 +30,7 @@ afterEach(() => {
 
 /** The message of a call to nodes that do not run; it names the socket. */
 async function placeOf(options?: ConnectOptions): Promise<string> {
-  const kv = await connect(options);
+  const kv = await connect({ ...options, deadlineMs: 50 });
   const error: unknown = await kv.get('key').catch((cause: unknown) => cause);
   await kv.close();
   expect(error).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
@@ -49,4 +50,13 @@ it('connect names the directory that holds no cluster, and how to name another',
     suggestions: [expect.stringContaining('connect({ dir })')],
   });
   await expect(connect({ dir: '' })).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
+});
+
+it('connect of the main entry point opens the same handle', async () => {
+  const kv = await library.connect({ dir: join(root, 'one'), deadlineMs: 50 });
+  await expect(kv.get('key')).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+  await kv.close();
+  await expect(library.connect({ dir: root })).rejects.toMatchObject({
+    code: 'OMNIKV_NOT_A_CLUSTER',
+  });
 });

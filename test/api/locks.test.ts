@@ -72,6 +72,23 @@ describe('a lock', () => {
     expect(lock.isHeld).toBe(true);
   });
 
+  it.each([
+    { place: 'beside the leader', roundTripMs: 0, decideMs: 340, ttlMs: 1_500 },
+    { place: 'half a round trip away', roundTripMs: 140, decideMs: 320, ttlMs: 1_500 },
+    { place: 'a round trip away', roundTripMs: 300, decideMs: 340, ttlMs: 1_500 },
+    { place: 'behind a relay', roundTripMs: 0, decideMs: 700, ttlMs: 1_500 },
+    { place: 'in the same region', roundTripMs: 60, decideMs: 80, ttlMs: 300 },
+  ])('is kept with a TTL of five round trips by a holder $place', async ({ ttlMs, ...delays }) => {
+    for (const isWarm of [false, true]) {
+      const { cluster, wire, kv, until } = opened();
+      Object.assign(wire, { roundTripMs: delays.roundTripMs, decideMs: delays.decideMs });
+      if (isWarm) await until(kv.put('k', 1n));
+      const lock = await until(kv.lock('a', { ttlMs }));
+      await cluster.pass(4 * ttlMs);
+      expect(lock.signal.reason).toBeUndefined();
+    }
+  });
+
   it('outlives the leader, and so does its queue', async () => {
     const { cluster, kv, other, until } = opened();
     const lock = await until(kv.lock('a', { ttlMs: 3_000 }));
@@ -197,8 +214,35 @@ describe('a wait for a lock', () => {
   it('fails like any call if the cluster is down', async () => {
     const { cluster, kv, until } = opened();
     for (const pid of [1, 2, 3]) cluster.crash(pid);
-    await expect(until(kv.lock('a'))).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+    for (const [call, leastMs] of [
+      [() => kv.get('a'), 5_000],
+      [() => kv.lock('a'), 5_000],
+      [() => kv.tryLock('a'), 5_000],
+      [() => kv.lock('a', { waitMs: 7_000 }), 7_000],
+    ] as const) {
+      const fromMs = cluster.nowMs;
+      await expect(until<unknown>(call())).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+      expect(cluster.nowMs - fromMs).toBeGreaterThanOrEqual(leastMs);
+    }
   });
+
+  it.each([[[1, 2, 3]], [[1, 2]]])(
+    'outlasts a restart of the nodes %j, as any call',
+    async (pids) => {
+      const { cluster, kv, until } = opened();
+      for (const pid of pids) cluster.crash(pid);
+      await cluster.pass(1_000);
+      const calls = [kv.lock('a'), kv.tryLock('b'), kv.put('k', 1n), kv.get('k')].map(
+        track<unknown>,
+      );
+      await cluster.pass(3_000);
+      expect(calls.filter(({ isSettled }) => isSettled)).toEqual([]);
+      cluster.world.mend();
+      await cluster.pass(1_900);
+      expect(calls.filter(({ isSettled, error }) => !isSettled || error !== undefined)).toEqual([]);
+      expect(await until(kv.get('k'))).toBe(1n);
+    },
+  );
 });
 
 describe('lead', () => {

@@ -9,6 +9,7 @@ import {
 import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
 import { unixEndpoint } from '../../src/core/endpoint.js';
 import { OmnikvError } from '../../src/core/errors.js';
+import type { SnapshotDistances } from '../../src/core/replica/snapshot/snapshotter.js';
 import type { HistorySizes } from '../../src/core/replica/watch/change-history.js';
 import type {
   ClientRequest,
@@ -31,6 +32,10 @@ export class Wire {
   readonly sent: Sent[] = [];
   /** Nodes whose connections stay open while nothing passes. */
   readonly silent = new Set<number>();
+  /** The round trip from the handle to a node. */
+  roundTripMs = 0;
+  /** How long a node needs to decide a write. It answers "unknown" if its deadline is shorter. */
+  decideMs = 0;
   /** Replaces the reply to a request that the node has served. */
   rewrite: (sent: Sent, reply: ServerReplyBody) => ServerReplyBody = (_sent, reply) => reply;
 
@@ -52,9 +57,9 @@ export class VirtualCluster {
   readonly #connections = new Map<ConnectionHandlers, number>();
   #seed = 1;
 
-  constructor(historySizes?: HistorySizes) {
+  constructor(historySizes?: HistorySizes, distances?: SnapshotDistances) {
     const versionOf = () => PROTOCOL_VERSIONS.highest;
-    this.world = new ReplicaWorld(3, undefined, { versionOf, historySizes });
+    this.world = new ReplicaWorld(3, distances, { versionOf, historySizes });
     this.world.elect();
     this.world.ticks(2);
   }
@@ -96,9 +101,10 @@ export class VirtualCluster {
       clusterId: '0'.repeat(32),
       nodes,
       ports,
+      isPersistent: true,
       connector: this.#connector(wire),
     });
-    return new KvHandle(client, { ports });
+    return new KvHandle(client, { ports, isPersistent: true });
   }
 
   crash(pid: number): void {
@@ -141,10 +147,14 @@ export class VirtualCluster {
     const { world } = this;
     return (pid, handlers) => {
       let isClosed = false;
-      const whenOpen = (task: () => void) =>
-        world.scheduler.defer(() => {
+      const whenOpen = (task: () => void, extraMs = 0) => {
+        const deliver = () => {
           if (this.#connections.has(handlers) && !wire.silent.has(pid)) task();
-        });
+        };
+        const delayMs = wire.roundTripMs / 2 + extraMs;
+        if (delayMs === 0) world.scheduler.defer(deliver);
+        else world.scheduler.after(delayMs, deliver);
+      };
       world.scheduler.defer(() => {
         const { isDown, stateMachine, replica } = world.node(pid);
         if (isClosed || wire.silent.has(pid)) return;
@@ -159,8 +169,13 @@ export class VirtualCluster {
         encodeClientRequest(request);
         const sent = { pid, body: request.body };
         wire.sent.push(sent);
-        const reply = (id: number, body: ServerReplyBody) =>
-          whenOpen(() => handlers.replied({ id, body: wire.rewrite(sent, body) }));
+        const decideMs = request.body.kind === 'execute' ? wire.decideMs : 0;
+        const isLate = decideMs > request.deadlineMs;
+        const reply = (id: number, served: ServerReplyBody) => {
+          const body: ServerReplyBody = isLate ? { kind: 'unknown', message: 'late' } : served;
+          const deliver = () => handlers.replied({ id, body: wire.rewrite(sent, body) });
+          whenOpen(deliver, Math.min(decideMs, request.deadlineMs));
+        };
         whenOpen(() => {
           const received = {
             ...request,

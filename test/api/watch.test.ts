@@ -266,3 +266,24 @@ describe('a watch from the state', () => {
     expect(seen).toMatchObject([{ key: 'b' }, { type: 'synced' }]);
   });
 });
+
+describe('a watch that has missed nothing', () => {
+  it.each(['crash', 'stop'])('continues after a snapshot and a %s of all nodes', async (end) => {
+    const cluster = new VirtualCluster(undefined, { pointBytes: 4_000, keptBytes: 2_000 });
+    const [kv, writer] = [cluster.connect(), cluster.connect()];
+    const watch = kv.watch({ key: 'quiet' });
+    await cluster.until(watch.ready);
+    const { seen, end: outcome } = follow(watch);
+    for (let n = 0; n < 5; n++) await cluster.until(writer.put('other', 'x'.repeat(1_000)));
+    await cluster.pass(200);
+    expect(cluster.world.nodes.map(({ snapshots }) => snapshots.files.size)).toEqual([1, 1, 1]);
+    if (end === 'stop') for (const { replica } of cluster.world.nodes) replica.refuseNew();
+    await cluster.settle();
+    for (const pid of [1, 2, 3]) cluster.crash(pid);
+    cluster.world.mend();
+    await cluster.until(writer.put('quiet', 'new'));
+    await cluster.pass(1_000);
+    expect(outcome.error).toBeUndefined();
+    expect(seen).toMatchObject([{ key: 'quiet', value: 'new' }]);
+  });
+});

@@ -119,7 +119,10 @@ it('does not lose its way when the connection is full', async () => {
 
 it('is refused by a node of another cluster', async () => {
   await world.node(1, [], { onClient }).server.listen();
-  client = openHandle({ clusterId: 'ff'.repeat(16), nodes: endpointsOf({ 1: world.path(1) }) });
+  // Even a call that would wait through any outage ends, although node 2 is only down.
+  const nodes = endpointsOf({ 1: world.path(1), 2: world.path(2) });
+  const limits = { deadlineMs: BEYOND_ANY_TEST_MS, isPersistent: true };
+  client = openHandle({ clusterId: 'ff'.repeat(16), nodes, ...limits });
   await expect(client.get('k')).rejects.toMatchObject({ code: 'OMNIKV_WRONG_CLUSTER' });
 });
 

@@ -98,6 +98,14 @@ describe('a watch', () => {
     expect(pushed()).toMatchObject({ changes: [] });
   });
 
+  it('gets a newer cursor from a node that stops', () => {
+    const { leader, write, watch } = started();
+    const reply = watch(leader, 'quiet');
+    const next = write(put('k', 1n)) + 1;
+    leader.replica.refuseNew();
+    expect(reply()).toEqual({ kind: 'changes', changes: [], next });
+  });
+
   it('is told when the history is gone, and skips nothing', () => {
     const { leader, write, watch } = started();
     for (let i = 0; i < 1_500; i++) write(put('k', 1n));

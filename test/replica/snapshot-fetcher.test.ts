@@ -168,6 +168,41 @@ it('ends a long wait for an unresponsive peer when another peer responds again',
   expect(asked).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
 });
 
+describe('a source whose timeout has grown', () => {
+  /** Only node 2 has the snapshot. It stalled until its timeout was 8 s, and then recovered. */
+  function afterStalls() {
+    const asked: number[] = [];
+    const unresponsive = new Set<number>();
+    const fetcher = fetcherOf((to) => asked.push(to), unresponsive);
+    const chunk = { kind: 'chunk', snapshotIdx: 9, digest: 7 } as const;
+    fetcher.handle(leader, { ...chunk, number: 0, bytes: undefined }, 0);
+    for (const nowMs of [1_001, 3_002, 7_003]) fetcher.poll(nowMs);
+    const encoder = new SnapshotEncoder(9);
+    const sessions = { kind: 'sessions', sessions: [] } as const;
+    for (const [number, part] of [HEAD, sessions].entries()) {
+      fetcher.handle(2, { ...chunk, number, bytes: encoder.encode(part).slice() }, 7_100 + number);
+    }
+    asked.length = 0;
+    return { fetcher, asked, unresponsive };
+  }
+
+  it('is not waited for once it has died, if another node has another snapshot', () => {
+    const { fetcher, unresponsive } = afterStalls();
+    fetcher.poll(7_200 + CHUNK_TIMEOUT_MS);
+    expect(fetcher.isSupersededBy(offerOf(8))).toBe(false);
+    unresponsive.add(2);
+    fetcher.poll(7_210 + CHUNK_TIMEOUT_MS);
+    expect(fetcher.isSupersededBy(offerOf(8))).toBe(true);
+  });
+
+  it('is asked again at once if its connection was replaced between two ticks', () => {
+    const { fetcher, asked } = afterStalls();
+    fetcher.linkDown(2);
+    fetcher.poll(7_200);
+    expect(asked).toContain(2);
+  });
+});
+
 it('asks the leader for the head of what it has offered, as that keeps it there, and no more (X9)', () => {
   const asked: string[] = [];
   const fetcher = new SnapshotFetcher({

@@ -63,7 +63,9 @@ it('a handle outlives the nodes that it talked to', async () => {
   try {
     await kv.put('key', 'before');
     await cluster.ok('stop');
-    await expect(kv.get('key')).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+    await expect(kv.get('key', { deadlineMs: 100 })).rejects.toMatchObject({
+      code: 'OMNIKV_UNREACHABLE',
+    });
     await cluster.ok('start');
     expect(await kv.get('key')).toBe('before');
   } finally {

@@ -43,7 +43,7 @@ async function openKv(options: DirectoryOptions): Promise<Kv> {
   try {
     checkOptions('connect', options);
     const cluster = locateCluster(chooseCluster({ directory: options.dir, url: options.url }));
-    const limits = { deadlineMs: options.deadlineMs, signal: options.signal };
+    const limits = { deadlineMs: options.deadlineMs, signal: options.signal, isPersistent: true };
     return new KvHandle(await connectToCluster(cluster, limits), limits);
   } catch (error) {
     throwForProgram(error);

@@ -43,6 +43,7 @@ export interface CallbackClientOptions extends DispatcherOptions {
   readonly maxSessions: number;
   readonly deadlineMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  readonly isPersistent?: boolean | undefined;
 }
 
 export class CallbackClient implements Sender {
@@ -61,6 +62,7 @@ export class CallbackClient implements Sender {
     this.#defaults = {
       deadlineMs: options.deadlineMs ?? DEFAULT_COMMAND_TIMEOUT_MS,
       signal: options.signal,
+      isPersistent: options.isPersistent,
     };
     this.#dispatcher = new Dispatcher(options);
     this.#pool = new SessionPool({ maxSessions: options.maxSessions, newNonce: this.#newNonce });
@@ -201,7 +203,7 @@ export class CallbackClient implements Sender {
       deadlineMs: deadlineMs ?? this.#defaults.deadlineMs,
       signal: signal ?? this.#defaults.signal,
       attemptMs,
-      isPersistent,
+      isPersistent: isPersistent ?? this.#defaults.isPersistent,
       awaitsOutcome,
     };
   }

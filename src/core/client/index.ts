@@ -61,6 +61,7 @@ export function openHandle(options: HandleOptions): Client {
     maxSessions: options.maxSessions ?? MAX_CLIENT_SESSIONS,
     deadlineMs,
     signal,
+    isPersistent: options.isPersistent,
   });
   return new Client(sender);
 }

@@ -17,6 +17,8 @@ export interface HandleOptions extends CallOptions {
   readonly clusterId: string;
   /** With an `AddressBook`, the client can reach other hosts and follows the members. */
   readonly nodes: Endpoints;
+  /** The default of `SendOptions.isPersistent`. */
+  readonly isPersistent?: boolean | undefined;
   /** Restricts the client to this one of the nodes. */
   readonly onlyNode?: number | undefined;
   /** Replaces the real clock, scheduler and randomness, for tests. */
@@ -108,7 +110,7 @@ export interface SendOptions extends Omit<CallOptions, 'signal'> {
   readonly attemptMs?: number;
   /**
    * Keeps retrying while the cluster is down, instead of failing before the deadline. A rejected
-   * certificate still ends the call.
+   * certificate, or another cluster in the directory, still ends the call.
    */
   readonly isPersistent?: boolean;
   /**

@@ -455,6 +455,7 @@ export class Replica {
       this.#handOver.end(refusal);
       this.#proposer.refuseWaiting(refusal);
       this.#reader.refuseAll(refusal);
+      if (!this.isLoading) this.#longPolls.reportProgress();
       this.#longPolls.rejectAll(refusal);
     });
     this.#options.handlers.onTurnEnd();
@@ -596,7 +597,7 @@ export class Replica {
     for (const outcome of consensus.takeReadyReads()) this.#reader.handleOutcome(outcome);
     this.#reader.answerScans();
     this.#reader.answerConfirmed(nowMs);
-    if (!this.isLoading) this.#longPolls.answer(nowMs);
+    if (!this.isLoading) this.#longPolls.answer(nowMs, this.#snapshots?.startedIdx);
     const hasAppended = this.#levels.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();

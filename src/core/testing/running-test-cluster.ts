@@ -80,8 +80,9 @@ export class RunningTestCluster implements TestCluster {
 
   async connect(): Promise<Kv> {
     return await this.#track(async () => {
-      const client = await connectToCluster(this.#cluster);
-      const handle = new KvHandle(this.#record?.(client) ?? client);
+      const options = { isPersistent: true };
+      const client = await connectToCluster(this.#cluster, options);
+      const handle = new KvHandle(this.#record?.(client) ?? client, options);
       this.#handles.add(handle);
       return handle;
     });

@@ -4,7 +4,7 @@
  * unless it is renewed within its TTL.
  */
 
-import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
 import { MAX_TICKETS } from '../../kv/model/format-constants.js';
 import type { TicketState } from '../../kv/model/ticket.js';
 import type { ReplyTo } from '../../kv/operations/index.js';
@@ -22,15 +22,25 @@ import type { Renewable, Renewals } from './renewals.js';
 /** A holder gives up after this share of the TTL. The rest is a margin for clock drift (B4). */
 const VALID_SHARE = 0.9;
 /** A ticket last confirmed more than this share of the TTL ago is renewed before it is used. */
-const FRESH_SHARE = 0.6;
+const FRESH_SHARE = 0.55;
+/**
+ * If the `acquire` took more than this share of the TTL, the ticket is renewed before it is used.
+ * The first renewal may take twice as long, because it registers a session, and would be too late.
+ */
+const SLOW_ACQUIRE_SHARE = 0.25;
 /** How long an abandoned `acquire` may take to return a ticket, so that it can be released. */
 const CLEANUP_MS = 5_000;
+
+/** The errors of a request that found the cluster down. */
+const OUTAGE_ERRORS: ReadonlySet<ErrorId> = new Set(['OMNIKV_UNREACHABLE', 'OMNIKV_NO_QUORUM']);
 
 export interface ClaimRequest extends Omit<Acquire, 'kind'> {
   /** The claim fails if it does not hold the lock after this long. May be Infinity. */
   readonly timeoutMs: number;
   /** Whether the first `acquire` waits for a cluster that is down. Later ones always do. */
   readonly isPersistent: boolean;
+  /** How long a first `acquire` that is not persistent is repeated while the cluster is down. */
+  readonly outageMs?: number;
 }
 
 /** Exactly one of `held`, `busy` and `failed` is called. `lost` may follow `held`. */
@@ -65,6 +75,10 @@ export class Claim implements Renewable {
   #phase: Phase = 'acquiring';
   #ticket = 0;
   #confirmedAtMs = -Infinity;
+  #needsRenewal = false;
+  #outageEndsAtMs = 0;
+  /** Why the last `acquire` found the cluster down, until another one is answered. */
+  #outage: OmnikvError | undefined;
   /** Aborts the `acquire` or the long poll that is in flight. */
   #inFlight: Cancellation | undefined;
 
@@ -89,6 +103,7 @@ export class Claim implements Renewable {
   }
 
   start(): void {
+    this.#outageEndsAtMs = this.#context.ports.clock.nowMs() + (this.#request.outageMs ?? 0);
     this.#alarm.setAfter(this.#request.timeoutMs);
     this.#acquire(this.#request.isPersistent);
   }
@@ -134,7 +149,9 @@ export class Claim implements Renewable {
     // Once `isHeld` has been false, a late renewal must not make it true again.
     if (this.#phase === 'held' && !this.isHeld) this.#loseByTime();
     else {
-      if (state.kind !== 'gone') this.#confirmedAtMs = sentAtMs;
+      // Two renewals can be in flight, and the older one may be confirmed last.
+      if (state.kind !== 'gone') this.#confirmedAtMs = Math.max(this.#confirmedAtMs, sentAtMs);
+      this.#needsRenewal = false;
       this.#onState(state);
     }
   }
@@ -166,6 +183,7 @@ export class Claim implements Renewable {
   #onAcquired(reply: ReplyTo<Acquire>, sentAtMs: number): void {
     const isWanted = this.#phase === 'acquiring';
     this.#inFlight = undefined;
+    this.#outage = undefined;
     if (reply.kind !== 'held' && reply.kind !== 'waiting') {
       this.#finish();
       if (!isWanted) return;
@@ -175,6 +193,7 @@ export class Claim implements Renewable {
       this.#phase = 'waiting';
       this.#ticket = reply.ticket;
       this.#confirmedAtMs = sentAtMs;
+      this.#needsRenewal = this.#ageMs >= SLOW_ACQUIRE_SHARE * this.ttlMs;
       this.#context.renewals.add(reply.ticket, this);
       if (reply.kind === 'held') this.#onState({ kind: 'held', fence: reply.ticket });
       else this.#poll();
@@ -186,10 +205,17 @@ export class Claim implements Renewable {
     // The session was evicted. If the request created a ticket, that ticket expires by its TTL.
     if (isWanted && error instanceof UnknownOutcomeError && this.#request.waits)
       this.#acquire(true);
-    else {
+    else if (isWanted && this.#mayOutlast(error)) {
+      this.#outage = error;
+      this.#acquire(false);
+    } else {
       this.#finish();
       if (isWanted) this.#handlers.failed(error);
     }
+  }
+
+  #mayOutlast({ code }: OmnikvError): boolean {
+    return OUTAGE_ERRORS.has(code) && this.#context.ports.clock.nowMs() < this.#outageEndsAtMs;
   }
 
   #poll(): void {
@@ -223,8 +249,8 @@ export class Claim implements Renewable {
       return;
     }
     const isNew = this.#phase === 'waiting';
-    // The confirmation is too old to rely on. A renewal is overdue, and its reply calls this again.
-    if (isNew && this.#ageMs >= FRESH_SHARE * this.ttlMs) return;
+    // The confirmation is too old to rely on. The reply to the next renewal calls this again.
+    if (isNew && (this.#needsRenewal || this.#ageMs >= FRESH_SHARE * this.ttlMs)) return;
     this.#phase = 'held';
     this.#alarm.set(this.#confirmedAtMs + VALID_SHARE * this.ttlMs);
     if (!isNew) return;
@@ -235,7 +261,7 @@ export class Claim implements Renewable {
   #onAlarm(): void {
     if (this.#phase === 'held') this.#loseByTime();
     else if (this.#phase === 'leaving') this.#abortInFlight();
-    else this.cancel(this.#timeoutError());
+    else this.cancel(this.#outage ?? this.#timeoutError());
   }
 
   #loseByTime(): void {

@@ -12,11 +12,16 @@ import { Alarm } from './alarm.js';
 import { persistent } from './persistent.js';
 
 const RENEWALS_PER_TTL = 3;
+/**
+ * On distant hosts, a round is due before the last one is confirmed. Rounds that waited for each
+ * other would leave two full latencies between a send and the next confirmation.
+ */
+const MAX_ROUNDS = 2;
 /** The pause after a renewal that the cluster rejected. */
 const RETRY_MS = 50;
 /**
- * An attempt may take a sixth of the TTL, within these bounds, in case the leader has lost its
- * quorum.
+ * An attempt may take half of the TTL, within these bounds. That is enough for the two round trips
+ * of a relayed write, and still ends the wait for a leader that has lost its quorum.
  */
 const MIN_ATTEMPT_MS = 250;
 const MAX_ATTEMPT_MS = 1_000;
@@ -33,8 +38,8 @@ export class Renewals {
   readonly #ports: ClientPorts;
   readonly #owners = new Map<number, Renewable>();
   readonly #alarm: Alarm;
-  /** Aborts the round of renewals that is in flight. */
-  #round: AbortController | undefined;
+  /** Each controller aborts one round of renewals that is in flight. */
+  readonly #rounds = new Set<AbortController>();
 
   constructor(sender: Sender, ports: ClientPorts) {
     this.#sender = sender;
@@ -45,7 +50,7 @@ export class Renewals {
   add(ticket: number, owner: Renewable): void {
     this.#owners.set(ticket, owner);
     const atMs = dueAtMs(owner);
-    if (this.#round === undefined && atMs < this.#alarm.atMs) this.#alarm.set(atMs);
+    if (this.#rounds.size < MAX_ROUNDS && atMs < this.#alarm.atMs) this.#alarm.set(atMs);
   }
 
   remove(ticket: number): void {
@@ -53,21 +58,26 @@ export class Renewals {
     if (this.#owners.size > 0) return;
     // A pending timer or call would keep the process alive.
     this.#alarm.clear();
-    this.#round?.abort();
+    for (const round of this.#rounds) round.abort();
   }
 
   #renewAll(): void {
-    const round = (this.#round = new AbortController());
+    const round = new AbortController();
+    this.#rounds.add(round);
     const all = [...this.#owners.keys()];
-    let attemptMs = MAX_ATTEMPT_MS;
-    for (const { ttlMs } of this.#owners.values()) attemptMs = Math.min(attemptMs, ttlMs / 6);
-    const options = persistent(round.signal, Math.max(MIN_ATTEMPT_MS, attemptMs));
+    let ttlMs = Infinity;
+    for (const owner of this.#owners.values()) ttlMs = Math.min(ttlMs, owner.ttlMs);
+    const attemptMs = Math.min(Math.max(ttlMs / 2, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
+    const options = persistent(round.signal, attemptMs);
     const sentAtMs = this.#ports.clock.nowMs();
+    if (this.#rounds.size < MAX_ROUNDS) this.#alarm.set(sentAtMs + ttlMs / RENEWALS_PER_TTL);
     let openCount = Math.ceil(all.length / MAX_TICKETS_PER_OPERATION);
     let pauseMs = 0;
     const finish = (): void => {
       openCount -= 1;
-      if (openCount === 0) this.#scheduleNext(pauseMs);
+      if (openCount > 0) return;
+      this.#rounds.delete(round);
+      this.#scheduleNext(pauseMs);
     };
     for (let from = 0; from < all.length; from += MAX_TICKETS_PER_OPERATION) {
       const tickets = all.slice(from, from + MAX_TICKETS_PER_OPERATION);
@@ -85,7 +95,6 @@ export class Renewals {
   }
 
   #scheduleNext(pauseMs: number): void {
-    this.#round = undefined;
     let atMs = Infinity;
     for (const owner of this.#owners.values()) atMs = Math.min(atMs, dueAtMs(owner));
     this.#alarm.set(Math.max(atMs, this.#ports.clock.nowMs() + pauseMs));

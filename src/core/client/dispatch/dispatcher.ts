@@ -468,13 +468,23 @@ export class Dispatcher implements LinkOwner {
   /**
    * Whether the call should fail early: it is not persistent, none of its attempts may have taken
    * effect, and two connections in a row have failed to each node that could serve it. A rejected
-   * certificate ends any call, because a watch would otherwise wait silently forever.
+   * certificate or a replaced cluster ends any call, because a watch would otherwise wait silently
+   * forever.
    */
   #isHopeless(call: Call): boolean {
     if (this.#routing.isRejectedSince(call.startedAtMs)) return true;
-    if (call.isPersistent) return false;
-    if (call.exchange.isInDoubt) return false;
+    const isWaiting = call.isPersistent || call.exchange.isInDoubt;
+    if (isWaiting && !this.#isClusterReplaced()) return false;
     return this.#routing.isHopelessSince(call.startedAtMs, this.#pidsOf(call));
+  }
+
+  /**
+   * Whether a local socket now belongs to another cluster, as it does after a restore. A remote
+   * address proves nothing, because another node may have it only for a while.
+   */
+  #isClusterReplaced(): boolean {
+    const local = this.#routing.pids.filter((pid) => !this.isRemote(pid));
+    return this.#routing.lastErrorOf(local)?.code === 'OMNIKV_WRONG_CLUSTER';
   }
 
   #isWithoutQuorum(call: Call, nowMs: number): boolean {

@@ -19,9 +19,10 @@ import { jsonCodec, plainCodec, plainValue, schemaCodec, type ValueCodec } from 
 
 type SpaceOptions = { readonly json: true } | { readonly schema: StandardSchema };
 
-/** `deadlineMs` and `signal` must be those that the client was opened with. */
+/** `deadlineMs`, `signal` and `isPersistent` must be those that the client was opened with. */
 export interface KvHandleOptions extends CallOptions {
   readonly ports?: ClientPorts;
+  readonly isPersistent?: boolean;
 }
 
 export class KvHandle implements Kv {
@@ -38,7 +39,7 @@ export class KvHandle implements Kv {
     this.#client = new Client(watches.sender);
     this.#context = { client: this.#client, ports, watches, deadlineMs, signal };
     this.#all = new KeySpace(this.#context, '', plainCodec);
-    this.#locks = new Locks(this.#context);
+    this.#locks = new Locks(this.#context, options.isPersistent === true);
     this.watch = this.#all.watch.bind(this.#all);
   }
 

@@ -74,10 +74,13 @@ type LockCall = 'lock' | 'tryLock' | 'semaphore' | 'lead';
 export class Locks {
   readonly #context: HandleContext;
   readonly #claims: Claims;
+  readonly #isPersistent: boolean;
   readonly #terms = new AbortWatch<HeldLock>((term, signal) => term.abort(signal.reason));
 
-  constructor(context: HandleContext) {
+  /** If `isPersistent` is false, a call fails as soon as it finds the cluster down. */
+  constructor(context: HandleContext, isPersistent: boolean) {
     this.#context = context;
+    this.#isPersistent = isPersistent;
     this.#claims = new Claims(context.client.sender, context.ports);
   }
 
@@ -183,7 +186,9 @@ export class Locks {
     } = options ?? {};
     const waits = call !== 'tryLock' && waitMs > 0;
     const timeoutMs = waits ? waitMs : this.#context.deadlineMs;
-    return { name, limit, ttlMs, label, waits, timeoutMs, isPersistent: call === 'lead' };
+    const deadlineMs = timeoutMs === Infinity ? this.#context.deadlineMs : timeoutMs;
+    const outageMs = this.#isPersistent ? deadlineMs : 0;
+    return { name, limit, ttlMs, label, waits, timeoutMs, isPersistent: call === 'lead', outageMs };
   }
 }
 

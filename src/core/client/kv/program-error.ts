@@ -20,6 +20,10 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
     'Name the tls/client.pem that `omnikv join` wrote in the URL: ?credentials=/path/client.pem.',
   OMNIKV_UNREACHABLE:
     'Start the cluster (`omnikv start`) and call again: the handle connects by itself.',
+  OMNIKV_WRONG_CLUSTER:
+    'A handle belongs to one cluster, and a restore creates a new one. Close the handle and call connect() again. Versions and watch cursors of the old cluster no longer apply.',
+  OMNIKV_CERTIFICATE:
+    'If the cluster was restored or created again, join it with a new invitation, and call connect() again. Otherwise check the credentials file and the clock of this host.',
   OMNIKV_NO_QUORUM:
     'Call again once a majority of the nodes runs (`omnikv recover`): the handle finds them by itself.',
   OMNIKV_TIMEOUT: 'Call again, with a longer deadlineMs if the cluster is busy.',

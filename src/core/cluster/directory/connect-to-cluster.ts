@@ -6,7 +6,7 @@ import type { ClusterLocation } from './find-cluster.js';
 
 export async function connectToCluster(
   cluster: ClusterLocation,
-  options: Pick<HandleOptions, 'deadlineMs' | 'signal' | 'maxSessions'> = {},
+  options: Pick<HandleOptions, 'deadlineMs' | 'signal' | 'isPersistent' | 'maxSessions'> = {},
 ): Promise<Client> {
   const { openHandle } = await import('../../client/index.js');
   return openHandle({ ...options, clusterId: cluster.clusterId, nodes: addressBookOf(cluster) });

@@ -61,10 +61,12 @@ export class SnapshotFetcher {
   /** The chunks that have arrived and wait to be written in order. */
   readonly #early = new Map<number, Uint8Array>();
   readonly #without = new Set<number>();
-  /** The peers that have sent no chunk since a timeout, in the order of their latest timeouts. */
+  /** The peers that seem dead or have sent no chunk since a timeout, the latest timeout last. */
   readonly #silent = new Set<number>();
   /** The increased timeouts of slow peers. On a slow link, a retry would only add more delay. */
   readonly #timeoutsMs = new Map<number, number>();
+  /** When each peer's last chunk arrived, and how long after the one before it. */
+  readonly #arrivals = new Map<number, { readonly atMs: number; readonly gapMs: number }>();
   /** The number of chunks that are written or being written. */
   #takenCount = 0;
   #position = 0;
@@ -120,11 +122,17 @@ export class SnapshotFetcher {
     if (snapshot.digest === this.#options.offer.snapshot.digest) this.#without.delete(from);
   }
 
+  /** The requests on a closed connection are lost, even if the peer reconnects before a tick. */
+  linkDown(pid: number): void {
+    for (const [number, { to }] of this.#asked) if (to === pid) this.#asked.delete(number);
+  }
+
   /** Retries timed-out requests and requests the next chunks. Called per tick and per chunk. */
   poll(nowMs: number): void {
     if (this.#isEnded) return;
     for (const [number, { to, atMs, timeoutMs }] of this.#asked) {
       const waitedMs = nowMs - atMs;
+      if (waitedMs > CHUNK_TIMEOUT_MS && this.#seemsDead(to, nowMs)) this.#silent.add(to);
       // An increased timeout ends early if the peer is unresponsive and another one can be asked.
       const isOverdue =
         waitedMs > timeoutMs || (waitedMs > CHUNK_TIMEOUT_MS && !this.#candidates().includes(to));
@@ -154,6 +162,8 @@ export class SnapshotFetcher {
     if (asked?.to === from) this.#windows.answered(from, nowMs - asked.atMs);
     this.#asked.delete(number);
     this.#silent.delete(from);
+    const gapMs = nowMs - (this.#arrivals.get(from)?.atMs ?? asked?.atMs ?? nowMs);
+    this.#arrivals.set(from, { atMs: nowMs, gapMs });
     if (bytes === undefined || !isIntactChunk(bytes, snapshotIdx, number)) this.#without.add(from);
     else if (number >= this.#takenCount) {
       this.#early.set(number, bytes);
@@ -173,6 +183,15 @@ export class SnapshotFetcher {
     const { snapshotIdx, digest } = this.#options.offer.snapshot;
     this.#asked.set(number, { to, atMs: nowMs, timeoutMs: this.#timeoutFor(to) });
     this.#options.send(to, { kind: 'chunkRequest', snapshotIdx, digest, number });
+  }
+
+  /**
+   * Whether a peer has stopped responding to anything. On a slow link, heartbeats queue behind the
+   * chunks, so the silence must also be much longer than the last chunk took.
+   */
+  #seemsDead(pid: number, nowMs: number): boolean {
+    const { atMs = -Infinity, gapMs = 0 } = this.#arrivals.get(pid) ?? {};
+    return nowMs - atMs > 2 * gapMs && !this.#options.isResponsive(pid);
   }
 
   /** The timeout for a request. It stays short as long as another peer can be asked instead. */

@@ -145,6 +145,11 @@ export class Snapshots {
     return this.#loadingIdx;
   }
 
+  /** The index of the last snapshot that this node has started to write, or 0. */
+  get startedIdx(): number {
+    return this.#snapshotter.startedIdx;
+  }
+
   /** During a fetch, the share of the decided log that has arrived, from 0 to 1. */
   get fetched(): number | undefined {
     return this.#fetcher?.learned;
@@ -213,6 +218,7 @@ export class Snapshots {
 
   linkDown(pid: number): void {
     this.#source.dropRequestsOf(pid);
+    this.#fetcher?.linkDown(pid);
   }
 
   handleEvent(event: ProtocolEvent): void {

@@ -133,6 +133,7 @@ export class Snapshotter {
   /** Whether the disk is nearly full, so that clients depend on a snapshot to free space. */
   #isUrgent = false;
   #lastIdx = 0;
+  #startedIdx = 0;
   #isDamaged = false;
   #shrunkSinceMs: number | undefined;
   #requests: readonly Requested[] = [];
@@ -218,6 +219,11 @@ export class Snapshotter {
   /** The encoded size of all entries that were applied. */
   get loggedBytes(): number {
     return this.#loggedBytes;
+  }
+
+  /** The index of the last snapshot that was started, which may not be on the disk yet. */
+  get startedIdx(): number {
+    return this.#startedIdx;
   }
 
   /** The index below which the next snapshot allows the log to be compacted. */
@@ -355,6 +361,7 @@ export class Snapshotter {
     if (this.covers(stateMachine.appliedIdx)) return;
     const frozen = stateMachine.freeze();
     const { snapshotIdx } = frozen;
+    this.#startedIdx = snapshotIdx;
     this.#making = {
       frozen,
       encoder: new SnapshotEncoder(snapshotIdx),

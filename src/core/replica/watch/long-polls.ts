@@ -82,7 +82,16 @@ export class LongPolls implements StateObserver {
       return;
     }
     const { selector, since } = body;
-    this.#watches.submit({ sink, requestId, arrivedAtMs, deadlineAtMs, endsAtMs, selector, since });
+    this.#watches.submit({
+      sink,
+      requestId,
+      arrivedAtMs,
+      deadlineAtMs,
+      endsAtMs,
+      selector,
+      since,
+      clientIdx: since,
+    });
   }
 
   onPut(index: number, key: string, value: Value): void {
@@ -108,12 +117,15 @@ export class LongPolls implements StateObserver {
     for (const ticket of this.#parkedTickets.keys()) this.onTicket(ticket);
   }
 
-  /** Answers or parks a slice of the due requests. The state must not be loading. */
-  answer(nowMs: number): void {
+  /**
+   * Answers or parks a slice of the due requests. The state must not be loading. `snapshotIdx` is
+   * the index of the last snapshot that the node has started to write.
+   */
+  answer(nowMs: number, snapshotIdx = 0): void {
     if (this.#dueTickets.length > 0) {
       for (const poll of this.#dueTickets.splice(0)) this.#answerTicket(poll, nowMs);
     }
-    this.#watches.answer(nowMs);
+    this.#watches.answer(nowMs, snapshotIdx);
   }
 
   /**
@@ -127,6 +139,11 @@ export class LongPolls implements StateObserver {
     for (const [ticket, polls] of this.#parkedTickets) {
       if (polls.some((poll) => hasWaitEnded(poll, nowMs))) this.onTicket(ticket);
     }
+  }
+
+  /** Gives the quiet watches the newest cursor. The state must not be loading. */
+  reportProgress(): void {
+    this.#watches.reportProgressBelow(this.#stateMachine.appliedIdx);
   }
 
   rejectAll(refusal: Refusal): void {

@@ -18,7 +18,10 @@ const TURN_BYTES = 1_024 * 1_024;
 const RESPONSE_COST_BYTES = 512;
 const NO_CHANGES = new Uint8Array(0);
 
-export type WatchPoll = LongPoll & Cursor;
+export interface WatchPoll extends LongPoll, Cursor {
+  /** The cursor that the client has. `since` advances on this node without the client's knowledge. */
+  readonly clientIdx: number;
+}
 
 interface Ready {
   readonly poll: WatchPoll;
@@ -40,6 +43,7 @@ export class WatchPolls {
   /** The time of the current call of `answer`. */
   #nowMs = 0;
   #progressAtBytes = 0;
+  #snapshotIdx = 0;
 
   constructor(stateMachine: { readonly appliedIdx: number }, sizes: HistorySizes) {
     this.#stateMachine = stateMachine;
@@ -79,7 +83,13 @@ export class WatchPolls {
   }
 
   /** Reads a slice of the history, and sends a slice of the responses. */
-  answer(nowMs: number): void {
+  answer(nowMs: number, snapshotIdx = 0): void {
+    // After a restart, the history begins at the snapshot. A quiet watch gets a cursor that is not
+    // below it as soon as the snapshot is started, because the node may crash at any time (W5).
+    if (snapshotIdx > this.#snapshotIdx) {
+      this.#snapshotIdx = snapshotIdx;
+      this.reportProgressBelow(snapshotIdx);
+    }
     // A quiet watch gets a newer cursor (the `next` index of a response) long before its old one
     // drops out of the history (W5).
     if (this.#history.writtenBytes - this.#progressAtBytes >= this.#sizes.changeBytes / 4) {
@@ -102,11 +112,19 @@ export class WatchPolls {
 
   /** Sends a newer cursor to the parked requests whose wait ends by `untilMs`. */
   reportProgress(untilMs: number): void {
+    this.#reportProgressTo((poll) => hasWaitEnded(poll, untilMs));
+  }
+
+  /** Sends a newer cursor to the parked requests whose client has one below `index`. */
+  reportProgressBelow(index: number): void {
+    this.#reportProgressTo(({ clientIdx }) => clientIdx < index);
+  }
+
+  #reportProgressTo(isChosen: (poll: WatchPoll) => boolean): void {
     const { appliedIdx } = this.#stateMachine;
-    const hasEnded = (poll: WatchPoll): boolean => hasWaitEnded(poll, untilMs);
     for (const polls of this.#parked.values()) {
-      if (!polls.some(hasEnded)) continue;
-      for (const poll of this.#unpark(polls, hasEnded)) {
+      if (!polls.some(isChosen)) continue;
+      for (const poll of this.#unpark(polls, isChosen)) {
         this.#reply(poll, NO_CHANGES, Math.max(poll.since, appliedIdx));
       }
     }
@@ -155,7 +173,8 @@ export class WatchPolls {
     changed: (poll, records, next) => void this.#ready.push({ poll, records, next }),
     caughtUp: (poll) => {
       const parked = this.#parked.get(poll.selector);
-      if (hasWaitEnded(poll, this.#nowMs)) this.#reply(poll, NO_CHANGES, poll.since);
+      const isStale = poll.clientIdx < this.#snapshotIdx;
+      if (isStale || hasWaitEnded(poll, this.#nowMs)) this.#reply(poll, NO_CHANGES, poll.since);
       else if (parked === undefined) this.#parked.add(poll.selector, [poll]);
       else parked.push(poll);
     },
