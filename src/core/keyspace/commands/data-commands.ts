@@ -1,4 +1,4 @@
-/** The commands on keys, strings, hashes, lists, sets and sorted sets. */
+/** The commands on keys, strings, hashes, lists, sets, sorted sets and streams. */
 
 import type { Command } from '../model/command.js';
 import { HASH_COMMANDS } from './hashes.js';
@@ -16,6 +16,7 @@ import { SORTED_SET_ALGEBRA_COMMANDS } from './sorted-sets/algebra.js';
 import { SORTED_SET_MEMBER_COMMANDS } from './sorted-sets/members.js';
 import { SORTED_SET_POP_COMMANDS } from './sorted-sets/pops.js';
 import { SORTED_SET_RANGE_COMMANDS } from './sorted-sets/ranges.js';
+import { STREAM_COMMANDS } from './streams/index.js';
 import { BITFIELD_COMMANDS } from './strings/bitfield.js';
 import { BIT_COMMANDS } from './strings/bits.js';
 import { COUNTER_COMMANDS } from './strings/counters.js';
@@ -45,4 +46,5 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...SORTED_SET_RANGE_COMMANDS,
   ...SORTED_SET_POP_COMMANDS,
   ...SORTED_SET_ALGEBRA_COMMANDS,
+  ...STREAM_COMMANDS,
 ];

@@ -71,6 +71,8 @@ export interface Context extends Meter {
   readonly wallMs: number;
   /** Whether a blocking command is being tried again after one of its keys has changed. */
   readonly isRetry: boolean;
+  /** Whether a script has called the command. */
+  readonly isInScript: boolean;
   /** Whether the user may write. */
   readonly mayWrite: boolean;
   /** What the store uses and may use under the quota. */

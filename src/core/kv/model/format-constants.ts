@@ -89,5 +89,7 @@ export const REDIS_DATABASES = 16;
 export const SUBSCRIPTIONS_DATABASE = REDIS_DATABASES;
 /** The limit on a Redis key or channel. Values, fields and members have `MAX_VALUE_BYTES`. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
+/** The limit on a stream entry: its id, and its fields and values with their lengths. */
+export const MAX_STREAM_ENTRY_BYTES = 2 * MiB;
 /** The limit on the effects and the replies of one log entry together. */
 export const MAX_REDIS_ENTRY_BYTES = 7 * MiB;

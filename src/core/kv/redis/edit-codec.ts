@@ -6,6 +6,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { MAX_VALUE_BYTES } from '../../limits.js';
 import type { CollectionType, Edit } from './effect.js';
+import { STREAM_EDIT_FORMATS } from './stream/edit.js';
 
 export interface EditFormat<Of> {
   /** From 16 to 255. Effects use the lower tags. */
@@ -94,6 +95,7 @@ export const EDIT_FORMATS: EditFormats<Edit> = {
     },
     read: (reader) => ({ kind: 'zsetRemoveRange', rank: reader.uint(), count: reader.uint() }),
   },
+  ...STREAM_EDIT_FORMATS,
 };
 
 const FORMAT_OF_TAG = new Map<number, EditFormat<Edit>>(

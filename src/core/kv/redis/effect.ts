@@ -14,11 +14,13 @@ import type {
   SortedSet,
   SortedSetEdit,
 } from './collection.js';
+import type { StreamEdit } from './stream/edit.js';
+import type { Stream } from './stream/stream.js';
 
-export type Collection = Hash | List | MemberSet | SortedSet;
+export type Collection = Hash | List | MemberSet | SortedSet | Stream;
 export type CollectionType = Collection['type'];
 export type CollectionOf<Type extends CollectionType> = Extract<Collection, { type: Type }>;
-export type Edit = HashEdit | ListEdit | SetEdit | SortedSetEdit;
+export type Edit = HashEdit | ListEdit | SetEdit | SortedSetEdit | StreamEdit;
 
 /** What a Redis key holds. */
 export type RedisValue = ByteString | Collection;

@@ -13,3 +13,11 @@ export const ELEMENT_BYTES = 32;
 export const SCORE_BYTES = 8;
 /** The further cost of an element of a large hash, set or sorted set: an object in a tree. */
 export const INDEXED_BYTES = 56;
+/** A stream has a tree and two ids. */
+export const STREAM_BYTES = 448;
+/** The four trees of a stream that has consumer groups. */
+export const GROUPS_BYTES = 1024;
+/** A group or a consumer, without the bytes of its names. */
+export const GROUP_RECORD_BYTES = 128;
+/** A pending entry, with its id and its slots in two trees. */
+export const PENDING_BYTES = 128;

@@ -9,6 +9,7 @@ import { StoredHash } from './hash.js';
 import { StoredList } from './list.js';
 import { StoredSet } from './member-set.js';
 import { StoredSortedSet } from './sorted-set.js';
+import { Stream } from './stream/stream.js';
 
 interface TypeRules<Type extends CollectionType> {
   readonly create: () => CollectionOf<Type>;
@@ -21,6 +22,7 @@ const COLLECTION_TYPES: { readonly [Type in CollectionType]: TypeRules<Type> } =
   list: { create: () => new StoredList(), mayBeEmpty: false },
   set: { create: () => new StoredSet(), mayBeEmpty: false },
   zset: { create: () => new StoredSortedSet(), mayBeEmpty: false },
+  stream: { create: () => new Stream(), mayBeEmpty: true },
 };
 
 export function createCollection<Type extends CollectionType>(type: Type): CollectionOf<Type> {

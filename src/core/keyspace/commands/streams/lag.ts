@@ -1,0 +1,44 @@
+/**
+ * How far a consumer group has read, counted in entries. The count can be unknown after XDEL or
+ * XGROUP SETID. These functions know it in exactly the cases in which Redis 7.0 does.
+ */
+
+import type { Group } from '../../../kv/redis/stream/edit.js';
+import { MIN_ID, type StreamId } from '../../../kv/redis/stream/id.js';
+import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
+
+/** Returns a group's `readCount` after it has read the next entry, whose id is `id`. */
+export function readCountAfter(
+  stream: Stream,
+  readCount: number | undefined,
+  id: StreamId,
+): number | undefined {
+  if (readCount !== undefined && !hasGapFrom(stream, id)) return incremented(readCount);
+  return addedUpTo(stream, id);
+}
+
+/** Returns the number of entries that the group has yet to read. */
+export function lagOf(stream: Stream, { lastId, readCount }: Group): number | undefined {
+  if (stream.addedCount === 0) return 0;
+  const isCounted = readCount !== undefined && !hasGapFrom(stream, lastId);
+  const read = isCounted ? readCount : addedUpTo(stream, lastId);
+  return read === undefined ? undefined : stream.addedCount - read;
+}
+
+/** Whether XDEL has left a gap after the first entry, at or after `id`. */
+function hasGapFrom(stream: Stream, id: StreamId): boolean {
+  const { size, maxDeletedId } = stream;
+  if (size === 0 || maxDeletedId === MIN_ID) return false;
+  return maxDeletedId >= id && maxDeletedId >= stream.idAt(0);
+}
+
+/** Counts the entries that were added up to `id`. That is possible only at the stream's ends. */
+function addedUpTo(stream: Stream, id: StreamId): number | undefined {
+  const { size, addedCount, lastId } = stream;
+  if (addedCount === 0) return 0;
+  if (id > lastId) return undefined;
+  if (id === lastId || size === 0) return addedCount;
+  const firstId = stream.idAt(0);
+  if (id > firstId || hasGapFrom(stream, MIN_ID)) return undefined;
+  return addedCount - size + Number(id === firstId);
+}

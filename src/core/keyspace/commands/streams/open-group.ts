@@ -1,0 +1,88 @@
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { Group, Pending, StreamEdit } from '../../../kv/redis/stream/edit.js';
+import type { PendingFilter, ReadonlySpan } from '../../../kv/redis/stream/groups.js';
+import type { StreamId } from '../../../kv/redis/stream/id.js';
+import type { Stream } from '../../../kv/redis/stream/stream.js';
+import type { Context } from '../../model/command.js';
+import { storedName } from './arguments.js';
+import { RECORD_UNITS, noKeyOrGroup } from './replies.js';
+
+/** A consumer group during one command. `stream` follows the edits that go through this object. */
+export class OpenGroup {
+  readonly #context: Context;
+  readonly #key: ByteString;
+  readonly #name: ByteString;
+  #stream: Stream;
+
+  private constructor(context: Context, key: ByteString, name: ByteString, stream: Stream) {
+    this.#context = context;
+    this.#key = key;
+    this.#name = name;
+    this.#stream = stream;
+  }
+
+  /** Returns undefined if the key or the group is missing. Throws WRONGTYPE. */
+  static find(context: Context, key: ByteString, name: ByteString): OpenGroup | undefined {
+    const stream = context.db.collection(key, 'stream');
+    return stream?.groups.get(name) && new OpenGroup(context, key, name, stream);
+  }
+
+  /** Throws NOGROUP if the key or the group is missing. */
+  static open(context: Context, key: ByteString, name: ByteString): OpenGroup {
+    const group = OpenGroup.find(context, key, name);
+    if (group === undefined) throw noKeyOrGroup(key, name);
+    return group;
+  }
+
+  get stream(): Stream {
+    return this.#stream;
+  }
+
+  get state(): Group {
+    return this.#stream.groups.get(this.#name)!;
+  }
+
+  pending(filter?: PendingFilter): ReadonlySpan<Pending> {
+    this.#context.charge(RECORD_UNITS);
+    return this.#stream.groups.pending(this.#name, filter);
+  }
+
+  pendingAt(id: StreamId): Pending | undefined {
+    this.#context.charge(RECORD_UNITS);
+    return this.#stream.groups.pendingAt(this.#name, id);
+  }
+
+  /** Records that the group has read up to `lastId`. */
+  advance(lastId: StreamId, readCount: number | undefined): void {
+    this.#edit({ kind: 'groupAdvance', group: this.#name, lastId, readCount });
+  }
+
+  /** Creates the consumer, or notes that it was seen now. */
+  see(consumer: ByteString): void {
+    const group = this.#name;
+    const seenMs = Math.floor(this.#context.wallMs);
+    if (this.#stream.groups.consumer(group, consumer)?.seenMs === seenMs) return;
+    this.#edit({ kind: 'consumerPut', group, consumer: storedName(consumer), seenMs });
+  }
+
+  /** Makes an entry pending for a consumer, which must exist. */
+  assign(id: StreamId, consumer: ByteString, deliveryCount: number, atMs?: number): void {
+    const deliveredMs = Math.floor(atMs ?? this.#context.wallMs);
+    this.#edit({ kind: 'pendingPut', group: this.#name, consumer, id, deliveredMs, deliveryCount });
+  }
+
+  acknowledge(id: StreamId): void {
+    this.#edit({ kind: 'pendingRemove', group: this.#name, id });
+  }
+
+  #edit(edit: StreamEdit): void {
+    // An edit of a pending entry searches three trees.
+    this.#context.charge(3 * RECORD_UNITS);
+    this.#stream = this.#context.db.edit(this.#key, 'stream', edit);
+  }
+}
+
+/** A new leader's clock may be behind its predecessor's, so the result is never negative. */
+export function idleMsSince(thenMs: number, { wallMs }: Context): number {
+  return Math.max(0, Math.floor(wallMs) - thenMs);
+}

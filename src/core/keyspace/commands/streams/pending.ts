@@ -1,0 +1,192 @@
+/** The commands that list, acknowledge and claim the pending entries of a consumer group. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { Pending } from '../../../kv/redis/stream/edit.js';
+import { MIN_ID, formatId, type StreamId } from '../../../kv/redis/stream/id.js';
+import { incremented } from '../../../kv/redis/stream/stream.js';
+import { bigIntegerOf, integerOf, optionOf } from '../../model/arguments.js';
+import {
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../../model/command.js';
+import { CommandError, syntaxError } from '../../model/errors.js';
+import { NULL_ARRAY, type Reply } from '../../model/reply.js';
+import { endArgument, idArgument, parseId, startArgument, storedCounter } from './arguments.js';
+import { OpenGroup, idleMsSince } from './open-group.js';
+import { RECORD_UNITS, chargedEntryReply, quoted, repliesOf } from './replies.js';
+
+const DEFAULT_AUTOCLAIM_COUNT = 100;
+const MAX_AUTOCLAIM_COUNT = 2n ** 59n - 1n;
+/** XAUTOCLAIM examines at most this many pending entries for each one that it may claim. */
+const EXAMINED_PER_CLAIM = 10;
+
+function xack(args: Arguments, context: Context): Reply {
+  const group = OpenGroup.find(context, args[1]!, args[2]!);
+  if (group === undefined) return 0;
+  let count = 0;
+  for (const id of args.slice(3).map((text) => idArgument(text))) {
+    if (group.pendingAt(id) === undefined) continue;
+    group.acknowledge(id);
+    count += 1;
+  }
+  return count;
+}
+
+function xpending(args: Arguments, context: Context): Reply {
+  if (args.length === 3) return summaryOf(OpenGroup.open(context, args[1]!, args[2]!), context);
+  if (args.length < 6 || args.length > 9) throw syntaxError();
+  const hasIdle = optionOf(args[3]) === 'idle';
+  const minIdleMs = hasIdle ? integerOf(args[4]!) : 0;
+  if (hasIdle && args.length < 8) throw syntaxError();
+  const at = hasIdle ? 5 : 3;
+  const count = Math.max(0, integerOf(args[at + 2]!));
+  const filter = {
+    from: startArgument(args[at]!),
+    to: endArgument(args[at + 1]!),
+    consumer: args[at + 3],
+  };
+  const pending = OpenGroup.open(context, args[1]!, args[2]!).pending(filter);
+  const listed: Pending[] = [];
+  for (const each of pending.first()) {
+    if (listed.length === count) break;
+    context.charge(2);
+    if (idleMsSince(each.deliveredMs, context) >= minIdleMs) listed.push(each);
+  }
+  return repliesOf(listed, context, ({ id, consumer, deliveredMs, deliveryCount }) => [
+    formatId(id),
+    consumer,
+    idleMsSince(deliveredMs, context),
+    deliveryCount,
+  ]);
+}
+
+function summaryOf(group: OpenGroup, context: Context): Reply {
+  const pending = group.pending();
+  const { size } = pending;
+  if (size === 0) return [0, null, null, NULL_ARRAY];
+  const owners: Reply[] = [];
+  for (const { consumer } of group.stream.groups.consumers(group.state.group).first()) {
+    context.charge(RECORD_UNITS);
+    const owned = group.pending({ consumer }).size;
+    if (owned > 0) owners.push([consumer, String(owned)]);
+  }
+  return [size, formatId(pending.at(0)!.id), formatId(pending.at(size - 1)!.id), owners];
+}
+
+/** How XCLAIM or XAUTOCLAIM takes over an entry. */
+interface Claim {
+  readonly consumer: ByteString;
+  readonly minIdleMs: number;
+  isJustId: boolean;
+  /** Whether an entry that is not pending becomes pending. */
+  isForced?: boolean;
+  deliveredMs?: number | undefined;
+  deliveryCount?: number | undefined;
+  /** The group advances to this id, if it is not already beyond it. */
+  lastId?: StreamId;
+}
+
+function claimOf(args: Arguments, name: string): Claim {
+  const minIdleMs = integerOf(args[4]!, `ERR Invalid min-idle-time argument for ${name}`);
+  return { consumer: args[3]!, minIdleMs, isJustId: false };
+}
+
+/** Returns the reply for the entry if it was claimed. The pending record of a deleted entry goes. */
+function claimEntry(
+  group: OpenGroup,
+  id: StreamId,
+  claim: Claim,
+  context: Context,
+): Reply | undefined {
+  const pending = group.pendingAt(id);
+  const entry = group.stream.get(id);
+  if (entry === undefined) {
+    if (pending !== undefined) group.acknowledge(id);
+    return undefined;
+  }
+  const isClaimable = pending
+    ? idleMsSince(pending.deliveredMs, context) >= claim.minIdleMs
+    : claim.isForced;
+  if (!isClaimable) return undefined;
+  const oldCount = pending?.deliveryCount ?? 1;
+  const count = claim.deliveryCount ?? (claim.isJustId ? oldCount : incremented(oldCount));
+  group.see(claim.consumer);
+  group.assign(id, claim.consumer, count, claim.deliveredMs);
+  return claim.isJustId ? formatId(id) : chargedEntryReply(entry, context);
+}
+
+function xclaim(args: Arguments, context: Context): Reply {
+  const group = OpenGroup.open(context, args[1]!, args[2]!);
+  const claim = claimOf(args, 'XCLAIM');
+  const ids: StreamId[] = [];
+  for (const text of args.slice(5)) {
+    const id = parseId(text);
+    if (id === undefined) break;
+    ids.push(id);
+  }
+  parseClaimOptions(args.slice(5 + ids.length), claim, context);
+  const { lastId, readCount } = group.state;
+  if (claim.lastId !== undefined && claim.lastId > lastId) group.advance(claim.lastId, readCount);
+  return ids.map((id) => claimEntry(group, id, claim, context)).filter((r) => r !== undefined);
+}
+
+function parseClaimOptions(options: Arguments, claim: Claim, { wallMs }: Context): void {
+  for (let at = 0; at < options.length; at++) {
+    const option = options[at]!.toUpperCase();
+    const hasValue = at + 1 < options.length;
+    const integer = (): number =>
+      integerOf(options[++at]!, `ERR Invalid ${option} option argument for XCLAIM`);
+    if (option === 'FORCE') claim.isForced = true;
+    else if (option === 'JUSTID') claim.isJustId = true;
+    else if (hasValue && (option === 'IDLE' || option === 'TIME')) {
+      const atMs = option === 'IDLE' ? wallMs - integer() : integer();
+      claim.deliveredMs = atMs >= 0 && atMs <= wallMs ? atMs : undefined;
+    } else if (hasValue && option === 'RETRYCOUNT') {
+      const count = integer();
+      claim.deliveryCount = count < 0 ? undefined : storedCounter(count);
+    } else if (hasValue && option === 'LASTID') claim.lastId = idArgument(options[++at]!);
+    else throw new CommandError(`ERR Unrecognized XCLAIM option ${quoted(options[at]!)}`);
+  }
+}
+
+function xautoclaim(args: Arguments, context: Context): Reply {
+  const claim = claimOf(args, 'XAUTOCLAIM');
+  const from = startArgument(args[5]!);
+  let count = DEFAULT_AUTOCLAIM_COUNT;
+  for (let at = 6; at < args.length; at++) {
+    const option = optionOf(args[at]);
+    if (option === 'justid') claim.isJustId = true;
+    else if (option === 'count' && at + 1 < args.length) count = autoclaimCountOf(args[++at]!);
+    else throw syntaxError();
+  }
+  const group = OpenGroup.open(context, args[1]!, args[2]!);
+  const claimed: Reply[] = [];
+  const deleted: Reply[] = [];
+  let next = group.pending({ from }).at(0);
+  let left = count * EXAMINED_PER_CLAIM;
+  for (; next !== undefined && left > 0 && claimed.length + deleted.length < count; left--) {
+    const { id } = next;
+    next = group.pending({ from: id }).at(1);
+    const reply = claimEntry(group, id, claim, context);
+    if (reply !== undefined) claimed.push(reply);
+    else if (group.stream.get(id) === undefined) deleted.push(formatId(id));
+  }
+  return [formatId(next?.id ?? MIN_ID), claimed, deleted];
+}
+
+function autoclaimCountOf(text: ByteString): number {
+  const error = 'ERR COUNT must be > 0';
+  const count = bigIntegerOf(text, error);
+  if (count < 1n || count > MAX_AUTOCLAIM_COUNT) throw new CommandError(error);
+  return Number(count);
+}
+
+export const PENDING_COMMANDS: readonly Command[] = [
+  writeCommand('xack', -4, xack),
+  readCommand('xpending', -3, xpending),
+  writeCommand('xclaim', -6, xclaim),
+  writeCommand('xautoclaim', -6, xautoclaim),
+];

@@ -1,0 +1,230 @@
+/** XREAD and XREADGROUP, which may block until a stream has new entries. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import { idOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
+import { MAX_ID, MIN_ID, formatId, nextId, type StreamId } from '../../../kv/redis/stream/id.js';
+import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
+import { integerOf, optionOf } from '../../model/arguments.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../../model/command.js';
+import { CommandError, syntaxError } from '../../model/errors.js';
+import { NULL_ARRAY, type Reply } from '../../model/reply.js';
+import { idArgument } from './arguments.js';
+import { readCountAfter } from './lag.js';
+import { OpenGroup } from './open-group.js';
+import { RECORD_UNITS, chargedEntryReply, noKeyOrGroup } from './replies.js';
+
+/** A client that has waited gets at most this many entries of a stream, unless it gave COUNT. */
+const COUNT_AFTER_WAITING = 1000;
+/** Stands for `>`, the entries that the group has not yet delivered. */
+const UNDELIVERED = MAX_ID;
+
+interface Options {
+  /** The most entries for each stream. */
+  count: number;
+  timeoutMs: number | undefined;
+  reader: { readonly group: ByteString; readonly consumer: ByteString } | undefined;
+  needsAck: boolean;
+}
+
+interface Request extends Readonly<Options> {
+  readonly keys: Arguments;
+  readonly ids: Arguments;
+}
+
+type Found = readonly [key: ByteString, entries: readonly Reply[]];
+
+function parseRequest(args: Arguments, context: Context, isForGroup: boolean): Request {
+  const options: Options = { count: 0, timeoutMs: undefined, reader: undefined, needsAck: true };
+  let at = 1;
+  while (at + 1 >= args.length || optionOf(args[at]) !== 'streams') {
+    at += parseOption(args, at, options, context, isForGroup);
+  }
+  const keyCount = (args.length - at - 1) / 2;
+  if (!Number.isInteger(keyCount)) {
+    throw new CommandError(
+      "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
+    );
+  }
+  if (isForGroup && options.reader === undefined) {
+    throw new CommandError('ERR Missing GROUP option for XREADGROUP');
+  }
+  if (options.count <= 0) options.count = context.isRetry ? COUNT_AFTER_WAITING : Infinity;
+  context.charge(RECORD_UNITS * keyCount);
+  return { ...options, keys: args.slice(at + 1, -keyCount), ids: args.slice(-keyCount) };
+}
+
+/** Returns the number of arguments that the option has taken. */
+function parseOption(
+  args: Arguments,
+  at: number,
+  options: Options,
+  context: Context,
+  isForGroup: boolean,
+): number {
+  const option = optionOf(args[at]);
+  const value = args[at + 1];
+  if (option === 'count' && value !== undefined) {
+    options.count = integerOf(value);
+    return 2;
+  }
+  if (option === 'block' && value !== undefined) {
+    if (context.isInScript) {
+      throw new CommandError(
+        `ERR ${args[0]} command is not allowed with BLOCK option from scripts`,
+      );
+    }
+    options.timeoutMs = integerOf(value, 'ERR timeout is not an integer or out of range');
+    if (options.timeoutMs < 0) throw new CommandError('ERR timeout is negative');
+    return 2;
+  }
+  if (option !== 'noack' && (option !== 'group' || at + 2 >= args.length)) throw syntaxError();
+  if (!isForGroup) {
+    throw new CommandError(
+      `ERR The ${option.toUpperCase()} option is only supported by XREADGROUP. ` +
+        'You called XREAD instead.',
+    );
+  }
+  if (option === 'noack') options.needsAck = false;
+  else options.reader = { group: value!, consumer: args[at + 2]! };
+  return option === 'noack' ? 1 : 3;
+}
+
+function xread(args: Arguments, context: Context): Reply {
+  const request = parseRequest(args, context, false);
+  const { keys, ids, count, timeoutMs } = request;
+  const sources = keys.map((key, at) => {
+    // A client that is already waiting goes on waiting while its key holds another type.
+    const stream = context.isRetry ? streamAt(key, context) : context.db.collection(key, 'stream');
+    return { key, stream, after: readPosition(ids[at]!, stream) };
+  });
+  const found: Found[] = [];
+  for (const { key, stream, after } of sources) {
+    const entries = stream === undefined ? [] : entriesAfter(stream, after, count, context);
+    if (entries.length > 0) found.push([key, entries.map((e) => chargedEntryReply(e, context))]);
+  }
+  if (found.length > 0 || timeoutMs === undefined) return replyOf(found, context);
+  const retry = ids.includes('$')
+    ? [...args.slice(0, -ids.length), ...sources.map(({ after }) => formatId(after))]
+    : undefined;
+  return context.block({ keys, timeoutMs, retry }, NULL_ARRAY);
+}
+
+function readPosition(text: ByteString, stream: Stream | undefined): StreamId {
+  if (text === '$') return stream?.lastId ?? MIN_ID;
+  if (text !== '>') return idArgument(text);
+  throw new CommandError(
+    'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
+      '<consumer> option.',
+  );
+}
+
+/** An attempt that finds nothing has no effects, so it cannot wake other readers. */
+function xreadgroup(args: Arguments, context: Context): Reply {
+  const request = parseRequest(args, context, true);
+  const { keys, ids, timeoutMs } = request;
+  const name = request.reader!.group;
+  const positions = keys.map((key, at) => {
+    checkGroup(key, name, context);
+    return groupPosition(ids[at]!);
+  });
+  const found: Found[] = [];
+  for (const [at, key] of keys.entries()) {
+    const group = OpenGroup.open(context, key, name);
+    const after = positions[at]!;
+    if (after !== UNDELIVERED) found.push([key, deliverAgain(group, after, request, context)]);
+    else {
+      const entries = deliverNew(group, request, context);
+      if (entries.length > 0) found.push([key, entries]);
+    }
+  }
+  if (found.length > 0 || timeoutMs === undefined) return replyOf(found, context);
+  return context.block({ keys, timeoutMs }, NULL_ARRAY);
+}
+
+function checkGroup(key: ByteString, name: ByteString, context: Context): void {
+  if (context.isRetry && streamAt(key, context) === undefined) {
+    throw new CommandError('UNBLOCKED the stream key no longer exists');
+  }
+  if (OpenGroup.find(context, key, name) !== undefined) return;
+  throw context.isRetry
+    ? new CommandError('NOGROUP the consumer group this client was blocked on no longer exists')
+    : noKeyOrGroup(key, name, ' in XREADGROUP with GROUP option');
+}
+
+function groupPosition(text: ByteString): StreamId {
+  if (text === '>') return UNDELIVERED;
+  if (text !== '$') return idArgument(text);
+  throw new CommandError(
+    'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of ' +
+      'this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID ' +
+      'would just return an empty result set.',
+  );
+}
+
+function deliverNew(group: OpenGroup, request: Request, context: Context): Reply[] {
+  const { consumer } = request.reader!;
+  let { lastId, readCount } = group.state;
+  const entries = entriesAfter(group.stream, lastId, request.count, context);
+  if (entries.length === 0) return [];
+  group.see(consumer);
+  for (const entry of entries) {
+    lastId = idOfEntry(entry);
+    readCount = readCountAfter(group.stream, readCount, lastId);
+    if (request.needsAck) group.assign(lastId, consumer, 1);
+  }
+  group.advance(lastId, readCount);
+  return entries.map((entry) => chargedEntryReply(entry, context));
+}
+
+/** Returns the consumer's pending entries. An entry that was deleted has no fields. */
+function deliverAgain(
+  group: OpenGroup,
+  after: StreamId,
+  request: Request,
+  context: Context,
+): Reply[] {
+  const { consumer } = request.reader!;
+  group.see(consumer);
+  const pending = group.pending({ consumer, from: nextId(after)! });
+  context.charge(RECORD_UNITS * Math.min(pending.size, request.count));
+  return [...pending.first(request.count)].map(({ id, deliveryCount }) => {
+    const entry = group.stream.get(id);
+    if (entry === undefined) return [formatId(id), NULL_ARRAY];
+    group.assign(id, consumer, incremented(deliveryCount));
+    return chargedEntryReply(entry, context);
+  });
+}
+
+function entriesAfter(
+  stream: Stream,
+  after: StreamId,
+  count: number,
+  context: Context,
+): StreamEntry[] {
+  const from = stream.countUpTo(after);
+  const length = Math.min(count, stream.size - from);
+  context.charge(2 * length);
+  return [...stream.range(from, from + length)];
+}
+
+function streamAt(key: ByteString, { db }: Context): Stream | undefined {
+  const value = db.get(key);
+  return typeof value === 'object' && value.type === 'stream' ? value : undefined;
+}
+
+function replyOf(found: readonly Found[], { protocol }: Context): Reply {
+  if (found.length === 0) return NULL_ARRAY;
+  return protocol === 3 ? { kind: 'map', items: found.flat() } : found;
+}
+
+export const READ_COMMANDS: readonly Command[] = [
+  readCommand('xread', -4, xread, { keys: NO_KEYS, mayBlock: true }),
+  writeCommand('xreadgroup', -7, xreadgroup, { keys: NO_KEYS, mayBlock: true }),
+];

@@ -1,0 +1,162 @@
+/** XINFO, which describes a stream, its groups and their consumers. */
+
+import type { Consumer, Group } from '../../../kv/redis/stream/edit.js';
+import { formatId } from '../../../kv/redis/stream/id.js';
+import type { Stream } from '../../../kv/redis/stream/stream.js';
+import { integerOf, optionOf } from '../../model/arguments.js';
+import { readCommand, type Arguments, type Command, type Context } from '../../model/command.js';
+import type { Reply } from '../../model/reply.js';
+import { lagOf } from './lag.js';
+import { idleMsSince } from './open-group.js';
+import {
+  chargedEntryReply,
+  helpReply,
+  noGroup,
+  noSuchKey,
+  repliesOf,
+  subcommandSyntaxError,
+} from './replies.js';
+import { entriesPerNode } from './trimming.js';
+
+const DEFAULT_FULL_COUNT = 10;
+
+const HELP = helpReply('XINFO', [
+  'CONSUMERS <key> <group>',
+  '    List the consumers of a group.',
+  'GROUPS <key>',
+  '    List the consumer groups of a stream.',
+  'STREAM <key> [FULL [COUNT <count>]]',
+  '    Describe a stream. FULL adds its entries, groups and pending entries.',
+]);
+
+function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
+  return { kind: 'map', items: Object.entries(fields).flat() };
+}
+
+function consumersInfo(stream: Stream, args: Arguments, context: Context): Reply {
+  const { groups } = stream;
+  const group = args[3]!;
+  if (groups.get(group) === undefined) throw noGroup(args[2]!, group);
+  return repliesOf(groups.consumers(group).first(), context, ({ consumer, seenMs }) =>
+    mapOf({
+      name: consumer,
+      pending: groups.pending(group, { consumer }).size,
+      idle: idleMsSince(seenMs, context),
+    }),
+  );
+}
+
+function groupsInfo(stream: Stream, context: Context): Reply {
+  const { groups } = stream;
+  return repliesOf(groups.all().first(), context, (state) =>
+    mapOf({
+      name: state.group,
+      consumers: groups.consumers(state.group).size,
+      pending: groups.pending(state.group).size,
+      ...progressOf(stream, state),
+    }),
+  );
+}
+
+function progressOf(stream: Stream, group: Group): Record<string, Reply> {
+  return {
+    'last-delivered-id': formatId(group.lastId),
+    'entries-read': group.readCount ?? null,
+    lag: lagOf(stream, group) ?? null,
+  };
+}
+
+function streamInfo(stream: Stream, args: Arguments, context: Context): Reply {
+  const { size, groups } = stream;
+  // There is no radix tree. The figures count the notional nodes that trimming uses.
+  const nodeCount = Math.ceil(size / entriesPerNode(stream));
+  const common = {
+    length: size,
+    'radix-tree-keys': nodeCount,
+    'radix-tree-nodes': nodeCount + 1,
+    'last-generated-id': formatId(stream.lastId),
+    'max-deleted-entry-id': formatId(stream.maxDeletedId),
+    'entries-added': stream.addedCount,
+    'recorded-first-entry-id': formatId(stream.idAt(0)),
+  };
+  const entries = (from: number, to: number): Reply[] =>
+    Array.from(stream.range(from, to), (entry) => chargedEntryReply(entry, context));
+  if (args.length === 3) {
+    return mapOf({
+      ...common,
+      groups: groups.all().size,
+      'first-entry': entries(0, 1)[0] ?? null,
+      'last-entry': entries(size - 1, size)[0] ?? null,
+    });
+  }
+  const count = fullCountOf(args);
+  return mapOf({
+    ...common,
+    entries: entries(0, count),
+    groups: repliesOf(groups.all().first(), context, (group) =>
+      fullGroupInfo(stream, group, count, context),
+    ),
+  });
+}
+
+/** Returns how many entries each list of `XINFO STREAM key FULL [COUNT count]` has at most. */
+function fullCountOf(args: Arguments): number {
+  const hasCount = args.length === 6 && optionOf(args[4]) === 'count';
+  if (optionOf(args[3]) !== 'full' || (args.length !== 4 && !hasCount)) {
+    throw subcommandSyntaxError(args);
+  }
+  const count = hasCount ? integerOf(args[5]!) : -1;
+  if (count < 0) return DEFAULT_FULL_COUNT;
+  return count === 0 ? Infinity : count;
+}
+
+function fullGroupInfo(stream: Stream, group: Group, count: number, context: Context): Reply {
+  const pending = stream.groups.pending(group.group);
+  return mapOf({
+    name: group.group,
+    ...progressOf(stream, group),
+    'pel-count': pending.size,
+    pending: repliesOf(pending.first(count), context, (each) => [
+      formatId(each.id),
+      each.consumer,
+      each.deliveredMs,
+      each.deliveryCount,
+    ]),
+    consumers: repliesOf(stream.groups.consumers(group.group).first(), context, (consumer) =>
+      fullConsumerInfo(stream, consumer, count, context),
+    ),
+  });
+}
+
+function fullConsumerInfo(
+  stream: Stream,
+  { group, consumer, seenMs }: Consumer,
+  count: number,
+  context: Context,
+): Reply {
+  const pending = stream.groups.pending(group, { consumer });
+  return mapOf({
+    name: consumer,
+    'seen-time': seenMs,
+    'pel-count': pending.size,
+    pending: repliesOf(pending.first(count), context, (each) => [
+      formatId(each.id),
+      each.deliveredMs,
+      each.deliveryCount,
+    ]),
+  });
+}
+
+function xinfo(args: Arguments, context: Context): Reply {
+  const subcommand = args[1]!.toLowerCase();
+  if (subcommand === 'help') return HELP;
+  const stream = context.db.collection(args[2]!, 'stream');
+  if (stream === undefined) throw noSuchKey();
+  if (subcommand === 'consumers') return consumersInfo(stream, args, context);
+  return subcommand === 'groups' ? groupsInfo(stream, context) : streamInfo(stream, args, context);
+}
+
+export const XINFO: Command = readCommand('xinfo', -2, xinfo, {
+  keys: [2, 2, 1],
+  subcommands: { consumers: 4, groups: 3, stream: -3, help: 2 },
+});

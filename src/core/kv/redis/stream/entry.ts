@@ -1,0 +1,41 @@
+/**
+ * A stream entry, packed into one string to save memory: its id, followed by each field and value
+ * with its length in LEB128. The log and snapshots store the same bytes.
+ *
+ * An entry begins with its id, so `entry < id` holds exactly if the entry's id is below `id`.
+ */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import { ID_BYTES, type StreamId } from './id.js';
+
+export type StreamEntry = ByteString;
+
+/** Fields and values alternate in `items`. */
+export function packEntry(id: StreamId, items: readonly ByteString[]): StreamEntry {
+  let entry = id;
+  for (const item of items) {
+    let rest = item.length;
+    for (; rest >= 0x80; rest >>>= 7) entry += String.fromCharCode((rest & 0x7f) | 0x80);
+    entry += String.fromCharCode(rest) + item;
+  }
+  return entry;
+}
+
+export function idOfEntry(entry: StreamEntry): StreamId {
+  return entry.slice(0, ID_BYTES);
+}
+
+/** Returns the fields and values, which alternate. */
+export function itemsOfEntry(entry: StreamEntry): ByteString[] {
+  const items: ByteString[] = [];
+  for (let at = ID_BYTES; at < entry.length;) {
+    let length = 0;
+    for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 128) {
+      byte = entry.charCodeAt(at++);
+      length += (byte & 0x7f) * scale;
+    }
+    items.push(entry.slice(at, at + length));
+    at += length;
+  }
+  return items;
+}

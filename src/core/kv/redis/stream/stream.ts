@@ -1,0 +1,143 @@
+/** A Redis stream: its entries in the order of their ids, its counters and its consumer groups. */
+
+import type { Editable } from '../collection.js';
+import { Tree } from '../tree.js';
+import { ELEMENT_BYTES, STREAM_BYTES } from '../usage.js';
+import type { StreamCounters, StreamEdit } from './edit.js';
+import { idOfEntry, type StreamEntry } from './entry.js';
+import { Groups, type ReadonlyGroups } from './groups.js';
+import { ID_BYTES, MIN_ID, type StreamId } from './id.js';
+
+const weigh = (entry: StreamEntry): number => ELEMENT_BYTES + entry.length;
+
+const NO_GROUPS: ReadonlyGroups = new Groups();
+
+export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
+  readonly #entries: Tree<StreamEntry>;
+  /** Is created by the first edit of a group, because most streams have none. */
+  #groups: Groups | undefined;
+  #lastId = MIN_ID;
+  #addedCount = 0;
+  #maxDeletedId = MIN_ID;
+
+  constructor(entries = new Tree(weigh)) {
+    this.#entries = entries;
+  }
+
+  get type(): 'stream' {
+    return 'stream';
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get sizeBytes(): number {
+    return STREAM_BYTES + this.#entries.weight + (this.#groups?.sizeBytes ?? 0);
+  }
+
+  get storedBytes(): number {
+    return this.sizeBytes - (STREAM_BYTES - 3 * ID_BYTES) - (ELEMENT_BYTES - 2) * this.size;
+  }
+
+  /** The bytes of all fields and values, with their lengths. */
+  get contentBytes(): number {
+    return this.#entries.weight - (ELEMENT_BYTES + ID_BYTES) * this.size;
+  }
+
+  get lastId(): StreamId {
+    return this.#lastId;
+  }
+
+  get addedCount(): number {
+    return this.#addedCount;
+  }
+
+  get maxDeletedId(): StreamId {
+    return this.#maxDeletedId;
+  }
+
+  get groups(): ReadonlyGroups {
+    return this.#groups ?? NO_GROUPS;
+  }
+
+  fork(): Stream {
+    const fork = new Stream(this.#entries.fork());
+    fork.#groups = this.#groups && new Groups(this.#groups);
+    fork.#setCounters(this);
+    return fork;
+  }
+
+  /** Returns the id of the entry at `rank`, or 0-0 if there is none. */
+  idAt(rank: number): StreamId {
+    const entry = this.#entries.at(rank);
+    return entry === undefined ? MIN_ID : idOfEntry(entry);
+  }
+
+  get(id: StreamId): StreamEntry | undefined {
+    const entry = this.#entries.firstFrom((each) => each < id);
+    return entry?.startsWith(id) ? entry : undefined;
+  }
+
+  /** Counts the entries whose id is below `id`. */
+  countBelow(id: StreamId): number {
+    return this.#entries.countBefore((entry) => entry < id);
+  }
+
+  /** Counts the entries whose id is at most `id`. */
+  countUpTo(id: StreamId): number {
+    return this.#entries.countBefore((entry) => entry < id || entry.startsWith(id));
+  }
+
+  /** Yields the ranks from `from` up to, but not including, `to`; the last first if reversed. */
+  range(from: number, to: number, isReversed?: boolean): Iterable<StreamEntry> {
+    return this.#entries.range(from, to, isReversed);
+  }
+
+  apply(edit: StreamEdit): void {
+    switch (edit.kind) {
+      case 'streamAdd':
+        this.#add(edit.entry);
+        return;
+      case 'streamRemove':
+        if (this.get(edit.id) === undefined) return;
+        this.#entries.remove(this.countBelow(edit.id));
+        if (edit.id > this.#maxDeletedId) this.#maxDeletedId = edit.id;
+        return;
+      case 'streamTrim':
+        this.#entries.remove(0, edit.count);
+        return;
+      case 'streamCounters':
+        if (edit.lastId >= this.idAt(this.size - 1)) this.#setCounters(edit);
+        return;
+      default:
+        (this.#groups ??= new Groups()).apply(edit);
+    }
+  }
+
+  *rebuild(): Iterable<StreamEdit> {
+    for (const entry of this.#entries.range()) yield { kind: 'streamAdd', entry };
+    const { lastId, addedCount, maxDeletedId } = this;
+    yield { kind: 'streamCounters', lastId, addedCount, maxDeletedId };
+    if (this.#groups !== undefined) yield* this.#groups.rebuild();
+  }
+
+  #add(entry: StreamEntry): void {
+    const id = idOfEntry(entry);
+    if (id <= this.#lastId) return;
+    this.#entries.insert(this.size, entry);
+    this.#lastId = id;
+    this.#addedCount = incremented(this.#addedCount);
+  }
+
+  #setCounters({ lastId, addedCount, maxDeletedId }: StreamCounters): void {
+    this.#lastId = lastId;
+    this.#addedCount = addedCount;
+    this.#maxDeletedId = maxDeletedId;
+  }
+}
+
+/** A client can set a counter to the highest number that the format holds. It then stays there. */
+export function incremented(counter: number): number {
+  return Math.min(counter + 1, Number.MAX_SAFE_INTEGER);
+}
