@@ -61,6 +61,12 @@ export const MAX_PEER_FRAME_BYTES = 16 * MiB;
 export const MAX_RECORD_BYTES = 16 * MiB;
 /** The largest frame between a client and a node, in either direction (N5). */
 export const MAX_CLIENT_FRAME_BYTES = 2 * MiB;
+/**
+ * From protocol 10 on, a frame may be this large for a batch of Redis commands or for its answer,
+ * and a connection buffers two such answers besides the usual amount.
+ */
+export const MAX_REDIS_FRAME_BYTES = 8 * MiB;
+export const MAX_REDIS_SEND_BUFFER_BYTES = 20 * MiB;
 export const MAX_HANDSHAKE_BYTES = 4 * KiB;
 export const HANDSHAKE_TIMEOUT_MS = 2_000;
 /**
@@ -424,6 +430,32 @@ export const HAND_OVER_ATTEMPT_MS = 100;
 /** The longest time that `leader move` waits (E8). */
 export const HAND_OVER_TIMEOUT_MS = 1_000;
 export const MAX_NODE_LOG_BYTES = 16 * MiB;
+
+/**
+ * The work that one Redis command, script or EXEC may do unless `work_limit` is set, and the memory
+ * that it may allocate. A unit of work is 10 to 20 ns of CPU time (G13).
+ */
+export const DEFAULT_REDIS_WORK_LIMIT = 50_000_000;
+export const MAX_REDIS_WORK_LIMIT = 200_000_000;
+export const MAX_REDIS_ALLOCATED_BYTES = 256 * MiB;
+/** A command that needs more work than this runs again after the leader has warned its peers (G13). */
+export const REDIS_TRIAL_WORK = 1_500_000;
+/** No further command starts in a round, or in a turn of reads, after this much work or output (R8). */
+export const REDIS_ROUND_WORK = 750_000;
+export const REDIS_ROUND_BYTES = 512 * KiB;
+/** The effects and replies of one command, script or EXEC that may write. */
+export const MAX_REDIS_UNIT_BYTES = 6 * MiB;
+/** A read with a larger reply does not share a batch with writes, whose replies enter the log. */
+export const MAX_SHARED_READ_BYTES = 32 * KiB;
+/** The batches of Redis commands that may wait for a round. */
+export const MAX_WAITING_BATCH_BYTES = 64 * MiB;
+/** The native keys that one atomic flush deletes. A gateway deletes more in parts. */
+export const MAX_FLUSHED_NATIVE_KEYS = 10_000;
+/** How many changes of keys a node remembers for WATCH (G15). */
+export const REDIS_CHANGE_RECORDS = 512 * 1024;
+/** How much a node remembers of published messages, and of changes for blocked clients (G16). */
+export const REDIS_MESSAGE_HISTORY_BYTES = 32 * MiB;
+export const REDIS_KEY_HISTORY_BYTES = 2 * MiB;
 
 /** The limits on one command to the Redis gateway. The bytes are those of all its arguments (G2). */
 export const MAX_REDIS_ARGUMENTS = 65_536;

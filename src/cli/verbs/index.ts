@@ -7,7 +7,7 @@ import { EXPIRE } from './expire.js';
 import { formatRequest } from '../syntax/format-request.js';
 import { GET } from './get.js';
 import { ACQUIRE, RELEASE, RENEW } from './lock-forms.js';
-import { APPLY, ENROLL } from './machine-forms.js';
+import { APPLY, ENROLL, REDIS } from './machine-forms.js';
 import { MGET } from './mget.js';
 import { QUOTA } from './quota.js';
 import { SCAN } from './scan.js';
@@ -40,6 +40,7 @@ const ROWS: Record<Operation['kind'] | Exclude<KeyOperation['kind'], 'change'>, 
   access: ACCESS,
   apply: APPLY,
   enroll: ENROLL,
+  redis: REDIS,
 };
 
 const NAMED_VERBS = [...new Set(Object.values(ROWS))].filter(isVerb);

@@ -1,9 +1,10 @@
 /**
  * How `omnikv entries` prints the operations of a custom state machine, which a program defines
- * with `defineMachine`. Users cannot type them.
+ * with `defineMachine`, and of the Redis gateway. Users cannot type them.
  */
 
 import type { Apply, Enroll } from '../../core/kv/operations/machine.js';
+import type { RedisBatch } from '../../core/kv/operations/redis.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
 
 export const APPLY: PrintedForm<WriteRequest & { readonly operation: Apply }> = {
@@ -18,4 +19,11 @@ export const ENROLL: PrintedForm<WriteRequest & { readonly operation: Enroll }> 
   args: { words: { type: 'keys', description: 'the id and the address of a new node' } },
   flags: {},
   valuesOf: ({ operation }) => ({ words: [String(operation.pid), operation.address] }),
+};
+
+export const REDIS: PrintedForm<WriteRequest & { readonly operation: RedisBatch }> = {
+  name: 'redis',
+  args: { words: { type: 'keys', description: 'the size of the batch in bytes' } },
+  flags: {},
+  valuesOf: ({ operation }) => ({ words: [String(operation.batch.length)] }),
 };

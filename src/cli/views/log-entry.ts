@@ -10,6 +10,7 @@ import type { Operation } from '../../core/kv/operations/index.js';
 import { decodeCommand } from '../../core/wire/index.js';
 import { formatOperation } from '../verbs/index.js';
 import type { JsonObject } from '../terminal/output.js';
+import { describeEffects, effectsToJson } from './redis-effects.js';
 import { isValue, valueToJson } from '../terminal/render-value.js';
 
 export interface LogEntry {
@@ -43,6 +44,8 @@ function describeCommand(command: Command): string {
       return `clock ${command.logMs} ms`;
     case 'level':
       return `feature level ${command.level}`;
+    case 'effects':
+      return `${describeEffects(command.effects)}  (${command.sessionId}:${command.sequence})`;
     case 'register':
       return 'register a session';
     case 'request':
@@ -58,6 +61,10 @@ function describeOperation(operation: Operation): string {
 }
 
 function commandToJson(command: Command): JsonObject {
+  if (command.kind === 'effects') {
+    const { kind, sessionId, sequence, effects } = command;
+    return { kind, sessionId, sequence, effects: effectsToJson(effects) };
+  }
   return {
     ...command,
     ...('nonce' in command ? { nonce: Buffer.from(command.nonce).toString('hex') } : {}),

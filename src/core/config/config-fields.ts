@@ -8,7 +8,13 @@
  * `[http]` and `tick_ms`) work with both.
  */
 
-import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
+import {
+  MAX_PID,
+  MAX_REDIS_WORK_LIMIT,
+  REDIS_TRIAL_WORK,
+  MAX_SEGMENT_BYTES,
+  MIN_SEGMENT_BYTES,
+} from '../limits.js';
 import { ALLOWED_HTTP_ADDRESS } from './http-address.js';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;
@@ -29,6 +35,7 @@ const WHOLE = 'a whole number';
 export const ALLOWED_PID = `${WHOLE} from 1 to ${MAX_PID}`;
 const ALLOWED_U32 = `${WHOLE} from 0 to ${MAX_PID}`;
 const ALLOWED_TICKS = `${WHOLE} of ticks from 1 to ${MAX_PID}`;
+const ALLOWED_WORK = `${WHOLE} from ${REDIS_TRIAL_WORK} to ${MAX_REDIS_WORK_LIMIT}`;
 const ALLOWED_ADDRESS = '"HOST", "HOST:PORT" or "[IPV6]:PORT"';
 
 function field(
@@ -60,6 +67,7 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('listen', 'network', ALLOWED_ADDRESS),
   serverField('advertise', 'network', ALLOWED_ADDRESS),
   { ...serverField('listen', 'http', ALLOWED_HTTP_ADDRESS), option: 'httpListen' },
+  { ...serverField('work_limit', 'redis', ALLOWED_WORK), option: 'redisWorkLimit' },
 ];
 
 export const CONFIG_FIELDS: readonly ConfigField[] = [

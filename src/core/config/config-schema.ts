@@ -7,7 +7,13 @@
 
 import * as z from 'zod/mini';
 
-import { MAX_PID, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../limits.js';
+import {
+  MAX_PID,
+  MAX_REDIS_WORK_LIMIT,
+  REDIS_TRIAL_WORK,
+  MAX_SEGMENT_BYTES,
+  MIN_SEGMENT_BYTES,
+} from '../limits.js';
 import { parseHttpAddress } from './http-address.js';
 import { readNetwork } from './network-config.js';
 
@@ -49,6 +55,7 @@ const serverFields = z.strictObject({
   httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
   listen: z.optional(z.string()),
   advertise: z.optional(z.string()),
+  redisWorkLimit: z.optional(z.int().check(z.gte(REDIS_TRIAL_WORK), z.lte(MAX_REDIS_WORK_LIMIT))),
 });
 
 const serverSchema = serverFields.check(z.superRefine(checkNetwork));
@@ -61,6 +68,7 @@ export interface ServerOptions {
   readonly httpListen?: string | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
+  readonly redisWorkLimit?: number | undefined;
 }
 
 export function checkProtocolOptions(options: unknown): readonly OptionProblem[] {

@@ -33,6 +33,8 @@ export interface NodeConfig {
   readonly network: NetworkConfig | undefined;
   /** Where the node serves metrics and health checks, if anywhere. */
   readonly http: HttpAddress | undefined;
+  /** The work that one Redis command, script or EXEC may do. Undefined for the default. */
+  readonly redisWorkLimit?: number | undefined;
   /** The absolute path of the node's log file (Z8). */
   readonly loggerFile: string;
   /**
@@ -64,6 +66,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     sync: file.server.sync ?? 'always',
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
+    redisWorkLimit: file.server.redisWorkLimit,
   } as const;
   const loggerFilePath = omniPaxos.loggerFilePath ?? `logs/node${pid}.log`;
   return {

@@ -14,7 +14,12 @@
 
 import { assert, unreachable } from '../assert.js';
 import type { Configuration } from '../membership.js';
-import type { Command, CommandReply, OperationReply } from './operations/command.js';
+import type {
+  Command,
+  CommandReply,
+  EffectsCommand,
+  OperationReply,
+} from './operations/command.js';
 import { wrongMachine, type Application } from './application.js';
 import { Digest } from './digest.js';
 import { afterStopSign, executeAccess } from './execute/execute-access.js';
@@ -132,6 +137,11 @@ export class KvStateMachine {
     return command.kind === 'oneShot'
       ? this.#tables?.oneShots.find(nonceKey(command.nonce))
       : undefined;
+  }
+
+  /** Whether the request would be executed if it were the next entry. */
+  isNextOfSession(sessionId: number, sequence: number): boolean {
+    return this.#tables?.sessions.classify(sessionId, sequence).kind === 'execute';
   }
 
   /** The nonce with which a session was registered; undefined if there is no such session. */
@@ -273,6 +283,8 @@ export class KvStateMachine {
         if (this.#level > BASE_LEVEL) tables.sessions.limitReplies(MAX_SESSION_REPLY_BYTES);
         return answer;
       }
+      case 'effects':
+        return this.#applyEffects(index, command, tables.sessions);
       case 'oneShot': {
         const nonce = nonceKey(command.nonce);
         const verdict = tables.oneShots.classify(nonce, command.floorIdx, index);
@@ -285,7 +297,22 @@ export class KvStateMachine {
     }
   }
 
+  /** Effects that were computed for another state must change nothing (G7). */
+  #applyEffects(index: number, command: EffectsCommand, sessions: SessionTable): CommandReply {
+    if (command.index !== index) return CONFIGURED;
+    const verdict = sessions.classify(command.sessionId, command.sequence);
+    if (verdict.kind === 'answered') return verdict.reply;
+    this.store.applyEffects(command.effects, index);
+    // A view would keep the whole entry in memory.
+    const results = new Uint8Array(command.results);
+    const answer: CommandReply = { kind: 'executed', reply: { kind: 'redisResults', results } };
+    sessions.executed(verdict.session, answer, index);
+    sessions.limitReplies(MAX_SESSION_REPLY_BYTES);
+    return answer;
+  }
+
   #execute(operation: Operation, index: number): OperationReply {
+    assert(operation.kind !== 'redis', 'the log holds the effects of Redis commands instead');
     if (operation.kind !== 'access') return this.#application.execute(operation, index);
     const context = { index, configuration: this.#configuration };
     const { state, reply } = executeAccess(this.#access, operation.change, context);

@@ -8,9 +8,9 @@
 
 import { AssertionError } from '../assert.js';
 import { SLICE_MS } from '../limits.js';
-import type { Command, CommandReply } from '../kv/operations/command.js';
+import type { Command, CommandReply, EffectsCommand } from '../kv/operations/command.js';
 import type { Clock } from '../platform/ports/index.js';
-import { decodeCommand, isClockEntry } from '../kv/operations/command-codec.js';
+import { decodeCommand, isClockEntry, isEffectsEntry } from '../kv/operations/command-codec.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposal } from './requests/request.js';
 import type { Snapshots } from './snapshot/snapshots.js';
@@ -33,6 +33,8 @@ export interface ApplierOptions {
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
   readonly listener: AppliedListener;
+  /** Called after an entry with the effects of Redis commands was applied. */
+  readonly onEffects: (command: EffectsCommand, reply: CommandReply) => void;
   readonly snapshots: Pick<Snapshots, 'isLoading' | 'applied'> | undefined;
 }
 
@@ -87,17 +89,20 @@ export class Applier {
       snapshots?.applied(entries[from + i]!.length);
       const proposal = own[i];
       if (proposal !== undefined) listener.answer(proposal, reply);
+      else if (command.kind === 'effects') this.#options.onEffects(command, reply);
     });
   }
 }
 
 /**
  * A clock entry, which advances the replicated time, ends its group, because it is small but may
- * expire hundreds of keys.
+ * expire hundreds of keys. So does an entry of Redis effects, which may have thousands.
  */
 function endOfGroup(entries: readonly Uint8Array[], from: number): number {
   const to = Math.min(from + GROUP_SIZE, entries.length);
-  for (let at = from; at < to; at++) if (isClockEntry(entries[at]!)) return at + 1;
+  for (let at = from; at < to; at++) {
+    if (isClockEntry(entries[at]!) || isEffectsEntry(entries[at]!)) return at + 1;
+  }
   return to;
 }
 

@@ -67,6 +67,8 @@ export interface ReplicaOptions {
   readonly wallMs?: () => number;
   /** The interval at which the host calls `tick`. Default: `TICK_MS`. */
   readonly tickMs?: number;
+  /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */
+  readonly redisWorkLimit?: number | undefined;
   /** How much history the node keeps for watches. */
   readonly historySizes?: HistorySizes;
   /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */

@@ -33,7 +33,7 @@ import { Applier } from './applier.js';
 import type { Consensus, OmniPaxosStatus } from './ports/consensus.js';
 import { DecideDelay } from './decide-delay.js';
 import { HandOver, type HandOverRequest, type OnHandOver } from './requests/hand-over.js';
-import { dispositionOf, isAdopted, SERVE } from './requests/leadership.js';
+import { dispositionOf, isAdopted, SERVE, type Disposition } from './requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './requests/proposer.js';
 import { MemoryGuard } from './requests/memory-guard.js';
 import { MessageGate } from './message-gate.js';
@@ -54,8 +54,9 @@ import {
 } from './requests/request.js';
 import type { ClientRequest, Reconfiguration } from '../wire/client-messages.js';
 import { Authorizer } from './access/authorizer.js';
-import { isForLeader, isHandledBy } from '../wire/requests.js';
+import { isForLeader, isHandledBy, isRedisRequest } from '../wire/requests.js';
 import { FeatureLevels } from './requests/feature-levels.js';
+import { RedisService } from './redis/redis-service.js';
 import { LogClock } from './requests/log-clock.js';
 import { LongPolls } from './watch/long-polls.js';
 
@@ -68,6 +69,7 @@ export class Replica {
   readonly #levels: FeatureLevels;
   readonly #logClock: LogClock;
   readonly #longPolls: LongPolls;
+  readonly #redis: RedisService;
   readonly #applier: Applier;
   readonly #snapshots: Snapshots | undefined;
   readonly #handOver: HandOver;
@@ -117,7 +119,9 @@ export class Replica {
     });
     this.#logClock = this.#buildLogClock();
     this.#longPolls = new LongPolls({ stateMachine, historySizes });
-    stateMachine.store.observe(this.#longPolls);
+    this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
+    this.#redis = this.#buildRedis();
+    stateMachine.store.observe(this.#redis.observerBefore(this.#longPolls));
     this.#proposer = new Proposer({
       levels: this.#levels,
       consensus,
@@ -134,6 +138,7 @@ export class Replica {
       roundTripMs,
       isLoading: () => this.isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
+      readRedis: (read) => this.#redis.reads.submit(read),
     });
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
     this.#applier = new Applier({
@@ -141,11 +146,11 @@ export class Replica {
       stateMachine,
       clock: options.ports.clock,
       listener: this.#proposer,
+      onEffects: (command, reply) => this.#redis.rounds.onApplied(command, reply),
       snapshots: this.#snapshots,
     });
     this.#handOver = new HandOver({ pid, consensus, connected: this.#connected, roundTripMs });
     this.#relay = this.#buildRelay();
-    this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#messageGate = new MessageGate({
       consensus,
       proposer: this.#proposer,
@@ -176,7 +181,7 @@ export class Replica {
 
   /** Watches and lock waiters that this node has not answered yet. */
   get longPollCount(): number {
-    return this.#longPolls.count;
+    return this.#longPolls.count + this.#redis.events.count;
   }
 
   get isDiskFull(): boolean {
@@ -223,12 +228,12 @@ export class Replica {
 
   /** The number of writes that are proposed but not yet applied. */
   get pendingCount(): number {
-    return this.#proposer.pendingCount;
+    return this.#proposer.pendingCount + this.#redis.rounds.pendingCount;
   }
 
   /** The number of pending writes and relayed requests, which a stopping node waits for (S1). */
   get underWayCount(): number {
-    return this.#proposer.pendingCount + this.#relay.count;
+    return this.pendingCount + this.#relay.count;
   }
 
   /**
@@ -236,7 +241,7 @@ export class Replica {
    * the last tick.
    */
   get isIdle(): boolean {
-    if (this.#proposer.pendingCount > 0 || this.appliedIdx !== this.#idleAtIdx) return false;
+    if (this.pendingCount > 0 || this.appliedIdx !== this.#idleAtIdx) return false;
     return this.appliedIdx >= this.#consensus.getDecidedIdx();
   }
 
@@ -262,10 +267,11 @@ export class Replica {
       this.#handOver.isUnderWay ||
       this.#hasRequests ||
       this.#reader.isWaiting ||
+      this.#redis.isWaiting ||
       this.#snapshots?.isWaiting === true;
     if (isWaiting) return 0;
     const untilCheck =
-      this.#longPolls.count > 0 ? DEADLINE_CHECK_TICKS - 1 - this.#ticksSinceCheck : Infinity;
+      this.longPollCount > 0 ? DEADLINE_CHECK_TICKS - 1 - this.#ticksSinceCheck : Infinity;
     return Math.min(this.#consensus.quietTicks, this.#logClock.quietTicks, untilCheck);
   }
 
@@ -301,16 +307,26 @@ export class Replica {
         return;
       }
       if (this.#relay.relay(waiter, request)) return;
-      if (body.kind === 'execute') {
+      if (body.kind === 'execute' && isRedisRequest(body)) {
+        this.#redis.rounds.submit(waiter, body.command, serial);
+      } else if (body.kind === 'execute') {
         const command = this.#authorizer.confine(serial, body.command);
         const given = command === body.command ? request.commandBytes : undefined;
         this.#proposer.submit(waiter, command, given ?? encodeCommand(command));
       } else if (isHandledBy(body, 'longPolls')) {
         const refusal = this.#longPollRefusal();
-        if (refusal === undefined) this.#longPolls.submit(waiter, body);
-        else refuse(waiter, refusal);
+        if (refusal !== undefined) refuse(waiter, refusal);
+        else if (body.kind === 'redisEvents') this.#redis.events.submit(waiter, body, serial);
+        else this.#longPolls.submit(waiter, body);
       } else {
-        this.#reader.submit({ sink, requestId: request.id, arrivedAtMs, deadlineAtMs, body });
+        this.#reader.submit({
+          sink,
+          requestId: request.id,
+          arrivedAtMs,
+          deadlineAtMs,
+          body,
+          serial,
+        });
       }
     } catch (error) {
       this.#fail(error);
@@ -342,14 +358,15 @@ export class Replica {
   }
 
   /**
-   * Handles a peer's message that is not part of the protocol: a relay (X7) or a snapshot transfer
-   * (X9).
+   * Handles a peer's message that is not part of the protocol: a relay (X7), a snapshot transfer
+   * (X9) or a busy notice (G13).
    */
   handleSideMessage(from: number, message: ReceivedSideMessage): void {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
         this.#relay.handle(from, message, this.#options.ports.clock.nowMs());
-      } else this.#snapshots?.handle(from, message);
+      } else if (message.kind === 'busy') this.#redis.clockHold.onNotice(from, message.forMs);
+      else this.#snapshots?.handle(from, message);
     });
   }
 
@@ -367,7 +384,7 @@ export class Replica {
   /** Advances protocol time by one tick, regardless of how much real time has passed (P12). */
   tick(): void {
     this.#input(() => {
-      this.#consensus.tick();
+      if (this.#redis.clockHold.onTick()) this.#consensus.tick();
       const held = this.#decideDelay.takeHeld();
       if (held.length > 0) this.#options.handlers.onMessages(held);
       this.#idleTicks = this.appliedIdx === this.#idleAtIdx ? this.#idleTicks + 1 : 0;
@@ -384,6 +401,7 @@ export class Replica {
       const nowMs = this.#options.ports.clock.nowMs();
       this.#proposer.expire(nowMs);
       this.#reader.expire(nowMs);
+      this.#redis.expire(nowMs);
       this.#relay.onTick(nowMs);
       this.#checkLongPolls(nowMs);
     });
@@ -404,6 +422,7 @@ export class Replica {
     this.#input(() => {
       this.#connected.delete(pid);
       this.#consensus.disconnected(pid);
+      this.#redis.clockHold.linkDown(pid);
       this.#snapshots?.linkDown(pid);
       this.#relay.linkDown(pid, this.#options.ports.clock.nowMs());
     });
@@ -457,6 +476,7 @@ export class Replica {
       this.#reader.refuseAll(refusal);
       if (!this.isLoading) this.#longPolls.reportProgress();
       this.#longPolls.rejectAll(refusal);
+      this.#redis.refuseWaiting(refusal);
     });
     this.#options.handlers.onTurnEnd();
   }
@@ -470,7 +490,7 @@ export class Replica {
       return;
     }
     this.#guard(() => {
-      this.#proposer.endPending('the node stopped before the request was decided');
+      this.#endPending('the node stopped before the request was decided');
       this.#relay.endAll();
       this.#snapshots?.end();
     });
@@ -495,7 +515,28 @@ export class Replica {
     this.#leaderlessTicks = isInStep ? 0 : this.#leaderlessTicks + DEADLINE_CHECK_TICKS;
     const refusal = this.#longPollRefusal();
     if (refusal === undefined) this.#longPolls.onTick(nowMs);
-    else this.#longPolls.rejectAll(refusal);
+    else {
+      this.#longPolls.rejectAll(refusal);
+      this.#redis.events.rejectAll(refusal);
+    }
+  }
+
+  #endPending(message: string): void {
+    this.#proposer.endPending(message);
+    this.#redis.rounds.endPending(message);
+  }
+
+  #buildRedis(): RedisService {
+    return new RedisService({
+      ...this.#options,
+      connected: this.#connected,
+      levels: this.#levels,
+      logClock: this.#logClock,
+      authorizer: this.#authorizer,
+      memoryGuard: this.#memoryGuard,
+      diskRoom: this.#diskRoom,
+      isLoading: () => this.isLoading,
+    });
   }
 
   #buildRelay(): Relay {
@@ -547,7 +588,10 @@ export class Replica {
       send: (to, message) => handlers.onRelay(to, message),
       onFailure: (error) => this.#fail(error),
       input: (run) => this.#input(run),
-      onSkipped: () => this.#proposer.settleSkipped(),
+      onSkipped: () => {
+        this.#proposer.settleSkipped();
+        this.#redis.rounds.endPending('a snapshot replaced the entry');
+      },
     });
   }
 
@@ -578,9 +622,7 @@ export class Replica {
     const consensus = this.#consensus;
     this.#arrivedAtMs = undefined;
     this.#handleEvents();
-    this.#logClock.beforeWrites(this.#proposer.waitingCount > 0, this.#proposer.readsClock);
-    this.#admit();
-    this.#logClock.afterWrites(this.#proposer.takeTtlCount());
+    const isDraining = this.#admit();
     const nowMs = this.#options.ports.clock.nowMs();
     this.#handOver.poll(nowMs);
     // Send AcceptDecide before the local flush, so that all disks write in parallel (P5).
@@ -598,13 +640,15 @@ export class Replica {
     this.#reader.answerScans();
     this.#reader.answerConfirmed(nowMs);
     if (!this.isLoading) this.#longPolls.answer(nowMs, this.#snapshots?.startedIdx);
+    this.#redis.answer(nowMs, this.#snapshots?.startedIdx ?? 0);
     const hasAppended = this.#levels.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
     const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting);
     // Reads must wait while a snapshot is loading. The end of the load schedules a turn.
     const hasReads = (this.#longPolls.hasDue || this.#reader.hasScans) && !this.isLoading;
-    if (hasNext || hasAppended || hasReads || this.#logClock.hasWork) this.#scheduleTurn();
+    const hasWork = this.#redis.hasWork || (!isDraining && this.#logClock.hasWork);
+    if (hasNext || hasAppended || hasReads || hasWork) this.#scheduleTurn();
   }
 
   /**
@@ -642,18 +686,42 @@ export class Replica {
     if (messages.length > 0) this.#options.handlers.onMessages(messages);
   }
 
-  #admit(): void {
-    if (!this.#hasRequests) return;
-    const { pid, ports } = this.#options;
-    const nowMs = ports.clock.nowMs();
+  /**
+   * Appends the writes that are waiting, and starts the confirmation of the reads. Returns true if
+   * nothing may be appended, because a round of Redis commands waits for the log to be applied (G9).
+   */
+  #admit(): boolean {
+    const { rounds } = this.#redis;
+    const hasRequests = this.#hasRequests || rounds.isWaiting;
+    const disposition = hasRequests ? this.#disposition() : undefined;
+    const nowMs = hasRequests ? this.#options.ports.clock.nowMs() : 0;
+    const isDraining = disposition !== undefined && rounds.admit(disposition, nowMs);
+    if (!isDraining) {
+      this.#logClock.beforeWrites(this.#proposer.waitingCount > 0, this.#proposer.readsClock);
+      if (disposition !== undefined) this.#admitWrites(disposition, nowMs);
+      this.#logClock.afterWrites(this.#proposer.takeTtlCount() + rounds.takeTtlCount());
+    }
+    if (disposition !== undefined) this.#reader.admit(disposition, nowMs);
+    return isDraining;
+  }
+
+  #disposition(): Disposition {
+    return dispositionOf({
+      pid: this.#options.pid,
+      members: this.#consensus.getConfiguration()?.members,
+      connected: this.#connected,
+      leader: this.#consensus.getCurrentLeader(),
+      roundTripMs: this.roundTripMs,
+    });
+  }
+
+  #admitWrites(disposition: Disposition, nowMs: number): void {
+    const { pid } = this.#options;
     const leader = this.#consensus.getCurrentLeader();
-    const members = this.#consensus.getConfiguration()?.members;
-    const { roundTripMs } = this;
-    const connected = this.#connected;
-    const disposition = dispositionOf({ pid, members, connected, leader, roundTripMs });
-    if (leader !== undefined && leader.pid !== pid) this.#proposer.forwardAgain(nowMs, roundTripMs);
+    if (leader !== undefined && leader.pid !== pid) {
+      this.#proposer.forwardAgain(nowMs, this.roundTripMs);
+    }
     this.#proposer.admit(isAdopted(this.#consensus, pid) ? SERVE : disposition, nowMs);
-    this.#reader.admit(disposition, nowMs);
   }
 
   #handleEvents(): boolean {
@@ -674,12 +742,12 @@ export class Replica {
         break;
       case 'quorumLost':
         // The pending entries may still be decided later, so their outcome is unknown (H11).
-        this.#proposer.endPending('the leader lost its quorum before the request was decided');
+        this.#endPending('the leader lost its quorum before the request was decided');
         break;
       case 'configurationEntered':
         if (event.configuration.members.includes(this.#options.pid)) break;
         // A removed node can no longer propose, but a member may still decide its entries (H11).
-        this.#proposer.endPending('this node was removed before the request was decided');
+        this.#endPending('this node was removed before the request was decided');
         break;
       case 'becameLeader':
       case 'ready':

@@ -50,7 +50,7 @@ export interface ClientGatewayOptions {
 
 type AnswerOfRead = Extract<
   ServerReplyBody,
-  { readonly kind: 'value' | 'values' | 'items' | 'changes' | 'tickets' }
+  { readonly kind: 'value' | 'values' | 'items' | 'changes' | 'tickets' | 'redisPart' }
 >;
 
 /** Smaller responses are sent even if the total of all clients' unread responses is high (R9). */
@@ -247,13 +247,15 @@ function isAnswerOfRead(body: ServerReplyBody): body is AnswerOfRead {
     kind === 'items' ||
     kind === 'values' ||
     kind === 'changes' ||
-    kind === 'tickets'
+    kind === 'tickets' ||
+    kind === 'redisPart'
   );
 }
 
 /** The size of the values in a response. */
 function sizeOf(body: AnswerOfRead): number {
   if (body.kind === 'changes') return body.changes.length;
+  if (body.kind === 'redisPart') return body.bytes.length;
   if (body.kind === 'tickets')
     return body.tickets.reduce((sum, ticket) => sum + ticketBytes(ticket), 0);
   const found = body.kind === 'items' ? body.items : [body.found].flat();

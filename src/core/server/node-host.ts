@@ -63,6 +63,7 @@ export interface NodeHostOptions {
   readonly hasJoined: boolean;
   readonly storage: PersistentStorage<Uint8Array>;
   readonly stateMachine: KvStateMachine;
+  readonly redisWorkLimit?: number | undefined;
   readonly memoryBudget?: ReplicaOptions['memoryBudget'];
   /** Where `socketServer.listen` listens. Empty for an embedded node that has only a TLS port. */
   readonly socketPath: string;
@@ -174,6 +175,7 @@ export class NodeHost {
       versionOf: (peer) => this.links.versionOf(peer),
       wallMs: () => Date.now(),
       tickMs: this.#options.tickMs,
+      redisWorkLimit: this.#options.redisWorkLimit,
       canRelayTo: (to) => canRelayTo(this.links, to),
       canSendChunkTo: (to) => canSendChunkTo(this.links, to),
       handlers: {

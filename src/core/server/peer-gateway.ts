@@ -22,6 +22,7 @@ import {
   type RelayMessage,
   type SideMessage,
 } from '../wire/index.js';
+import { REDIS_VERSION } from '../wire/handshake-codec.js';
 import { versionOfRequest } from '../wire/requests.js';
 
 type Links = Pick<
@@ -71,6 +72,7 @@ export function sendRelay(links: Links, to: number, message: SideMessage): void 
   // Drop what an older peer would close the connection over (N5). After a timeout, the request goes
   // to another peer.
   if (message.kind === 'chunkRequest' && links.versionOf(to) < SNAPSHOT_VERSION) return;
+  if (message.kind === 'busy' && links.versionOf(to) < REDIS_VERSION) return;
   if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
     return;
   const frame = encodeRelay(message);

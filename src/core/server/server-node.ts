@@ -186,6 +186,7 @@ export class ServerNode {
       clusterId,
       protocol: config.omniPaxos,
       tickMs: config.tickMs,
+      redisWorkLimit: config.redisWorkLimit,
       hasJoined: readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true,
       storage: this.#storage,
       stateMachine: this.#stateMachine,

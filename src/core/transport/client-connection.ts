@@ -9,7 +9,7 @@
 import { OmnikvError, type ErrorId } from '../errors.js';
 import {
   CLIENT_HIGH_WATER_BYTES,
-  MAX_CLIENT_FRAME_BYTES,
+  MAX_REDIS_FRAME_BYTES,
   MAX_CLIENT_REQUEST_BUFFER_BYTES,
 } from '../limits.js';
 import type { Pid } from '../omnipaxos/model/ballot.js';
@@ -121,7 +121,7 @@ export class ClientConnection {
     // deadline timer.
     socket.unref();
     socket.setLimits({
-      maxBodyBytes: MAX_CLIENT_FRAME_BYTES,
+      maxBodyBytes: MAX_REDIS_FRAME_BYTES,
       maxSendBufferBytes: MAX_CLIENT_REQUEST_BUFFER_BYTES,
     });
     const { handlers } = this.#options;

@@ -5,7 +5,7 @@
  * reading pauses until half of them are answered, and further requests back up in the client's own
  * socket (R1). Reading also pauses while 2 MiB of responses are unread, so that a client that does
  * not read causes no work. A client is disconnected if it reads nothing for too long, or if its
- * unread responses exceed 4 MiB (R4). The responses of one event loop turn are packed into as few
+ * unread responses exceed its send buffer (R4). The responses of one event loop turn are packed into as few
  * frames as possible.
  */
 
@@ -16,6 +16,8 @@ import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_CLIENT_INFLIGHT_REQUESTS,
   MAX_CLIENT_SEND_BUFFER_BYTES,
+  MAX_REDIS_FRAME_BYTES,
+  MAX_REDIS_SEND_BUFFER_BYTES,
 } from '../limits.js';
 import type { Clock, Scheduler } from '../platform/ports/index.js';
 import type { ReceivedRequest, ServerReply } from '../wire/index.js';
@@ -24,6 +26,7 @@ import type { FrameSocket } from './frame-socket.js';
 import { StallTimer } from './stall-timer.js';
 import type { Reservation, ReceiveBudget } from './receive-budget.js';
 import type { UnreadAnswers } from './unread-answers.js';
+import { REDIS_VERSION } from '../wire/handshake-codec.js';
 import { isHandledBy } from '../wire/requests.js';
 
 /** More than the kernel buffers. Above this backlog, progress depends on the client reading. */
@@ -83,9 +86,10 @@ export class ClientGatewayConnection {
     this.caller = handshake.caller;
     this.#socket = socket;
     this.#shares = shares;
+    const mayBeGateway = handshake.version >= REDIS_VERSION;
     socket.setLimits({
-      maxBodyBytes: MAX_CLIENT_FRAME_BYTES,
-      maxSendBufferBytes: MAX_CLIENT_SEND_BUFFER_BYTES,
+      maxBodyBytes: mayBeGateway ? MAX_REDIS_FRAME_BYTES : MAX_CLIENT_FRAME_BYTES,
+      maxSendBufferBytes: mayBeGateway ? MAX_REDIS_SEND_BUFFER_BYTES : MAX_CLIENT_SEND_BUFFER_BYTES,
       countWaiting: (changeBytes) => shares.unread.count(changeBytes),
     });
     const { clock, scheduler } = shares;

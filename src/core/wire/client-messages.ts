@@ -87,6 +87,21 @@ export type ClientRequestBody =
   | { readonly kind: 'accessState' }
   /** Creates an invitation. A repeated request with the same id returns the same invitation. */
   | ({ readonly kind: 'invite' } & NewInvitation)
+  /** Executes a batch of Redis commands that only read. The read is linearizable. */
+  | { readonly kind: 'redisRead'; readonly batch: Uint8Array }
+  /** Fetches the next part of a large answer to `redisRead`. Each id can be used once. */
+  | { readonly kind: 'redisMore'; readonly id: number }
+  /**
+   * Waits up to `waitMs` for published messages, or for changes that may wake blocked Redis clients,
+   * in the entries from index `since` on.
+   */
+  | {
+      readonly kind: 'redisEvents';
+      readonly since: number;
+      readonly waitMs: number;
+      readonly wantsKeys: boolean;
+      readonly wantsMessages: boolean;
+    }
   /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 
@@ -175,9 +190,11 @@ export type ServerReplyBody =
     }
   /**
    * All selected changes from the request's `since` up to, but not including, `next`. See
-   * `decodeChanges`.
+   * `decodeChanges`, or `decodeEvents` for the response to `redisEvents`.
    */
   | { readonly kind: 'changes'; readonly changes: Uint8Array; readonly next: number }
+  /** A part of the answer to `redisRead`. `nextId` fetches the next one, and is 0 for the last. */
+  | { readonly kind: 'redisPart'; readonly bytes: Uint8Array; readonly nextId: number }
   | { readonly kind: 'ticket'; readonly state: TicketState }
   /**
    * `json` is a serialised `NodeStatus`, or a `MachineStatus` if the node is embedded. JSON is

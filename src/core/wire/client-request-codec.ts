@@ -16,11 +16,17 @@ import { DecodeFailure } from '../codec/decode-failure.js';
 import { decodeAll, decodeEach, type Decoded, type ProtocolError } from '../codec/decoded.js';
 import { SlabCopies } from '../codec/slab-copies.js';
 import { OmnikvError } from '../errors.js';
-import { MAX_CLIENT_FRAME_BYTES } from '../limits.js';
+import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../limits.js';
 import type { ClientRequest, ClientRequestBody } from './client-messages.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
-import { isHandledBy, REQUESTS, type RequestFor, type RequestSpec } from './requests.js';
+import {
+  isHandledBy,
+  isRedisRequest,
+  REQUESTS,
+  type RequestFor,
+  type RequestSpec,
+} from './requests.js';
 
 /** Precedes the code if the node may relay the request to the leader (X7). */
 const RELAYABLE = 8;
@@ -42,8 +48,8 @@ export interface ReceivedRequest<
   readonly body: Body;
   /**
    * The encoded command of an `execute` request, identical to the output of `encodeCommand`. The
-   * bytes are a copy, so the caller may keep them. Undefined for other kinds, and for a request
-   * that did not arrive in a frame.
+   * bytes are a copy, so the caller may keep them. Undefined for other kinds, for a batch of
+   * Redis commands, and for a request that did not arrive in a frame.
    */
   readonly commandBytes: Uint8Array | undefined;
 }
@@ -59,7 +65,7 @@ export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRe
 export function encodeClientRequest(request: ClientRequest): Uint8Array {
   const writer = beginFrame(TYPICAL_REQUEST_BYTES);
   writeRequest(writer, request);
-  return endFrame(writer, FRAME_KIND.clientRequest, MAX_CLIENT_FRAME_BYTES);
+  return endFrame(writer, FRAME_KIND.clientRequest, MAX_REDIS_FRAME_BYTES);
 }
 
 /**
@@ -69,7 +75,7 @@ export function encodeClientRequest(request: ClientRequest): Uint8Array {
 export function clientRequestBatch(): FrameBatch<ClientRequest> {
   return new FrameBatch({
     frameKind: FRAME_KIND.clientRequest,
-    maxBodyBytes: MAX_CLIENT_FRAME_BYTES,
+    maxBodyBytes: MAX_REDIS_FRAME_BYTES,
     write: (writer, request) => writeRequest(writer, request),
   });
 }
@@ -104,7 +110,8 @@ export function writeRequest(
   writer.u8(spec.code);
   spec.write(writer, request.body);
   const sizeBytes = writer.sizeBytes - from;
-  if (sizeBytes <= maxBytes) return;
+  // A batch of Redis commands has a higher limit, which its codec has checked.
+  if (sizeBytes <= maxBytes || isRedisRequest(request.body)) return;
   // Individually valid fields can still exceed the limit, as with two values or many keys.
   throw new OmnikvError(
     'OMNIKV_VALUE_TOO_LARGE',
@@ -123,7 +130,10 @@ export function readRequest(reader: ByteReader): ReceivedRequest {
   const from = reader.offset;
   const body = spec.read(reader);
   // A view would keep the whole received chunk alive for as long as the entry is in the log's tail.
-  const commandBytes =
-    body.kind === 'execute' ? copies.copy(reader.source, from, reader.offset) : undefined;
+  const isEntry = body.kind === 'execute' && !isRedisRequest(body);
+  if (isEntry && reader.offset - from > MAX_CLIENT_FRAME_BYTES) {
+    throw new DecodeFailure('a command that is too large');
+  }
+  const commandBytes = isEntry ? copies.copy(reader.source, from, reader.offset) : undefined;
   return { id, deadlineMs, body, isRelayable, commandBytes };
 }

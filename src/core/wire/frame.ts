@@ -35,6 +35,7 @@ export const FRAME_KIND = {
   pskRequest: 11,
   pskReply: 12,
   announcement: 13,
+  busy: 14,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];

@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the peer messages that are not part of OmniPaxos: client requests that a node
- * relays, their responses (X7), and snapshot chunks (X9). A node relays a request to the leader for
+ * relays, their responses (X7), snapshot chunks (X9) and busy notices (G13). A node relays a request to the leader for
  * a client that cannot reach it.
  *
  * Encoding, with `|` between consecutive fields:
@@ -10,12 +10,13 @@
  *     relayed reply:   a response as a server sends it
  *     chunk request:   snapshotIdx | digest | chunk number
  *     chunk:           the same fields | 0 if the sender lacks the chunk, otherwise 1 | the chunk
+ *     busy notice:     milliseconds
  *
  * The relaying node assigns its own request ids. The limits of client frames apply, because only
  * valid client requests are relayed.
  */
 
-import { MAX_CLIENT_FRAME_BYTES, MAX_SENT_CHUNK_BYTES } from '../limits.js';
+import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES, MAX_SENT_CHUNK_BYTES } from '../limits.js';
 import type { ClientRequest, ServerReply } from './client-messages.js';
 import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
@@ -35,9 +36,11 @@ export type RelayFrameKind =
   | typeof FRAME_KIND.relayedRequest
   | typeof FRAME_KIND.relayedReply
   | typeof FRAME_KIND.chunkRequest
-  | typeof FRAME_KIND.chunk;
+  | typeof FRAME_KIND.chunk
+  | typeof FRAME_KIND.busy;
 
 export function isRelayFrameKind(kind: number): kind is RelayFrameKind {
+  if (kind === FRAME_KIND.busy) return true;
   return kind >= FRAME_KIND.relayedRequest && kind <= FRAME_KIND.chunk;
 }
 
@@ -58,6 +61,12 @@ export interface ChunkMessage extends ChunkName {
   readonly bytes: Uint8Array | undefined;
 }
 
+/** The leader will not answer heartbeats for up to `forMs`. A notice replaces the one before (G13). */
+export interface BusyNotice {
+  readonly kind: 'busy';
+  readonly forMs: number;
+}
+
 /** With 1, the receiver may forward the request to the leader. With 0, it must be the leader. */
 export type HopsLeft = 0 | 1;
 
@@ -69,13 +78,14 @@ export type ReceivedRelay =
   | { readonly kind: 'request'; readonly hopsLeft: HopsLeft; readonly request: ReplicaRequest }
   | { readonly kind: 'reply'; readonly reply: ServerReply };
 
-export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage;
-export type ReceivedSideMessage = ReceivedRelay | ChunkRequest | ChunkMessage;
+export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage | BusyNotice;
+export type ReceivedSideMessage = ReceivedRelay | ChunkRequest | ChunkMessage | BusyNotice;
 
 const HAS_SERIAL = 2;
 const TYPICAL_BYTES = 112;
 /** Allows for the hop count, the serial, and an id and a deadline longer than the client's own. */
-const MAX_BODY_BYTES = MAX_CLIENT_FRAME_BYTES + 32;
+const SPARE_BYTES = 32;
+const MAX_BODY_BYTES = MAX_REDIS_FRAME_BYTES + SPARE_BYTES;
 
 export function encodeRelay(message: SideMessage): Uint8Array {
   const isChunk = message.kind === 'chunk' && message.bytes !== undefined;
@@ -88,9 +98,12 @@ export function encodeRelay(message: SideMessage): Uint8Array {
       const { serial } = message.request;
       writer.u8(message.hopsLeft + (serial === undefined ? 0 : HAS_SERIAL));
       if (serial !== undefined) writer.uint(serial);
-      writeRequest(writer, message.request, MAX_BODY_BYTES);
+      writeRequest(writer, message.request, MAX_CLIENT_FRAME_BYTES + SPARE_BYTES);
       return endFrame(writer, FRAME_KIND.relayedRequest, MAX_BODY_BYTES);
     }
+    case 'busy':
+      writer.uint(message.forMs);
+      return endFrame(writer, FRAME_KIND.busy, MAX_BODY_BYTES);
     case 'chunkRequest':
       writeChunkName(writer, message);
       return endFrame(writer, FRAME_KIND.chunkRequest, MAX_BODY_BYTES);
@@ -118,6 +131,7 @@ export function decodeRelay(
 ): Decoded<ReceivedSideMessage> {
   return decodeAll<ReceivedSideMessage>(body, (reader) => {
     if (frameKind === FRAME_KIND.relayedReply) return { kind: 'reply', reply: readReply(reader) };
+    if (frameKind === FRAME_KIND.busy) return { kind: 'busy', forMs: reader.uint() };
     if (frameKind === FRAME_KIND.chunkRequest) {
       return { kind: 'chunkRequest', ...readChunkName(reader) };
     }

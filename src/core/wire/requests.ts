@@ -43,6 +43,7 @@ import {
   MEMBERS_VERSION,
   NETWORK_VERSION,
   PROTOCOL_VERSIONS,
+  REDIS_VERSION,
   RELAY_VERSION,
   SNAPSHOT_VERSION,
   versionOfLevel,
@@ -52,6 +53,9 @@ import { isClientCommand } from '../kv/operations/command.js';
 import { invitationIdField, offerField } from '../kv/model/access.js';
 import { ALL_DATA, NO_DATA, type Reach, type Role } from '../kv/model/rights.js';
 import type { RowRange } from '../kv/model/scan.js';
+import { MAX_REDIS_ENTRY_BYTES } from '../kv/model/format-constants.js';
+import { refuse } from '../kv/model/validate.js';
+import { checkBatch } from '../kv/operations/redis.js';
 import { levelOf, reachOf, roleOf } from '../kv/operations/index.js';
 
 export type RequestKind = ClientRequestBody['kind'];
@@ -153,6 +157,12 @@ const invitation = record<NewInvitation>({
   validForMs: uint,
 });
 const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
+const eventsPoll = record<Omit<RequestOf<'redisEvents'>, 'kind'>>({
+  since: uint,
+  waitMs: uint,
+  wantsKeys: bool,
+  wantsMessages: bool,
+});
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
 const keys = list(keyField, MAX_KEYS_PER_READ);
@@ -463,6 +473,48 @@ export const REQUESTS = {
     write: (writer, body) => invitation.write(writer, body),
     read: (reader) => ({ kind: 'invite', ...invitation.read(reader) }),
   },
+  redisRead: {
+    code: 30,
+    sinceVersion: REDIS_VERSION,
+    route: 'leader',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'redisPart',
+    role: 'reader',
+    // The node checks each access to a key while it executes the batch.
+    reachOf: () => NO_DATA,
+    write: (writer, { batch }) => {
+      refuse(checkBatch(batch));
+      writer.bytes(batch);
+    },
+    read: (reader) => ({ kind: 'redisRead', batch: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'batch') }),
+  },
+  redisMore: {
+    code: 31,
+    sinceVersion: REDIS_VERSION,
+    route: 'leader',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'redisPart',
+    role: 'reader',
+    // Only the credential that sent the read gets its parts.
+    reachOf: () => NO_DATA,
+    write: (writer, body) => writer.uint(body.id),
+    read: (reader) => ({ kind: 'redisMore', id: reader.uint() }),
+  },
+  redisEvents: {
+    code: 32,
+    sinceVersion: REDIS_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'longPolls',
+    reply: 'changes',
+    role: 'reader',
+    // The node leaves out the events outside the credential's prefix.
+    reachOf: () => NO_DATA,
+    write: (writer, body) => eventsPoll.write(writer, body),
+    read: (reader) => ({ kind: 'redisEvents', ...eventsPoll.read(reader) }),
+  },
 } as const satisfies RequestTable;
 
 /** The requests that the given component serves. */
@@ -499,6 +551,12 @@ export function versionOfRequest(body: ClientRequestBody): number {
 export function roleOfRequest(body: ClientRequestBody): Role {
   if (body.kind !== 'execute' || body.command.kind === 'register') return REQUESTS[body.kind].role;
   return roleOf(body.command.operation);
+}
+
+/** Whether the request is one of those that only a Redis gateway sends. */
+export function isRedisRequest(body: ClientRequestBody): boolean {
+  if (body.kind !== 'execute') return body.kind.startsWith('redis');
+  return body.command.kind !== 'register' && body.command.operation.kind === 'redis';
 }
 
 export function reachOfRequest(body: ClientRequestBody): Reach {

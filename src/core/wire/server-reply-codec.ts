@@ -15,6 +15,7 @@ import {
   MAX_KEYS_PER_READ,
   MAX_LISTED_TICKETS,
   MAX_PID,
+  MAX_REDIS_FRAME_BYTES,
   MAX_SCAN_LIMIT,
   SNAPSHOT_PIECE_BYTES,
 } from '../limits.js';
@@ -195,7 +196,18 @@ export const REPLIES: ReplyTable = {
     },
     read: (reader) => {
       const next = reader.uint();
-      return { kind: 'changes', changes: reader.bytes(MAX_CLIENT_FRAME_BYTES, 'changes'), next };
+      return { kind: 'changes', changes: reader.bytes(MAX_REDIS_FRAME_BYTES, 'changes'), next };
+    },
+  },
+  redisPart: {
+    code: 30,
+    write: (writer, body) => {
+      writer.uint(body.nextId);
+      writer.bytes(body.bytes);
+    },
+    read: (reader) => {
+      const nextId = reader.uint();
+      return { kind: 'redisPart', bytes: reader.bytes(MAX_REDIS_FRAME_BYTES, 'part'), nextId };
     },
   },
   ticket: {
@@ -258,13 +270,13 @@ for (const codec of Object.values(REPLIES)) CODECS_BY_CODE[codec.code] = codec;
 export function encodeServerReply(reply: ServerReply): Uint8Array {
   const writer = beginFrame(TYPICAL_REPLY_BYTES);
   writeReply(writer, reply);
-  return endFrame(writer, FRAME_KIND.serverReply, MAX_CLIENT_FRAME_BYTES);
+  return endFrame(writer, FRAME_KIND.serverReply, MAX_REDIS_FRAME_BYTES);
 }
 
 export function serverReplyBatch(): FrameBatch<ServerReply> {
   return new FrameBatch({
     frameKind: FRAME_KIND.serverReply,
-    maxBodyBytes: MAX_CLIENT_FRAME_BYTES,
+    maxBodyBytes: MAX_REDIS_FRAME_BYTES,
     write: writeReply,
   });
 }

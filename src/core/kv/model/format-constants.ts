@@ -22,7 +22,7 @@ export const COORDINATION_LEVEL = 2;
 export const NETWORK_LEVEL = 3;
 /** The level that adds the effects of Redis commands, with their databases and data types. */
 export const REDIS_LEVEL = 4;
-export const HIGHEST_LEVEL = 3;
+export const HIGHEST_LEVEL = 4;
 
 /** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;

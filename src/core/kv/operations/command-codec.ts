@@ -11,6 +11,7 @@
  *                5 clock      | log time | Unix time
  *                6 level      | feature level
  *                7 stopSign   | configuration that ends | the next one
+ *                8 effects    | its own index | session id | sequence | effects | results
  *               20 configure  | session limit | oneShot limit | name of a user's machine
  *
  * Each operation's file defines its bytes. The encoding is canonical: equal commands have equal
@@ -20,7 +21,7 @@
  */
 
 import { assert } from '../../assert.js';
-import type { Command } from './command.js';
+import type { Command, EffectsCommand } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
 import { machineNameField } from './machine.js';
@@ -32,7 +33,7 @@ import type { Decoded } from '../../codec/decoded.js';
 import { decodeAll } from '../../codec/decoded.js';
 import { pid, record, uint, type Field } from '../../codec/fields.js';
 import type { StopSigns } from '../../omnipaxos/model/stop-sign.js';
-import { HIGHEST_LEVEL } from '../model/format-constants.js';
+import { HIGHEST_LEVEL, MAX_REDIS_ENTRY_BYTES } from '../model/format-constants.js';
 
 const COMMAND_KIND = {
   configure: 1,
@@ -42,6 +43,7 @@ const COMMAND_KIND = {
   clock: 5,
   level: 6,
   stopSign: 7,
+  effects: 8,
 } as const satisfies Record<Command['kind'], number>;
 
 const CONFIGURE_MACHINE = 20;
@@ -104,6 +106,10 @@ export function isClockEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.clock;
 }
 
+export function isEffectsEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.effects;
+}
+
 export function writeCommand(writer: ByteWriter, command: Command): void {
   const namesMachine = command.kind === 'configure' && command.machineName !== undefined;
   writer.u8(namesMachine ? CONFIGURE_MACHINE : COMMAND_KIND[command.kind]);
@@ -123,6 +129,13 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
       return;
     case 'level':
       writer.uint(command.level);
+      return;
+    case 'effects':
+      writer.uint(command.index);
+      writer.uint(command.sessionId);
+      writer.uint(command.sequence);
+      writer.bytes(command.effects);
+      writer.bytes(command.results);
       return;
     case 'register':
       writeNonce(writer, command.nonce);
@@ -159,6 +172,8 @@ export function readCommand(reader: ByteReader): Command {
     case COMMAND_KIND.level:
       // A node stops at a level that it does not know, instead of diverging after it (O4).
       return { kind: 'level', level: reader.uintUpTo(HIGHEST_LEVEL, 'feature level') };
+    case COMMAND_KIND.effects:
+      return readEffectsCommand(reader);
     case COMMAND_KIND.register:
       return { kind: 'register', nonce: reader.fixedBytes(NONCE_BYTES) };
     case COMMAND_KIND.request:
@@ -178,6 +193,17 @@ export function readCommand(reader: ByteReader): Command {
     default:
       throw new DecodeFailure(`command kind ${kind} is not known`);
   }
+}
+
+function readEffectsCommand(reader: ByteReader): EffectsCommand {
+  return {
+    kind: 'effects',
+    index: reader.uint(),
+    sessionId: reader.uint(),
+    sequence: reader.uint(),
+    effects: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'effects'),
+    results: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'results'),
+  };
 }
 
 function writeNonce(writer: ByteWriter, nonce: Uint8Array): void {

@@ -54,8 +54,24 @@ export type Command =
    * leader's Unix time, which a restore uses (D41) and a user's machine may read.
    */
   | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
+  | EffectsCommand
   /** Raises the feature level, which says which operations all nodes support. */
   | { readonly kind: 'level'; readonly level: number };
+
+/**
+ * What a batch of Redis commands has changed, as the leader computed it from the entries below
+ * `index`. At any other index the entry changes nothing, not even its session (G7).
+ */
+export interface EffectsCommand {
+  readonly kind: 'effects';
+  readonly index: number;
+  readonly sessionId: number;
+  readonly sequence: number;
+  /** See kv/redis/effect-codec.ts. */
+  readonly effects: Uint8Array;
+  /** The replies, which the session stores for a retry. */
+  readonly results: Uint8Array;
+}
 
 export function isClientCommand(command: Command): command is ClientCommand {
   return command.kind === 'request' || command.kind === 'oneShot' || command.kind === 'register';

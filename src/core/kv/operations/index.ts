@@ -25,6 +25,7 @@ import {
 } from './locks.js';
 import { apply, enroll, type Apply, type Enroll } from './machine.js';
 import type { PutReply } from './put.js';
+import { redis, type RedisBatch } from './redis.js';
 import type { OperationReply } from './replies.js';
 import { setQuota, type SetQuota, type SetQuotaReply } from './set-quota.js';
 import { KEY_OPERATIONS, STATEMENTS, type KeyOperation } from './statements.js';
@@ -44,10 +45,11 @@ export type Operation =
   | SetQuota
   | Access
   | Apply
-  | Enroll;
+  | Enroll
+  | RedisBatch;
 
 /** The operations that the application executes. The state machine itself keeps the access state. */
-export type ApplicationOperation = Exclude<Operation, Access>;
+export type ApplicationOperation = Exclude<Operation, Access | RedisBatch>;
 
 export type StoreOperation = Exclude<ApplicationOperation, Apply | Enroll>;
 
@@ -66,6 +68,7 @@ interface ReplyKinds {
   access: AccessReply;
   apply: 'applied' | 'threw';
   enroll: 'enrolled';
+  redis: 'redisResults';
 }
 
 /** The replies that an operation can get. */
@@ -81,6 +84,7 @@ export const DECLARATIONS: Declarations<Operation> = {
   access,
   apply,
   enroll,
+  redis,
 };
 
 const OPERATIONS = new OperationTable<Operation>(DECLARATIONS);

@@ -86,6 +86,8 @@ export type OperationReply =
   | { readonly kind: 'threw'; readonly message: string }
   /** `isAccepted` is false if another data directory has the node's id. */
   | { readonly kind: 'enrolled'; readonly isAccepted: boolean }
+  /** The answer to a batch of Redis commands, which only a gateway interprets. */
+  | { readonly kind: 'redisResults'; readonly results: Uint8Array }
   | { readonly kind: 'accessChanged' }
   | { readonly kind: 'reserved'; readonly pid: number }
   | { readonly kind: 'accessDenied'; readonly reason: Denial }
@@ -159,6 +161,8 @@ export function operationReplyBytes(reply: OperationReply): number {
       return utf8ByteLength(reply.result);
     case 'threw':
       return utf8ByteLength(reply.message);
+    case 'redisResults':
+      return reply.results.length;
     case 'renewed':
       return reply.states.length * ELEMENT_BYTES;
     default:

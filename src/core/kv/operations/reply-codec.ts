@@ -9,7 +9,11 @@ import { DecodeFailure } from '../../codec/decode-failure.js';
 import { list, type Field } from '../../codec/fields.js';
 import { denialField, offerField } from '../model/access.js';
 import { readExpiry, readTtl, writeExpiry } from '../model/expiry.js';
-import { MAX_TICKETS_PER_OPERATION, MAX_TRANSACTION_KEYS } from '../model/format-constants.js';
+import {
+  MAX_REDIS_ENTRY_BYTES,
+  MAX_TICKETS_PER_OPERATION,
+  MAX_TRANSACTION_KEYS,
+} from '../model/format-constants.js';
 import type { TicketState } from '../model/ticket.js';
 import { readOptionalVersioned, writeOptionalVersioned } from '../model/value-codec.js';
 import { machineDataField, machineMessageField } from './machine.js';
@@ -244,6 +248,14 @@ export const operationReply = union<OperationReply>(
       code: 62,
       write: (writer, { isAccepted }) => writer.bool(isAccepted),
       read: (reader) => ({ kind: 'enrolled', isAccepted: reader.bool() }),
+    },
+    redisResults: {
+      code: 70,
+      write: (writer, { results }) => writer.bytes(results),
+      read: (reader) => ({
+        kind: 'redisResults',
+        results: reader.fixedBytes(reader.uintUpTo(MAX_REDIS_ENTRY_BYTES, 'results length')),
+      }),
     },
     reserved: {
       code: 43,

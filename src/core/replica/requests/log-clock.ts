@@ -119,6 +119,11 @@ export class LogClock {
     if (logMs !== undefined) this.#append(logMs, 1 + extraCount);
   }
 
+  /** Reads the leader's clock. While that is stopped, this returns the applied log time. */
+  nowMs(): number {
+    return this.#read() ?? this.#options.stateMachine.nowMs;
+  }
+
   /** Whether the leader's clock has passed the key's deadline, although the key still exists. */
   isOverdue(key: string): boolean {
     const { stateMachine } = this.#options;
@@ -131,7 +136,7 @@ export class LogClock {
    */
   timeLeftMs(expiry: number): number | undefined {
     if (expiry <= 0) return timeLeftMs(expiry, 0);
-    return timeLeftMs(expiry, this.#read() ?? this.#options.stateMachine.nowMs);
+    return timeLeftMs(expiry, this.nowMs());
   }
 
   /** Puts the time in front of the commands for a user's machine, which may read it. */

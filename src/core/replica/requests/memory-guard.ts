@@ -73,6 +73,14 @@ export class MemoryGuard {
     return `${isFull ? 'writes are rejected' : 'writes will soon be rejected'}: ${describe(limit)}`;
   }
 
+  /** How much the applied state may still grow, and the error for a write that does not fit. */
+  get freeMemory(): { readonly sizeBytes: number; readonly message: string } {
+    const use = this.#options.stateMachine.memoryUse;
+    const { heapBytes, totalBytes } = this.#options.budget();
+    const sizeBytes = Math.min(heapBytes - use.heapBytes, totalBytes - use.totalBytes);
+    return { sizeBytes, message: `the leader is out of memory: ${describe(this.#nearestLimit())}` };
+  }
+
   /** Starts a turn. `pendingCount` is the number of this node's own unapplied proposals. */
   begin(pendingCount: number): void {
     const { consensus, stateMachine, budget } = this.#options;

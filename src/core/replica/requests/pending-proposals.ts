@@ -54,6 +54,7 @@ export class PendingProposals {
       case 'stopSign':
       case 'clock':
       case 'level':
+      case 'effects':
         return undefined;
     }
   }

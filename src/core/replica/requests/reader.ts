@@ -37,6 +37,8 @@ export interface ReaderOptions {
   readonly roundTripMs: () => number;
   /** Answers the request once a snapshot includes at least the current state. */
   readonly makeSnapshot: (read: Read) => void;
+  /** Answers a confirmed read of a Redis gateway, from the current state or a later one. */
+  readonly readRedis: (read: Read) => void;
 }
 
 interface AskedGroup {
@@ -291,6 +293,10 @@ export class Reader {
         // The free rows that a page passes cost about as much as a thousand keys.
         this.#scannedCount += body.limit === 0 ? 1 : Math.max(body.limit, 1_000);
         sink.reply(requestId, { kind: 'rows', ...stateMachine.store.listRows(body) });
+        return;
+      case 'redisRead':
+      case 'redisMore':
+        this.#options.readRedis(read);
         return;
       case 'snapshot':
         this.#options.makeSnapshot(read);

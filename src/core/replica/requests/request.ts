@@ -56,6 +56,8 @@ export interface Proposal extends Waiter {
 
 export interface Read extends Waiter {
   readonly body: RequestFor<'reader'>;
+  /** See `ClientRequest.serial`. */
+  readonly serial?: number | undefined;
 }
 
 /** The memory that a key in a list takes besides its characters. */
@@ -67,6 +69,7 @@ const LISTED_KEY_BYTES = 24;
  */
 export function keyBytesOf(body: ClientRequestBody): number {
   if (body.kind === 'get') return body.key.length;
+  if (body.kind === 'redisRead') return body.batch.length;
   if (body.kind === 'locks' || body.kind === 'rows') return body.prefix.length;
   if (body.kind === 'getMany') {
     return body.keys.reduce((sum, key) => sum + LISTED_KEY_BYTES + key.length, 0);

@@ -11,7 +11,7 @@
 import type { StateObserver } from '../../kv/model/state-observer.js';
 import type { Value } from '../../kv/model/value.js';
 import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../limits.js';
-import type { RequestFor } from '../../wire/requests.js';
+import type { RequestOf } from '../../wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import {
   hasWaitEnded,
@@ -66,7 +66,7 @@ export class LongPolls implements StateObserver {
     return this.#watches.hasDue || this.#dueTickets.length > 0;
   }
 
-  submit(waiter: Waiter, body: RequestFor<'longPolls'>): void {
+  submit(waiter: Waiter, body: RequestOf<'watch' | 'ticket'>): void {
     if (this.count >= MAX_LONG_POLLS) {
       refuse(waiter, TOO_MANY);
       return;

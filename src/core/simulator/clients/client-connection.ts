@@ -10,7 +10,7 @@
 import { assert } from '../../assert.js';
 import type { ConnectionHandlers, NodeConnection } from '../../client/dispatch/connector.js';
 import { OmnikvError } from '../../errors.js';
-import { MAX_CLIENT_FRAME_BYTES } from '../../limits.js';
+import { MAX_REDIS_FRAME_BYTES } from '../../limits.js';
 import type { Replica } from '../../replica/replica.js';
 import { isReplicaRequest } from '../../wire/client-request-codec.js';
 import {
@@ -172,7 +172,7 @@ export class ClientConnection implements NodeConnection {
 }
 
 function bodyOf(frame: Uint8Array): Uint8Array {
-  const reader = new FrameReader(MAX_CLIENT_FRAME_BYTES);
+  const reader = new FrameReader(MAX_REDIS_FRAME_BYTES);
   reader.push(frame);
   const result = reader.next();
   if (result?.kind !== 'frame') throw new Error('a frame between client and server is damaged');

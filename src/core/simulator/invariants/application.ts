@@ -304,6 +304,7 @@ function requestKey(command: Command): string | undefined {
       return undefined;
     case 'register':
       return `register ${nonceKey(command.nonce)}`;
+    case 'effects':
     case 'request':
       return `request ${command.sessionId} ${command.sequence}`;
     case 'oneShot':

@@ -210,6 +210,7 @@ export class CoordinationCheck {
       case 'access':
       case 'apply':
       case 'enroll':
+      case 'redis':
         return;
       case 'transaction':
         if (reply.kind === 'aborted') this.#options.mark('transaction aborted');

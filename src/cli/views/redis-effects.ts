@@ -1,0 +1,58 @@
+/** Renders the effects of Redis commands in a log entry, for `omnikv entries`. */
+
+import { textOfBytes, type ByteString } from '../../core/codec/byte-string.js';
+import { DecodeFailure } from '../../core/codec/decode-failure.js';
+import { readEffects } from '../../core/kv/redis/effect-codec.js';
+import type { Effect } from '../../core/kv/redis/effect.js';
+
+const MAX_DESCRIBED = 8;
+const MAX_NAME_LENGTH = 64;
+
+export function describeEffects(bytes: Uint8Array): string {
+  const effects = decode(bytes);
+  if (effects === undefined) return `redis: ${bytes.length} bytes that are not effects`;
+  if (effects.length === 0) return 'redis: no change';
+  const shown = effects.slice(0, MAX_DESCRIBED).map(describe).join(', ');
+  const moreCount = effects.length - MAX_DESCRIBED;
+  return `redis: ${shown}${moreCount > 0 ? ` and ${moreCount} more` : ''}`;
+}
+
+/** Bytes that are UTF-8 become a string, and others `{ base64 }`. */
+export function effectsToJson(bytes: Uint8Array): unknown {
+  return toJson(decode(bytes));
+}
+
+function decode(bytes: Uint8Array): readonly Effect[] | undefined {
+  try {
+    return [...readEffects(bytes)];
+  } catch (error) {
+    if (error instanceof DecodeFailure) return undefined;
+    throw error;
+  }
+}
+
+function describe(effect: Effect): string {
+  if (effect.kind === 'publish') return `publish ${quote(effect.channel)}`;
+  if (effect.kind === 'clear') return `clear database ${effect.db}`;
+  if (effect.kind === 'swap') return `swap databases ${effect.db} and ${effect.otherDb}`;
+  const verb = effect.kind === 'edit' ? effect.edit.kind : effect.kind;
+  return `${verb} ${quote(effect.key)}${effect.db === 0 ? '' : ` in database ${effect.db}`}`;
+}
+
+/** Escapes everything but printable ASCII, so that a key cannot control the terminal. */
+function quote(name: ByteString): string {
+  const escaped = name
+    .slice(0, MAX_NAME_LENGTH)
+    .replace(/[^ -~]|["\\]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  return `"${escaped}${name.length > MAX_NAME_LENGTH ? '…' : ''}"`;
+}
+
+function toJson(field: unknown): unknown {
+  if (typeof field === 'string') {
+    return textOfBytes(field) ?? { base64: Buffer.from(field, 'latin1').toString('base64') };
+  }
+  if (typeof field === 'bigint' || field === Infinity || field === -Infinity) return String(field);
+  if (Array.isArray(field)) return field.map(toJson);
+  if (typeof field !== 'object' || field === null) return field ?? null;
+  return Object.fromEntries(Object.entries(field).map(([name, each]) => [name, toJson(each)]));
+}

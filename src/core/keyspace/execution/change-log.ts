@@ -1,0 +1,124 @@
+/**
+ * Remembers which keys the recent entries have changed, for WATCH (G15). It is not replicated, and
+ * every node keeps one, so that a WATCH survives a change of leader.
+ *
+ * A record has a 62-bit hash instead of the key. A collision or a history that is too short can
+ * only abort an EXEC, which clients expect and retry.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Effect } from '../../kv/redis/effect.js';
+import { hashKey } from '../../kv/table/key-hash.js';
+import { REDIS_CHANGE_RECORDS } from '../../limits.js';
+import type { Watch } from '../batch/batch.js';
+import type { Meter } from '../model/command.js';
+
+/** The first hash of a record that stands for a whole database. That of a key is never negative. */
+const FLUSHED = -1;
+const SWAPPED = -2;
+const SECOND_SEED = 0x51ed270b;
+
+export class ChangeLog {
+  readonly #indices: Float64Array;
+  /** Two for each record. The second of a flush or a swap is its database. */
+  readonly #hashes: Int32Array;
+  #count = 0;
+  #firstIdx: number;
+
+  /** The log is complete for all entries from `firstIdx` on. */
+  constructor(firstIdx: number, capacity = REDIS_CHANGE_RECORDS) {
+    this.#firstIdx = firstIdx;
+    this.#indices = new Float64Array(capacity);
+    this.#hashes = new Int32Array(2 * capacity);
+  }
+
+  addKey(index: number, db: number, key: ByteString): void {
+    this.#add(index, firstHash(db, key), secondHash(db, key));
+  }
+
+  addEffect(index: number, effect: Effect): void {
+    if (effect.kind === 'clear') this.#add(index, FLUSHED, effect.db);
+    else if (effect.kind === 'swap') {
+      this.#add(index, SWAPPED, effect.db);
+      this.#add(index, SWAPPED, effect.otherDb);
+    } else if (effect.kind !== 'publish') this.addKey(index, effect.db, effect.key);
+  }
+
+  /**
+   * Whether a watched key was changed by an applied entry or by `pending`, the effects of the current
+   * round. As in Redis, a flush or a swap changes only a key that exists before or after it.
+   */
+  hasChanged(watches: readonly WatchedKey[], pending: readonly Effect[], meter: Meter): boolean {
+    const sinceIdx = watches.reduce((min, watch) => Math.min(min, watch.sinceIdx), Infinity);
+    if (sinceIdx < this.#firstIdx) return true;
+    const isChange = matcherOf(watches, meter);
+    const round = new ChangeLog(0, 2 * pending.length);
+    meter.charge(8 * pending.length);
+    for (const effect of pending) round.addEffect(Infinity, effect);
+    return round.#some(0, isChange, meter) || this.#some(sinceIdx, isChange, meter);
+  }
+
+  #some(sinceIdx: number, isChange: Matcher, meter: Meter): boolean {
+    const capacity = this.#indices.length;
+    for (let number = this.#count - 1; number >= Math.max(0, this.#count - capacity); number--) {
+      const at = number % capacity;
+      const index = this.#indices[at]!;
+      if (index < sinceIdx) return false;
+      meter.charge(1);
+      if (isChange(index, this.#hashes[2 * at]!, this.#hashes[2 * at + 1]!)) return true;
+    }
+    return false;
+  }
+
+  #add(index: number, first: number, second: number): void {
+    const capacity = this.#indices.length;
+    const at = this.#count % capacity;
+    if (this.#count >= capacity) this.#firstIdx = this.#indices[at]! + 1;
+    this.#count += 1;
+    this.#indices[at] = index;
+    this.#hashes[2 * at] = first;
+    this.#hashes[2 * at + 1] = second;
+  }
+}
+
+export interface WatchedKey extends Watch {
+  readonly existsNow: boolean;
+}
+
+type Matcher = (index: number, first: number, second: number) => boolean;
+
+function matcherOf(watches: readonly WatchedKey[], meter: Meter): Matcher {
+  const byHash = new Map<number, { readonly second: number; readonly sinceIdx: number }[]>();
+  for (const { db, key, sinceIdx } of watches) {
+    const first = firstHash(db, key);
+    const same = byHash.get(first) ?? [];
+    same.push({ second: secondHash(db, key), sinceIdx });
+    byHash.set(first, same);
+  }
+  const swapped = new Set<number>();
+  return (index, first, second) => {
+    const same = first >= 0 ? byHash.get(first) : watches;
+    if (same === undefined) return false;
+    meter.charge(same.length);
+    if (first >= 0) {
+      return byHash.get(first)!.some((each) => each.second === second && each.sinceIdx <= index);
+    }
+    // A key may have come with one swap, and gone with a later flush or swap.
+    const mayHaveExisted = first === SWAPPED && swapped.has(second);
+    swapped.add(second);
+    return watches.some(
+      (watch) =>
+        watch.db === second &&
+        watch.sinceIdx <= index &&
+        (watch.existed || watch.existsNow || mayHaveExisted),
+    );
+  };
+}
+
+function firstHash(db: number, key: ByteString): number {
+  return hashKey(key, db) >>> 2;
+}
+
+function secondHash(db: number, key: ByteString): number {
+  return hashKey(key, SECOND_SEED + db);
+}

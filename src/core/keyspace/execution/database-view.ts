@@ -1,0 +1,266 @@
+/** One database as a command sees it: with the user's rights, the limits, and overdue keys removed. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { isDue, NO_EXPIRY, timeLeftMs } from '../../kv/model/expiry.js';
+import { MAX_REDIS_KEY_BYTES, MAX_TTL_MS } from '../../kv/model/format-constants.js';
+import type { Page } from '../../kv/redis/collection.js';
+import type {
+  Collection,
+  CollectionOf,
+  CollectionType,
+  Edit,
+  Effect,
+  RedisValue,
+} from '../../kv/redis/effect.js';
+import type { RedisEntry } from '../../kv/redis/redis-data.js';
+import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
+import type { Database, Meter } from '../model/command.js';
+import { DiscardError, wrongType } from '../model/errors.js';
+import { isNative, type Overlay } from './overlay.js';
+import { checkDatabase, checkName, checkWriter, type Rights } from './rights.js';
+
+/** What a view needs from the command, script or EXEC that uses it. */
+export interface ViewOwner extends Meter {
+  readonly overlay: Overlay;
+  /** The log time by the leader's clock. */
+  readonly logMs: number;
+  random(): number;
+  emit(effect: Effect): Collection | undefined;
+  /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
+  removeOverdue(db: number, key: ByteString): boolean;
+}
+
+const LOOKUP_UNITS = 20;
+const LISTED_KEY_UNITS = 15;
+const BYTES_PER_UNIT = 32;
+const MAX_PAGE_KEYS = 10_000;
+const RANDOM_KEY_ATTEMPTS = 16;
+
+export class DatabaseView implements Database {
+  readonly #owner: ViewOwner;
+  readonly #rights: Rights;
+
+  constructor(
+    readonly index: number,
+    owner: ViewOwner,
+    rights: Rights,
+  ) {
+    this.#owner = owner;
+    this.#rights = rights;
+  }
+
+  counts(): ReturnType<Database['counts']> {
+    this.#checkAccess('');
+    return this.#owner.overlay.counts(this.index);
+  }
+
+  get(key: ByteString): RedisValue | undefined {
+    return this.#find(key)?.value;
+  }
+
+  has(key: ByteString): boolean {
+    return this.#find(key) !== undefined;
+  }
+
+  string(key: ByteString): ByteString | undefined {
+    const value = this.get(key);
+    if (typeof value === 'object') throw wrongType();
+    return value;
+  }
+
+  collection<Type extends CollectionType>(
+    key: ByteString,
+    type: Type,
+  ): CollectionOf<Type> | undefined {
+    const value = this.get(key);
+    if (value === undefined) return undefined;
+    if (typeof value === 'string' || value.type !== type) throw wrongType();
+    return value as CollectionOf<Type>;
+  }
+
+  ttlMs(key: ByteString): number | undefined {
+    return timeLeftMs(this.#find(key)?.expiry ?? NO_EXPIRY, this.#owner.logMs);
+  }
+
+  set(key: ByteString, value: ByteString, ttl?: number | 'keep'): void {
+    checkValueSize(value.length);
+    const keptTtlMs = this.#dropCollection(key);
+    const keepsTtl = ttl === 'keep';
+    this.#write({ kind: 'set', db: this.index, key, value, keepsTtl });
+    const ttlMs = keepsTtl ? keptTtlMs : ttl;
+    if (ttlMs !== undefined) this.expire(key, ttlMs);
+  }
+
+  patch(key: ByteString, offset: number, bytes: ByteString): number {
+    const length = Math.max(this.string(key)?.length ?? 0, offset + bytes.length);
+    checkValueSize(length);
+    // Every node copies the whole string when it applies the effect.
+    this.#owner.charge(length >> 3);
+    this.#write({ kind: 'patch', db: this.index, key, offset, bytes });
+    return length;
+  }
+
+  expire(key: ByteString, ttlMs: number | undefined): void {
+    if (ttlMs !== undefined && !(ttlMs <= MAX_TTL_MS)) {
+      throw new DiscardError('ERR a TTL in omnikv is at most 3650 days');
+    }
+    if (!this.has(key)) return;
+    const wholeMs = ttlMs === undefined ? undefined : Math.max(1, Math.ceil(ttlMs));
+    this.#write({ kind: 'expire', db: this.index, key, ttlMs: wholeMs });
+  }
+
+  delete(key: ByteString): boolean {
+    if (!this.has(key)) return false;
+    this.#write({ kind: 'drop', db: this.index, key, isExpired: false });
+    return true;
+  }
+
+  copy(key: ByteString, target: Database, targetKey: ByteString): void {
+    const value = this.get(key);
+    if (value === undefined || (target.index === this.index && targetKey === key)) return;
+    const ttlMs = this.ttlMs(key);
+    if (typeof value === 'string') {
+      target.set(targetKey, value, ttlMs);
+      return;
+    }
+    // This also checks the rights on the target.
+    target.delete(targetKey);
+    this.#write({
+      kind: 'copy',
+      db: target.index,
+      key: targetKey,
+      fromDb: this.index,
+      fromKey: key,
+    });
+    if (ttlMs !== undefined) target.expire(targetKey, ttlMs);
+  }
+
+  edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type> {
+    this.collection(key, type);
+    checkEdit(edit);
+    return this.#write({ kind: 'edit', db: this.index, key, edit }) as CollectionOf<Type>;
+  }
+
+  clear(): void {
+    if (this.counts().keyCount === 0) return;
+    if (this.index === 0) for (const key of this.#nativeKeys()) this.delete(key);
+    this.#write({ kind: 'clear', db: this.index });
+  }
+
+  /** Native keys must stay in database 0, so the strings that can have one move by themselves. */
+  swap(other: DatabaseView): void {
+    this.#checkAccess('');
+    other.#checkAccess('');
+    if (other.index === this.index) return;
+    const hasNative = this.index === 0 || other.index === 0;
+    const leaving = hasNative ? this.#takeNativeStrings() : [];
+    const arriving = hasNative ? other.#takeNativeStrings() : [];
+    this.#write({ kind: 'swap', db: this.index, otherDb: other.index });
+    for (const { key, value, ttlMs } of leaving) other.set(key, value, ttlMs);
+    for (const { key, value, ttlMs } of arriving) this.set(key, value, ttlMs);
+  }
+
+  page(cursor: number, count: number, prefix: ByteString): Page<ByteString> {
+    this.#checkAccess(prefix);
+    const limit = Math.max(1, Math.min(count, MAX_PAGE_KEYS));
+    const page = this.#owner.overlay.page(this.index, cursor, limit, prefix);
+    this.#owner.charge(LOOKUP_UNITS + page.examined * LISTED_KEY_UNITS);
+    return page;
+  }
+
+  randomKey(): ByteString | undefined {
+    if (this.counts().keyCount === 0) return undefined;
+    for (let attempt = 0; attempt < RANDOM_KEY_ATTEMPTS; attempt++) {
+      const key = this.#owner.overlay.sampleKey(this.index, this.#owner.random());
+      if (key !== undefined && this.has(key)) return key;
+    }
+    for (const key of this.#allKeys()) if (this.has(key)) return key;
+    return undefined;
+  }
+
+  #find(key: ByteString): RedisEntry | undefined {
+    this.#checkAccess(key);
+    if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
+    const owner = this.#owner;
+    const entry = owner.overlay.find(this.index, key);
+    const valueLength = typeof entry?.value === 'string' ? entry.value.length : 0;
+    owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
+    if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
+    return owner.removeOverdue(this.index, key) ? undefined : entry;
+  }
+
+  /**
+   * Drops a collection that a string is about to replace, and returns its TTL. Gateways learn of
+   * drops but not of strings, and a client that is blocked on a stream must wake up.
+   */
+  #dropCollection(key: ByteString): number | undefined {
+    if (typeof this.get(key) !== 'object') return undefined;
+    const ttlMs = this.ttlMs(key);
+    this.delete(key);
+    return ttlMs;
+  }
+
+  #nativeKeys(): readonly ByteString[] {
+    const keys: ByteString[] = [];
+    let sizeBytes = 0;
+    for (const key of this.#owner.overlay.nativeKeys()) {
+      sizeBytes += key.length;
+      if (keys.push(key) <= MAX_FLUSHED_NATIVE_KEYS && sizeBytes <= MAX_VALUE_BYTES) continue;
+      throw new DiscardError(
+        'ERR too many native keys for one atomic step: flush database 0 outside MULTI and scripts',
+      );
+    }
+    return keys;
+  }
+
+  /** Deletes and returns the strings whose keys would be native keys in database 0. */
+  #takeNativeStrings(): { key: ByteString; value: ByteString; ttlMs: number | undefined }[] {
+    return [...this.#allKeys()].flatMap((key) => {
+      const value = this.get(key);
+      if (typeof value !== 'string' || !isNative(0, key, value)) return [];
+      const ttlMs = this.ttlMs(key);
+      this.delete(key);
+      return [{ key, value, ttlMs }];
+    });
+  }
+
+  *#allKeys(): Generator<ByteString> {
+    let cursor = 0;
+    do {
+      const page = this.page(cursor, MAX_PAGE_KEYS, '');
+      yield* page.items;
+      cursor = page.cursor;
+    } while (cursor !== 0);
+  }
+
+  #write(effect: Effect): Collection | undefined {
+    checkWriter(this.#rights);
+    return this.#owner.emit(effect);
+  }
+
+  #checkAccess(name: ByteString): void {
+    checkDatabase(this.#rights, this.index);
+    checkName(this.#rights, name);
+  }
+}
+
+export function keyTooLong({ length }: ByteString): DiscardError {
+  return new DiscardError(
+    `ERR a key or channel in omnikv has at most ${MAX_REDIS_KEY_BYTES} bytes, not ${length}`,
+  );
+}
+
+export function checkValueSize(sizeBytes: number): void {
+  if (sizeBytes <= MAX_VALUE_BYTES) return;
+  throw new DiscardError(
+    `ERR a value in omnikv has at most ${MAX_VALUE_BYTES} bytes, not ${sizeBytes}`,
+  );
+}
+
+/** Checks every string of an edit, so that no node gets an effect that its decoder rejects. */
+function checkEdit(part: unknown): void {
+  if (typeof part === 'string') checkValueSize(part.length);
+  else if (typeof part === 'object' && part !== null) {
+    for (const name in part) checkEdit((part as Record<string, unknown>)[name]);
+  }
+}

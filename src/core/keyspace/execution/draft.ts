@@ -1,0 +1,64 @@
+/** The effects of one round: their encoding for the log, and the overlay that shows them. */
+
+import { ByteWriter } from '../../codec/byte-writer.js';
+import type { Collection, Effect } from '../../kv/redis/effect.js';
+import { writeEffect } from '../../kv/redis/effect-codec.js';
+import { Overlay, type State } from './overlay.js';
+
+/** A point to which a draft can return. */
+export interface DraftMark {
+  readonly effectCount: number;
+  readonly sizeBytes: number;
+  readonly growthBytes: number;
+}
+
+export class Draft {
+  readonly #state: State;
+  readonly #writer = new ByteWriter(new Uint8Array(64));
+  readonly #effects: Effect[] = [];
+  overlay: Overlay;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.overlay = new Overlay(state);
+  }
+
+  get effects(): readonly Effect[] {
+    return this.#effects;
+  }
+
+  get sizeBytes(): number {
+    return this.#writer.sizeBytes;
+  }
+
+  mark(): DraftMark {
+    const { sizeBytes, overlay } = this;
+    return { effectCount: this.#effects.length, sizeBytes, growthBytes: overlay.growthBytes };
+  }
+
+  /** Returns the collection that an edit has changed. */
+  add(effect: Effect): Collection | undefined {
+    // The effect is listed first, so that `rewind` also undoes one that fails halfway.
+    this.#effects.push(effect);
+    writeEffect(this.#writer, effect);
+    return this.overlay.apply(effect);
+  }
+
+  /** Returns a view of the effects since the mark, which is valid until the next `rewind`. */
+  encodedSince(mark: DraftMark): Uint8Array {
+    return this.#writer.view(mark.sizeBytes);
+  }
+
+  /**
+   * Undoes the effects since the mark, and returns how many earlier ones it had to repeat for that.
+   * Undoing is rare, so commands do not pay for an undo log.
+   */
+  rewind(mark: DraftMark): number {
+    if (this.#effects.length === mark.effectCount) return 0;
+    this.#effects.length = mark.effectCount;
+    this.#writer.rewind(mark.sizeBytes);
+    this.overlay = new Overlay(this.#state);
+    for (const effect of this.#effects) this.overlay.apply(effect);
+    return mark.effectCount;
+  }
+}

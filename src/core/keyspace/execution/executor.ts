@@ -1,0 +1,250 @@
+/**
+ * Executes batches of Redis commands on an overlay, and collects their effects and results. One
+ * executor serves one round, or the reads of one turn, and the state must not change meanwhile.
+ *
+ * A unit (a command, a script or an EXEC) that exceeds a limit is discarded whole. Any other failure
+ * of a command or of the interpreter is a reply too, so no command can stop a node (G13).
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { ByteWriter } from '../../codec/byte-writer.js';
+import { reasonOf } from '../../errors.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import type { Effect } from '../../kv/redis/effect.js';
+import { MAX_SHARED_READ_BYTES, REDIS_ROUND_BYTES, REDIS_ROUND_WORK } from '../../limits.js';
+import { BatchReader, type Unit } from '../batch/batch.js';
+import {
+  beginResults,
+  endResults,
+  writeResult,
+  type Stop,
+  type UnitResult,
+} from '../batch/results.js';
+import { findCommand } from '../commands/table.js';
+import type { Arguments } from '../model/command.js';
+import { DiscardError, MissingScript } from '../model/errors.js';
+import {
+  errorReply,
+  NULL_ARRAY,
+  type LazyReply,
+  type ProtocolVersion,
+  type Reply,
+} from '../model/reply.js';
+import { ReplyWriter } from '../model/reply-writer.js';
+import { checkSignature, unknownCommand } from '../model/signature.js';
+import { Budget, OutOfWork, type BudgetLimits } from './budget.js';
+import type { ChangeLog } from './change-log.js';
+import type { DraftMark } from './draft.js';
+import type { Rights } from './rights.js';
+import { Postponed, UnitContext, type Scope } from './unit-context.js';
+
+/** How far the state may grow. `error` is the reply of a unit that does not fit. */
+export interface FreeSpace {
+  readonly sizeBytes: number;
+  /** The disk has space only for the entries of commands that delete or pop (D19). */
+  readonly isOnlyForDeletes: boolean;
+  readonly error: ByteString;
+}
+
+export interface ExecutorOptions extends Scope {
+  readonly changeLog: ChangeLog;
+  readonly freeSpace: FreeSpace | undefined;
+  /** Reports an exception that is a bug in a command. */
+  readonly onBug: (error: unknown) => void;
+}
+
+export interface BatchOptions {
+  /** See `BatchResult.sinceIdx`. */
+  readonly sinceIdx: number;
+  /** Returns undefined for a user who does not exist, or no longer does. */
+  readonly rightsOf: (user: number) => Rights | undefined;
+  readonly limits: BudgetLimits;
+  /** `limits` is only a short trial, and a unit that needs more work runs again with its full budget. */
+  readonly isTrial: boolean;
+}
+
+export interface Executed {
+  readonly kind: 'executed';
+  /** A view that is valid until the executor runs another batch. */
+  readonly effects: Uint8Array;
+  readonly results: Uint8Array;
+  /** The reply of the last unit, whose bytes follow `results`. */
+  readonly rest: { readonly reply: LazyReply; readonly protocol: ProtocolVersion } | undefined;
+}
+
+/** The first unit needs its full budget (`long`), or waits for a key's removal (`overdue`). */
+export type BatchOutcome = Executed | { readonly kind: 'long' | 'overdue' };
+
+type UnitOutcome = UnitResult | LazyReply | { readonly kind: Stop | 'long' | 'overdue' };
+
+const UNIT_UNITS = 20;
+const REPLAY_UNITS = 40;
+const DROPPED: UnitResult = { kind: 'reply', reply: '' };
+
+export class Executor {
+  readonly #options: ExecutorOptions;
+  #usedUnits = 0;
+  #resultBytes = 0;
+
+  constructor(options: ExecutorOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the event loop should get control back before further units run (R8). */
+  get isFull(): boolean {
+    const sizeBytes = this.#options.draft.sizeBytes + this.#resultBytes;
+    return this.#usedUnits >= REDIS_ROUND_WORK || sizeBytes >= REDIS_ROUND_BYTES;
+  }
+
+  /**
+   * Runs units until the executor is full, but at least one. A malformed batch throws
+   * `DecodeFailure`, and leaves no effect.
+   */
+  run(batch: Uint8Array, options: BatchOptions): BatchOutcome {
+    const { draft } = this.#options;
+    const mark = draft.mark();
+    try {
+      return this.#runUnits(new BatchReader(batch), options, mark);
+    } catch (error) {
+      draft.rewind(mark);
+      throw error;
+    }
+  }
+
+  #runUnits(reader: BatchReader, options: BatchOptions, mark: DraftMark): BatchOutcome {
+    const writer = new ByteWriter(new Uint8Array(64));
+    const executed = (end: Stop | 'rest', rest?: Executed['rest']): Executed => {
+      endResults(writer, end);
+      const effects = this.#options.draft.encodedSince(mark);
+      return { kind: 'executed', effects, results: writer.finish(), rest };
+    };
+    beginResults(writer, options.sinceIdx);
+    for (let count = 0; ; count++) {
+      // The full budget is for one unit, because the other nodes wait for only one.
+      const mayRun = count === 0 || (options.isTrial && !this.isFull);
+      const unit = mayRun ? reader.next() : undefined;
+      if (unit === undefined) return executed('none');
+      const outcome = this.#runUnit(unit, options);
+      switch (outcome.kind) {
+        case 'long':
+        case 'overdue':
+          return count === 0 ? { kind: outcome.kind } : executed('none');
+        case 'none':
+        case 'needsScripts':
+        case 'largeRead':
+          return executed(outcome.kind);
+        case 'lazy':
+          return executed('rest', { reply: outcome, protocol: unit.protocol });
+        default: {
+          const before = writer.sizeBytes;
+          writeResult(writer, outcome);
+          this.#resultBytes += writer.sizeBytes - before;
+        }
+      }
+    }
+  }
+
+  #runUnit(unit: Unit, { rightsOf, limits, isTrial }: BatchOptions): UnitOutcome {
+    this.#usedUnits += UNIT_UNITS;
+    if (unit.commands.length === 0 && !unit.isTransaction) return DROPPED;
+    const rights = rightsOf(unit.user);
+    if (rights === undefined) return { kind: 'discarded', error: 'NOPERM this user was revoked' };
+    const { draft } = this.#options;
+    const mark = draft.mark();
+    const budget = new Budget(limits);
+    try {
+      const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
+      this.#checkSpace(mark);
+      return result;
+    } catch (error) {
+      this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);
+      return this.#outcomeOf(error, isTrial);
+    } finally {
+      this.#usedUnits += budget.usedUnits;
+    }
+  }
+
+  #outcomeOf(error: unknown, isTrial: boolean): UnitOutcome {
+    if (error instanceof Postponed) return { kind: error.reason };
+    if (error instanceof MissingScript) return { kind: 'needsScripts' };
+    if (error instanceof OutOfWork && isTrial) return { kind: 'long' };
+    if (error instanceof DiscardError) return { kind: 'discarded', error: error.reply.text };
+    this.#options.onBug(error);
+    const reason = reasonOf(error)
+      .replace(/[^ -~]/g, '?')
+      .slice(0, 200);
+    return { kind: 'discarded', error: `ERR omnikv failed, and changed nothing: ${reason}` };
+  }
+
+  #execute(unit: Unit, context: UnitContext): UnitResult | LazyReply {
+    if (!unit.isTransaction) {
+      const reply = call(unit.commands[0]!, context);
+      if (isLazy(reply)) return reply;
+      const { wait } = context;
+      const encoded = this.#encode(reply, unit, context);
+      if (wait === undefined) return { kind: 'reply', reply: encoded };
+      for (const bytes of [...wait.keys, ...(wait.retry ?? [])])
+        context.countReply(bytes.length + 4);
+      return { kind: 'blocked', reply: encoded, wait };
+    }
+    if (this.#hasWatchedChange(unit, context)) {
+      return { kind: 'reply', reply: this.#encode(NULL_ARRAY, unit, context) };
+    }
+    const replies = unit.commands.map((args) => this.#encode(call(args, context), unit, context));
+    return { kind: 'transaction', replies };
+  }
+
+  #hasWatchedChange({ watches }: Unit, context: UnitContext): boolean {
+    if (watches.length === 0) return false;
+    // Looking a key up removes it if it is overdue, which counts as a change.
+    const watched = watches.map((watch) => ({
+      ...watch,
+      existsNow: context.database(watch.db).has(watch.key),
+    }));
+    const { changeLog, draft } = this.#options;
+    return changeLog.hasChanged(watched, draft.effects, context);
+  }
+
+  #encode(reply: Reply, unit: Unit, context: UnitContext): ByteString {
+    let encoded = '';
+    const writer = new ReplyWriter((bytes) => {
+      encoded += bytes;
+      // The length of each reply takes up to four more bytes.
+      const replyBytes = context.countReply(bytes.length + 4);
+      // A large reply in the log would evict the sessions of other clients.
+      if (replyBytes <= MAX_SHARED_READ_BYTES || this.#options.mode !== 'round') return;
+      if (context.isRead) throw new Postponed('largeRead');
+    });
+    writer.protocol = unit.protocol;
+    writer.write(reply);
+    writer.flush();
+    return encoded;
+  }
+
+  /** A full store still accepts a unit that does not grow it (G12). */
+  #checkSpace(mark: DraftMark): void {
+    const { draft, freeSpace } = this.#options;
+    if (freeSpace === undefined) return;
+    const { growthBytes } = draft.overlay;
+    const isTooLarge = growthBytes > mark.growthBytes && growthBytes > freeSpace.sizeBytes;
+    const needsDisk =
+      freeSpace.isOnlyForDeletes && draft.effects.slice(mark.effectCount).some(adds);
+    if (isTooLarge || needsDisk) throw new DiscardError(freeSpace.error);
+  }
+}
+
+function call(args: Arguments, context: UnitContext): Reply {
+  const command = findCommand(args[0]!);
+  if (command === undefined) return errorReply(`ERR ${unknownCommand(args)}`);
+  const problem = checkSignature(command, args);
+  return problem === undefined ? context.call(command, args) : errorReply(`ERR ${problem}`);
+}
+
+function isLazy(reply: Reply): reply is LazyReply {
+  return typeof reply === 'object' && reply !== null && 'kind' in reply && reply.kind === 'lazy';
+}
+
+function adds(effect: Effect): boolean {
+  if (effect.kind === 'publish') return true;
+  return (effect.kind === 'set' || effect.kind === 'patch') && effect.db !== SUBSCRIPTIONS_DATABASE;
+}

@@ -1,0 +1,286 @@
+/**
+ * The applied state with the effects of one round on top. The leader executes commands on an overlay
+ * and then throws it away: the state itself changes only when the decided effects are applied, on the
+ * leader as on its followers (G11).
+ *
+ * The state must not change while an overlay is in use.
+ */
+
+import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
+import type { KvApplication } from '../../kv/kv-application.js';
+import { expiryOfTtl, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
+import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.js';
+import { parseU64 } from '../../kv/model/value.js';
+import type { Page } from '../../kv/redis/collection.js';
+import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
+import { bytesOfValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
+import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
+import {
+  applyEdit,
+  createCollection,
+  isDroppedWhenEmpty,
+  patched,
+  typeOfEdit,
+  usageOf,
+} from '../../kv/redis/values.js';
+import { MAX_KEY_BYTES } from '../../limits.js';
+
+/** The part of the state that commands read. */
+export type State = Pick<
+  KvApplication,
+  | 'redis'
+  | 'get'
+  | 'expiryOf'
+  | 'listRows'
+  | 'keyCount'
+  | 'expiringKeyCount'
+  | 'usedBytes'
+  | 'quotaBytes'
+>;
+
+interface Slot extends RedisEntry {
+  /** The collection is a fork that only this slot refers to, so it can be edited in place. */
+  readonly isOwn?: boolean;
+}
+
+/** One database. SWAPDB exchanges two layers, and FLUSHDB replaces one. */
+interface Layer {
+  readonly base: RedisDatabase | undefined;
+  /** Whether the native keys show through. */
+  hasNative: boolean;
+  /** Null stands for a deleted key. */
+  readonly changes: Map<ByteString, Slot | null>;
+  keyCount: number;
+  expiringCount: number;
+}
+
+/**
+ * A scan of database 0 walks the native rows first. From this cursor on it walks the other keys, in
+ * the order of their 30-bit hashes (G4).
+ */
+const FIRST_HASH_CURSOR = 2 ** 30;
+const MAX_U64_DIGITS = 20;
+
+export class Overlay {
+  readonly #state: State;
+  readonly #layers: (Layer | undefined)[] = [];
+  /** By how much the effects change the usage under the quota. A flush counts as nothing. */
+  growthBytes = 0;
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  /** Returns the key, even if it is overdue. */
+  find(db: number, key: ByteString): RedisEntry | undefined {
+    return this.#find(this.#layerOf(db), key);
+  }
+
+  counts(db: number): { readonly keyCount: number; readonly expiringCount: number } {
+    const { keyCount, expiringCount } = this.#layerOf(db);
+    return { keyCount, expiringCount };
+  }
+
+  /** Returns the collection that an edit has changed, even if it was dropped as empty. */
+  apply(effect: Effect): Collection | undefined {
+    switch (effect.kind) {
+      case 'publish':
+        return undefined;
+      case 'clear':
+        this.#layers[effect.db] = emptyLayer();
+        return undefined;
+      case 'swap': {
+        const [a, b] = [this.#layerOf(effect.db), this.#layerOf(effect.otherDb)];
+        // Earlier effects have dropped the native keys.
+        a.hasNative = b.hasNative = false;
+        this.#layers[effect.db] = b;
+        this.#layers[effect.otherDb] = a;
+        return undefined;
+      }
+      default:
+        return this.#applyToKey(effect);
+    }
+  }
+
+  /** `examined` is about how many keys the page has passed. */
+  page(db: number, cursor: number, count: number, prefix: ByteString): ExaminedPage {
+    const layer = this.#layerOf(db);
+    const page = this.#basePage(layer, { db, cursor, count, prefix });
+    const { changes } = layer;
+    if (changes.size === 0) return page;
+    const items = page.items.filter((key) => changes.get(key) !== null);
+    if (cursor !== 0) return { ...page, items };
+    // The keys that only the overlay has come with the first page.
+    for (const [key, slot] of changes) {
+      const isNew = slot !== null && this.#findInBase(layer, key) === undefined;
+      if (isNew && key.startsWith(prefix)) items.push(key);
+    }
+    return { items, cursor: page.cursor, examined: page.examined + 4 * changes.size };
+  }
+
+  /** Returns a key of the base, which the overlay may have deleted. `random` is from 0 up to 1. */
+  sampleKey(db: number, random: number): ByteString | undefined {
+    const { base, hasNative } = this.#layerOf(db);
+    const nativeCount = hasNative ? this.#state.keyCount : 0;
+    const rank = Math.floor(random * (nativeCount + (base?.size ?? 0)));
+    if (rank >= nativeCount) return base?.size ? base.keyAt(rank - nativeCount) : undefined;
+    const { rowCount } = this.#state.listRows({ fromRow: 0, limit: 0, prefix: '' });
+    const fromRow = Math.floor((rank / nativeCount) * rowCount);
+    const [key] = this.#state.listRows({ fromRow, limit: 1, prefix: '' }).keys;
+    return key && bytesOfText(key);
+  }
+
+  /** Yields the keys of database 0 that are, or will be, stored in the native table. */
+  *nativeKeys(): Generator<ByteString> {
+    const { changes, hasNative } = this.#layerOf(0);
+    const changed = [...changes].filter(([key, slot]) => isNative(0, key, slot?.value));
+    const skipped = new Set(changes.keys());
+    for (const [key] of changed) yield key;
+    if (!hasNative || this.#state.keyCount === 0) return;
+    let fromRow = 0;
+    do {
+      const page = this.#state.listRows({ fromRow, limit: 1_024, prefix: '' });
+      yield* page.keys.map(bytesOfText).filter((key) => !skipped.has(key));
+      fromRow = page.nextRow;
+    } while (fromRow !== 0);
+  }
+
+  #basePage({ base, hasNative }: Layer, { db, cursor, count, prefix }: PageRequest): ExaminedPage {
+    const offset = db === 0 ? FIRST_HASH_CURSOR : 0;
+    let items: ByteString[] = [];
+    let examined = 0;
+    if (cursor < offset && hasNative && this.#state.keyCount > 0) {
+      const range = { fromRow: cursor, limit: count, prefix: textPrefixOf(prefix) };
+      const { keys, nextRow } = this.#state.listRows(range);
+      items = keys.map(bytesOfText).filter((key) => key.startsWith(prefix));
+      examined = Math.min(count, this.#state.keyCount);
+      if (nextRow !== 0) return { items, cursor: nextRow, examined };
+    }
+    const from = Math.max(0, cursor - offset);
+    if (base === undefined || from >= FIRST_HASH_CURSOR) return { items, cursor: 0, examined };
+    const page = base.page(from, count);
+    for (const key of page.items) if (key.startsWith(prefix)) items.push(key);
+    examined += page.items.length;
+    return { items, cursor: page.cursor === 0 ? 0 : page.cursor + offset, examined };
+  }
+
+  #applyToKey(effect: KeyEffect): Collection | undefined {
+    const { db, key } = effect;
+    const layer = this.#layerOf(db);
+    const old = this.#find(layer, key);
+    const oldBytes = old === undefined ? 0 : usageIn(db, key, old.value);
+    const changed = this.#changed(old, effect);
+    const edited = effect.kind === 'edit' ? (changed!.value as Collection) : undefined;
+    const slot = edited !== undefined && isDroppedWhenEmpty(edited) ? undefined : changed;
+    layer.changes.set(key, slot ?? null);
+    layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
+    layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
+    this.growthBytes += (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
+    return edited;
+  }
+
+  #changed(old: Slot | undefined, effect: KeyEffect): Slot | undefined {
+    const expiry: Expiry = old?.expiry ?? NO_EXPIRY;
+    switch (effect.kind) {
+      case 'set':
+        return { value: effect.value, expiry: effect.keepsTtl ? expiry : NO_EXPIRY };
+      case 'patch':
+        return {
+          value: patched((old?.value ?? '') as ByteString, effect.offset, effect.bytes),
+          expiry,
+        };
+      case 'drop':
+        return undefined;
+      case 'expire':
+        return old && { ...old, expiry: expiryOfTtl(effect.ttlMs) };
+      case 'copy': {
+        // Both keys share the collection from now on, so each forks it before its next edit.
+        const from = this.#layerOf(effect.fromDb);
+        const source = this.#find(from, effect.fromKey)!;
+        if (source.isOwn === true) from.changes.set(effect.fromKey, { ...source, isOwn: false });
+        return { value: source.value, expiry: NO_EXPIRY };
+      }
+      case 'edit': {
+        const shared = old?.value as Collection | undefined;
+        const slot =
+          old?.isOwn === true
+            ? old
+            : {
+                value: shared?.fork() ?? createCollection(typeOfEdit(effect.edit)),
+                expiry,
+                isOwn: true,
+              };
+        applyEdit(slot.value as Collection, effect.edit);
+        return slot;
+      }
+    }
+  }
+
+  #find(layer: Layer, key: ByteString): Slot | undefined {
+    const slot = layer.changes.size === 0 ? undefined : layer.changes.get(key);
+    return slot === undefined ? this.#findInBase(layer, key) : (slot ?? undefined);
+  }
+
+  #findInBase({ base, hasNative }: Layer, key: ByteString): RedisEntry | undefined {
+    const entry = base?.size ? base.get(key) : undefined;
+    if (entry !== undefined || !hasNative) return entry;
+    const nativeKey = nativeKeyOf(0, key);
+    const found = nativeKey === undefined ? undefined : this.#state.get(nativeKey);
+    return found && { value: bytesOfValue(found.value), expiry: this.#state.expiryOf(nativeKey!) };
+  }
+
+  #layerOf(db: number): Layer {
+    const known = this.#layers[db];
+    if (known !== undefined) return known;
+    const base = this.#state.redis.database(db);
+    const native = db === 0 ? this.#state : undefined;
+    return (this.#layers[db] = {
+      base,
+      hasNative: db === 0,
+      changes: new Map(),
+      keyCount: base.size + (native?.keyCount ?? 0),
+      expiringCount: base.expiringCount + (native?.expiringKeyCount ?? 0),
+    });
+  }
+}
+
+interface PageRequest {
+  readonly db: number;
+  readonly cursor: number;
+  readonly count: number;
+  readonly prefix: ByteString;
+}
+
+export interface ExaminedPage extends Page<ByteString> {
+  readonly examined: number;
+}
+
+/** Whether this value at this key belongs in the native table. */
+export function isNative(db: number, key: ByteString, value: RedisValue | undefined): boolean {
+  return typeof value === 'string' && nativeKeyOf(db, key) !== undefined;
+}
+
+function emptyLayer(): Layer {
+  return { base: undefined, hasNative: false, changes: new Map(), keyCount: 0, expiringCount: 0 };
+}
+
+function hasTtl(entry: RedisEntry | undefined): boolean {
+  return entry !== undefined && entry.expiry !== NO_EXPIRY;
+}
+
+/** The native table stores a number in its key's record, so a counter never grows. */
+function usageIn(db: number, key: ByteString, value: RedisValue): number {
+  if (typeof value !== 'string' || !isNative(db, key, value)) return usageOf(key, value);
+  const isNumber = value.length <= MAX_U64_DIGITS && parseU64(value) !== undefined;
+  return KEY_OVERHEAD_BYTES + key.length + (isNumber ? 0 : value.length);
+}
+
+/** The literal bytes of a pattern may end inside a character, or be no UTF-8 at all. */
+function textPrefixOf(prefix: ByteString): string {
+  const bytes = prefix.slice(0, MAX_KEY_BYTES);
+  for (let cut = 0; cut < 4; cut++) {
+    const text = textOfBytes(bytes.slice(0, bytes.length - cut));
+    if (text !== undefined) return text;
+  }
+  return '';
+}

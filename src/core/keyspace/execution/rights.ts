@@ -1,0 +1,31 @@
+/** What the user of a command may do. Scripts compute their keys, so each access is checked (G12). */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { DiscardError } from '../model/errors.js';
+
+export interface Rights {
+  readonly mayWrite: boolean;
+  /** Keys and channels must begin with this. */
+  readonly prefix: ByteString;
+  /** The only database that the user may use, or undefined for all. */
+  readonly db: number | undefined;
+}
+
+export const ALL_RIGHTS: Rights = { mayWrite: true, prefix: '', db: undefined };
+
+export function checkName({ prefix }: Rights, name: ByteString): void {
+  if (name.startsWith(prefix)) return;
+  throw noPermission(`may use only keys and channels that start with "${prefix}"`);
+}
+
+export function checkDatabase({ db }: Rights, index: number): void {
+  if (db !== undefined && db !== index) throw noPermission(`may use only database ${db}`);
+}
+
+export function checkWriter({ mayWrite }: Rights): void {
+  if (!mayWrite) throw noPermission('has the role reader, and this command needs the role writer');
+}
+
+function noPermission(reason: ByteString): DiscardError {
+  return new DiscardError(`NOPERM this user ${reason}`);
+}

@@ -1,0 +1,221 @@
+/** The `Context` of one unit: a command, a script or an EXEC, which takes effect atomically. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import type { Collection, Effect } from '../../kv/redis/effect.js';
+import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
+import type { Unit } from '../batch/batch.js';
+import { findCommand } from '../commands/table.js';
+import type { Arguments, Command, Context, Database, Wait } from '../model/command.js';
+import { CommandError, DiscardError } from '../model/errors.js';
+import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
+import type { Budget } from './budget.js';
+import { checkValueSize, DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
+import type { Draft } from './draft.js';
+import type { Overlay, State } from './overlay.js';
+import { ALL_RIGHTS, checkName, checkWriter, type Rights } from './rights.js';
+
+/** What the units of one round, or of one batch of reads, share. */
+export interface Scope {
+  readonly state: State;
+  readonly draft: Draft;
+  /** The log time by the leader's clock. */
+  readonly logMs: number;
+  readonly wallMs: number;
+  readonly random: () => number;
+  /** See `Context.node`. */
+  readonly node: object;
+  /**
+   * A `round` may have effects, and removes overdue keys itself. A read has none. It either
+   * `awaitsExpiry`, or has waited long enough and `seesOverdue` keys as existing (G14).
+   */
+  readonly mode: 'round' | 'awaitsExpiry' | 'seesOverdue';
+}
+
+/** Stops a batch before a unit that must run later, or in another kind of batch. */
+export class Postponed extends Error {
+  constructor(readonly reason: 'overdue' | 'largeRead') {
+    super(reason);
+  }
+}
+
+const COMMAND_UNITS = 30;
+const EFFECT_UNITS = 70;
+const ITEM_UNITS = 8;
+/** The memory of one item of a reply besides its bytes. */
+const ITEM_BYTES = 32;
+/** A lone read with more items is sent in parts. */
+const MAX_EAGER_ITEMS = 2_048;
+
+export class UnitContext implements Context, ViewOwner {
+  readonly #scope: Scope;
+  readonly #unit: Unit;
+  readonly #rights: Rights;
+  readonly #budget: Budget;
+  readonly #startBytes: number;
+  #replyBytes = 0;
+  #depth = 0;
+  #isRead: boolean | undefined;
+  db: Database;
+  protocol: ProtocolVersion;
+  /** Set if the unit is one blocking command that found nothing. */
+  wait: Wait | undefined;
+
+  constructor(scope: Scope, unit: Unit, rights: Rights, budget: Budget) {
+    this.#scope = scope;
+    this.#unit = unit;
+    this.#rights = rights;
+    this.#budget = budget;
+    this.#startBytes = scope.draft.sizeBytes;
+    this.db = this.database(unit.db);
+    this.protocol = unit.protocol;
+  }
+
+  get overlay(): Overlay {
+    return this.#scope.draft.overlay;
+  }
+
+  get logMs(): number {
+    return this.#scope.logMs;
+  }
+
+  get wallMs(): number {
+    return this.#scope.wallMs;
+  }
+
+  get node(): object {
+    return this.#scope.node;
+  }
+
+  get isRetry(): boolean {
+    return this.#unit.isRetry;
+  }
+
+  get isInScript(): boolean {
+    return this.#depth > 1;
+  }
+
+  /** Whether every command of the unit only reads. */
+  get isRead(): boolean {
+    const { commands } = this.#unit;
+    return (this.#isRead ??= commands.every((args) => findCommand(args[0]!)?.access === 'read'));
+  }
+
+  get mayWrite(): boolean {
+    return this.#rights.mayWrite;
+  }
+
+  get usage(): Context['usage'] {
+    const { usedBytes, quotaBytes } = this.#scope.state;
+    return { usedBytes, quotaBytes };
+  }
+
+  /** Whether the running command is the whole unit, and not part of an EXEC or a script. */
+  get #isLone(): boolean {
+    return this.#depth === 1 && !this.#unit.isTransaction;
+  }
+
+  charge(units: number): void {
+    this.#budget.charge(units);
+  }
+
+  allocate(bytes: number): void {
+    this.#budget.allocate(bytes);
+  }
+
+  random(): number {
+    return this.#scope.random();
+  }
+
+  database(index: number): DatabaseView {
+    if (!(index >= 0 && index <= SUBSCRIPTIONS_DATABASE)) throw new RangeError(`database ${index}`);
+    const rights = index === SUBSCRIPTIONS_DATABASE ? ALL_RIGHTS : this.#rights;
+    return new DatabaseView(index, this, rights);
+  }
+
+  swapDatabases(a: number, b: number): void {
+    this.database(a).swap(this.database(b));
+  }
+
+  checkRights(name: ByteString): void {
+    checkName(this.#rights, name);
+  }
+
+  publish(channel: ByteString, message: ByteString): void {
+    checkWriter(this.#rights);
+    this.checkRights(channel);
+    if (channel.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(channel);
+    checkValueSize(message.length);
+    this.emit({ kind: 'publish', channel, message });
+  }
+
+  find(name: ByteString): Command | undefined {
+    const command = findCommand(name);
+    return command?.isInternal === true ? undefined : command;
+  }
+
+  call(command: Command, args: Arguments): Reply {
+    this.#budget.charge(COMMAND_UNITS + args.length);
+    if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
+    this.#depth += 1;
+    try {
+      return command.run(args, this);
+    } catch (error) {
+      if (error instanceof CommandError) return error.reply;
+      throw error;
+    } finally {
+      this.#depth -= 1;
+    }
+  }
+
+  block(wait: Wait, otherwise: Reply): Reply {
+    if (this.#isLone) this.wait = wait;
+    return otherwise;
+  }
+
+  items(aggregate: Aggregate, length: number, items: Iterable<Reply>): Reply {
+    if (length > MAX_EAGER_ITEMS && this.#isLone) {
+      if (this.#scope.mode !== 'round') return { kind: 'lazy', aggregate, length, items };
+      if (this.isRead) throw new Postponed('largeRead');
+    }
+    this.#budget.allocate(length * ITEM_BYTES);
+    this.#budget.charge(length * ITEM_UNITS);
+    const all = [...items];
+    return aggregate === 'array' ? all : { kind: aggregate, items: all };
+  }
+
+  emit(effect: Effect): Collection | undefined {
+    const { draft, mode } = this.#scope;
+    if (mode !== 'round') throw new DiscardError('ERR a command that only reads tried to write');
+    const before = draft.sizeBytes;
+    const collection = draft.add(effect);
+    this.#checkEntrySize();
+    this.#budget.charge(EFFECT_UNITS + ((draft.sizeBytes - before) >> 4));
+    return collection;
+  }
+
+  removeOverdue(db: number, key: ByteString): boolean {
+    const { mode } = this.#scope;
+    if (mode === 'awaitsExpiry') throw new Postponed('overdue');
+    if (mode === 'round') this.emit({ kind: 'drop', db, key, isExpired: true });
+    return mode === 'round';
+  }
+
+  /** Counts bytes of the unit's encoded replies, and returns their sum. */
+  countReply(sizeBytes: number): number {
+    this.#replyBytes += sizeBytes;
+    if (this.#scope.mode === 'round') this.#checkEntrySize();
+    this.#budget.allocate(sizeBytes);
+    this.#budget.charge(sizeBytes >> 4);
+    return this.#replyBytes;
+  }
+
+  #checkEntrySize(): void {
+    const sizeBytes = this.#scope.draft.sizeBytes - this.#startBytes + this.#replyBytes;
+    if (sizeBytes <= MAX_REDIS_UNIT_BYTES) return;
+    throw new DiscardError(
+      `ERR the changes and replies of one command, script or transaction have at most ${MAX_REDIS_UNIT_BYTES} bytes, so it was discarded. ` +
+        'Split it, and read large data without writing',
+    );
+  }
+}

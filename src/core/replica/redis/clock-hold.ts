@@ -1,0 +1,102 @@
+/**
+ * Keeps a long Redis command from causing an election (G13).
+ *
+ * A command runs in one step of the event loop, so the leader answers no heartbeat meanwhile. It
+ * therefore first sends a busy notice, for which every node stops its protocol clock. Ticks affect
+ * only liveness, so a hold can delay a failover but never endangers safety. A hold ends with its
+ * time, with the next notice, with the connection to the leader, or with the leadership.
+ */
+
+import { MAX_REDIS_WORK_LIMIT } from '../../limits.js';
+import type { Clock } from '../../platform/ports/index.js';
+import type { BusyNotice } from '../../wire/relay-codec.js';
+import type { Consensus } from '../ports/consensus.js';
+
+/** A hold allows for a machine that is five times slower than a unit of work assumes. */
+const MS_PER_WORK_UNIT = 1e-4;
+const MAX_HOLD_MS = MAX_REDIS_WORK_LIMIT * MS_PER_WORK_UNIT;
+/** An announcement that no command uses within this many ticks is withdrawn. */
+const UNUSED_TICKS = 20;
+
+export interface ClockHoldOptions {
+  readonly pid: number;
+  readonly consensus: Pick<Consensus, 'getCurrentLeader'>;
+  readonly clock: Clock;
+  readonly connected: ReadonlySet<number>;
+  readonly workLimit: number;
+  readonly send: (to: number, notice: BusyNotice) => void;
+}
+
+export class ClockHold {
+  readonly #options: ClockHoldOptions;
+  #hold: { readonly leader: number; readonly untilMs: number } | undefined;
+  /** The ticks since this node announced a long command that has not run yet. */
+  #announcedTicks: number | undefined;
+
+  constructor(options: ClockHoldOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the node needs every tick. */
+  get isActive(): boolean {
+    return this.#hold !== undefined || this.#announcedTicks !== undefined;
+  }
+
+  /**
+   * Announces a long command, and returns whether it may run now. It may after the next tick,
+   * because TLS writes the notice only once the event loop has run.
+   */
+  mayRunLong(): boolean {
+    if (this.#announcedTicks !== undefined) return this.#announcedTicks > 0;
+    this.#announcedTicks = 0;
+    this.#notify(this.#options.workLimit * MS_PER_WORK_UNIT);
+    return false;
+  }
+
+  /**
+   * Runs the announced command. Every node takes up to as long again to apply its effects, so the
+   * hold goes on for that time if it has any.
+   */
+  runLong<T>(run: () => T, hasEffects: (result: T) => boolean): T {
+    const { clock } = this.#options;
+    const startedAtMs = clock.nowMs();
+    let result: T | undefined;
+    try {
+      return (result = run());
+    } finally {
+      this.#announcedTicks = undefined;
+      this.#notify(result !== undefined && hasEffects(result) ? clock.nowMs() - startedAtMs : 0);
+    }
+  }
+
+  onNotice(from: number, forMs: number): void {
+    const { consensus, clock } = this.#options;
+    if (consensus.getCurrentLeader()?.pid !== from) return;
+    this.#hold = { leader: from, untilMs: clock.nowMs() + Math.min(forMs, MAX_HOLD_MS) };
+  }
+
+  linkDown(pid: number): void {
+    if (this.#hold?.leader === pid) this.#hold = undefined;
+  }
+
+  /** Returns whether the protocol may see this tick. */
+  onTick(): boolean {
+    if (this.#announcedTicks !== undefined && (this.#announcedTicks += 1) > UNUSED_TICKS) {
+      this.#announcedTicks = undefined;
+      this.#notify(0);
+    }
+    if (this.#hold === undefined) return true;
+    const { consensus, clock } = this.#options;
+    const { leader, untilMs } = this.#hold;
+    if (clock.nowMs() < untilMs && consensus.getCurrentLeader()?.pid === leader) return false;
+    this.#hold = undefined;
+    return true;
+  }
+
+  #notify(ms: number): void {
+    const { pid, connected, send } = this.#options;
+    const forMs = Math.ceil(ms);
+    this.onNotice(pid, forMs);
+    for (const peer of connected) send(peer, { kind: 'busy', forMs });
+  }
+}

@@ -1,0 +1,121 @@
+/** The parts of a replica that serve Redis gateways. */
+
+import { bytesOfText } from '../../codec/byte-string.js';
+import { ChangeLog } from '../../keyspace/execution/change-log.js';
+import type { StateObserver } from '../../kv/model/state-observer.js';
+import { DEFAULT_REDIS_WORK_LIMIT } from '../../limits.js';
+import type { ReplicaOptions } from '../replica-options.js';
+import type { Refusal } from '../requests/request.js';
+import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
+import { ClockHold } from './clock-hold.js';
+import { EventFeed } from './event-feed.js';
+import { Reads } from './reads.js';
+import { Rounds, type RoundsOptions } from './rounds.js';
+
+export type RedisServiceOptions = ReplicaOptions &
+  Pick<RoundsOptions, 'levels' | 'logClock' | 'memoryGuard' | 'diskRoom'> &
+  Pick<BatchRunnerOptions, 'authorizer'> & {
+    readonly connected: ReadonlySet<number>;
+    readonly isLoading: () => boolean;
+  };
+
+/** The part of an observer that concerns native keys and locks. */
+type NativeObserver = Pick<StateObserver, 'onPut' | 'onDelete' | 'onTicket' | 'onLoaded'>;
+
+export class RedisService {
+  readonly rounds: Rounds;
+  readonly reads: Reads;
+  readonly events: EventFeed;
+  readonly clockHold: ClockHold;
+  readonly #options: RedisServiceOptions;
+  /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
+  #changeLog: ChangeLog | undefined;
+
+  constructor(options: RedisServiceOptions) {
+    const { stateMachine, ports, handlers, firstRelayId } = options;
+    const workLimit = options.redisWorkLimit ?? DEFAULT_REDIS_WORK_LIMIT;
+    this.#options = options;
+    const { clock, logger } = ports;
+    this.clockHold = new ClockHold({ ...options, clock, workLimit, send: handlers.onRelay });
+    const runner = new BatchRunner({
+      ...options,
+      clockHold: this.clockHold,
+      changeLog: () => this.#changes,
+      wallMs: options.wallMs ?? ((): number => 0),
+      memoryBudget: options.memoryBudget,
+      workLimit,
+      seed: firstRelayId % 2 ** 31,
+      logger,
+    });
+    this.rounds = new Rounds({ ...options, runner, clockHold: this.clockHold });
+    this.reads = new Reads({ stateMachine, runner, firstId: firstRelayId });
+    this.events = new EventFeed({
+      stateMachine,
+      prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
+    });
+  }
+
+  /** Whether something waits for a deadline or a tick. */
+  get isWaiting(): boolean {
+    return this.rounds.isWaiting || this.reads.isWaiting || this.clockHold.isActive;
+  }
+
+  /** Whether the next turn would make progress. */
+  get hasWork(): boolean {
+    return this.rounds.isDue || this.reads.hasWork;
+  }
+
+  /** Returns the observer of the state, which passes the native changes on to `next`. */
+  observerBefore(next: NativeObserver): StateObserver {
+    return {
+      onPut: (index, key, value) => {
+        this.#onNativeChange(index, key);
+        next.onPut(index, key, value);
+      },
+      onDelete: (index, key, isExpired) => {
+        this.#onNativeChange(index, key);
+        next.onDelete(index, key, isExpired);
+      },
+      onTouch: (key) => this.#onNativeChange(this.#options.stateMachine.appliedIdx, key),
+      onEffect: (index, effect) => {
+        this.#changes.addEffect(index, effect);
+        this.events.record(index, effect);
+      },
+      onTicket: (ticket) => next.onTicket(ticket),
+      onLoaded: (appliedIdx) => {
+        this.#changeLog &&= new ChangeLog(appliedIdx);
+        this.events.restartAt(appliedIdx);
+        next.onLoaded(appliedIdx);
+      },
+    };
+  }
+
+  /** Called in every turn, after entries were applied. `snapshotIdx` is that of the newest snapshot. */
+  answer(nowMs: number, snapshotIdx: number): void {
+    if (this.#options.isLoading()) return;
+    this.reads.answer(nowMs);
+    this.events.answer(nowMs, snapshotIdx);
+  }
+
+  expire(nowMs: number): void {
+    this.rounds.expire(nowMs);
+    this.reads.expire(nowMs);
+  }
+
+  /** Rejects everything that has not been appended. */
+  refuseWaiting(refusal: Refusal): void {
+    this.rounds.refuseWaiting(refusal);
+    this.reads.refuseAll(refusal);
+    // A gateway gets a current cursor first, so that it misses nothing after a restart.
+    if (!this.#options.isLoading()) this.events.answer(Infinity, 0);
+    this.events.rejectAll(refusal);
+  }
+
+  get #changes(): ChangeLog {
+    return (this.#changeLog ??= new ChangeLog(this.#options.stateMachine.appliedIdx));
+  }
+
+  #onNativeChange(index: number, key: string): void {
+    this.#changeLog?.addKey(index, 0, bytesOfText(key));
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * Executes the batches of Redis commands that may write, and appends their effects.
+ *
+ * A round runs only when the leader has applied its whole log, so its commands see exactly the state
+ * that their entries will be applied to (G9). It is one synchronous step: the waiting batches run in
+ * order on an overlay, and their entries are appended in one call or not at all. An entry is never
+ * buffered, forwarded or proposed again. If its outcome becomes unknown, the gateway resends the
+ * commands under the same session and sequence number (G8).
+ */
+
+import { bytesOfText } from '../../codec/byte-string.js';
+import { ByteWriter } from '../../codec/byte-writer.js';
+import { beginResults, endResults } from '../../keyspace/batch/results.js';
+import type { Executed, Executor, FreeSpace } from '../../keyspace/execution/executor.js';
+import { REDIS_LEVEL } from '../../kv/model/format-constants.js';
+import type { ClientCommand, CommandReply, EffectsCommand } from '../../kv/operations/command.js';
+import { encodeCommand } from '../../kv/operations/command-codec.js';
+import { MAX_WAITING_BATCH_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
+import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
+import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { FeatureLevels } from '../requests/feature-levels.js';
+import type { Disposition } from '../requests/leadership.js';
+import type { LogClock } from '../requests/log-clock.js';
+import type { MemoryGuard } from '../requests/memory-guard.js';
+import { DISK_FULL } from '../requests/proposer.js';
+import {
+  answerUnknown,
+  DEADLINE_PASSED,
+  refuse,
+  type Refusal,
+  type Waiter,
+} from '../requests/request.js';
+import type { BatchRunner, WaitingBatch } from './batch-runner.js';
+import type { ClockHold } from './clock-hold.js';
+
+export interface RoundsOptions {
+  readonly consensus: Consensus;
+  readonly stateMachine: StateMachine;
+  readonly runner: BatchRunner;
+  readonly clockHold: Pick<ClockHold, 'mayRunLong'>;
+  readonly levels: Pick<FeatureLevels, 'admit'>;
+  readonly logClock: Pick<LogClock, 'nowMs'>;
+  readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
+  readonly diskRoom: () => DiskRoom;
+}
+
+interface Batch extends Waiter, WaitingBatch {
+  readonly command: Extract<ClientCommand, { kind: 'request' }>;
+}
+
+/** With the limits on a round's output, this keeps a round within the undecided log. */
+const MAX_ROUND_BATCHES = 1_024;
+const QUOTA_USED_UP = "OOM command not allowed when used memory > 'maxmemory'.";
+
+const NEEDS_SESSION: Refusal = {
+  code: 'OMNIKV_USAGE',
+  message: 'Redis commands must be sent in a session',
+  leader: 0,
+};
+const NOT_THE_STORE: Refusal = {
+  code: 'OMNIKV_WRONG_MACHINE',
+  message: 'this cluster runs a machine, not the key-value store',
+  leader: 0,
+};
+const TOO_MANY_WAITING: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'too many Redis commands are waiting to be executed',
+  leader: 0,
+};
+
+export class Rounds {
+  readonly #options: RoundsOptions;
+  #waiting: Batch[] = [];
+  #waitingBytes = 0;
+  /** The batches of the last round that are not applied yet, by the index of their entry. */
+  readonly #pending = new Map<number, Batch>();
+  #ballot: Ballot | undefined;
+  /** Whether the waiting batches lack only an applied log. */
+  #awaitsApply = false;
+  #ttlCount = 0;
+
+  constructor(options: RoundsOptions) {
+    this.#options = options;
+  }
+
+  get pendingCount(): number {
+    return this.#pending.size;
+  }
+
+  get isWaiting(): boolean {
+    return this.#waiting.length + this.#pending.size > 0;
+  }
+
+  /** Whether batches were waiting for the log to be applied, which it now is. */
+  get isDue(): boolean {
+    return this.#awaitsApply && this.#waiting.length > 0 && this.#isApplied;
+  }
+
+  submit(waiter: Waiter, command: ClientCommand, serial: number | undefined): void {
+    if (command.kind !== 'request' || command.operation.kind !== 'redis') {
+      refuse(waiter, NEEDS_SESSION);
+      return;
+    }
+    const { batch } = command.operation;
+    const isFull =
+      this.#waiting.length >= MAX_WAITING_REQUESTS ||
+      this.#waitingBytes + batch.length > MAX_WAITING_BATCH_BYTES;
+    const { sink, requestId, arrivedAtMs, deadlineAtMs } = waiter;
+    if (isFull) refuse(waiter, TOO_MANY_WAITING);
+    else
+      this.#keep({
+        sink,
+        requestId,
+        arrivedAtMs,
+        deadlineAtMs,
+        command,
+        batch,
+        serial,
+        isLong: false,
+      });
+  }
+
+  /**
+   * Runs a round, lets the batches wait, or rejects them. Returns true if the caller must append
+   * nothing in this turn, so that the log is applied and a round can run.
+   */
+  admit(disposition: Disposition, nowMs: number): boolean {
+    this.#awaitsApply = false;
+    if (this.#pending.size > 0 && !this.#leadsIn(this.#ballot)) {
+      this.endPending('the leader changed before the request was decided');
+    }
+    if (this.#waiting.length === 0) return false;
+    if (disposition.kind === 'wait') {
+      const { timeoutMs, refusal } = disposition;
+      this.#refuseIf(({ arrivedAtMs }) => nowMs - arrivedAtMs >= timeoutMs, refusal);
+      return false;
+    }
+    const admission = this.#admission();
+    if (typeof admission !== 'string') this.refuseWaiting(admission);
+    if (admission !== 'admitted') return false;
+    this.expire(nowMs);
+    // This also appends the proposals that the protocol has buffered, which would precede the round.
+    if (this.#waiting.length === 0 || !this.#options.consensus.appendNow([])) return false;
+    if (this.#isApplied) {
+      // Another entry would make a long command wait for the log again, and its notice lapse.
+      if (this.#waiting[0]!.isLong && !this.#options.clockHold.mayRunLong()) return true;
+      this.#runRound();
+      this.#awaitsApply = this.#pending.size > 0;
+      return false;
+    }
+    // The log time advances only while the leader keeps reading its clock (V4).
+    this.#options.logClock.nowMs();
+    this.#awaitsApply = true;
+    return true;
+  }
+
+  /** How many TTLs the rounds since the last call have set. */
+  takeTtlCount(): number {
+    const count = this.#ttlCount;
+    this.#ttlCount = 0;
+    return count;
+  }
+
+  /** Answers a batch, because replies leave only after their entry is applied (G10). */
+  onApplied({ index, sessionId, sequence }: EffectsCommand, reply: CommandReply): void {
+    const batch = this.#pending.get(index);
+    if (batch?.command.sessionId !== sessionId || batch.command.sequence !== sequence) return;
+    this.#pending.delete(index);
+    // The entry was applied at another index, where it changed nothing (G7).
+    if (reply.kind === 'configured') answerUnknown(batch, 'the commands must be executed again');
+    else batch.sink.reply(batch.requestId, { kind: 'executed', reply });
+  }
+
+  /** Answers the appended batches with "unknown", because they may still be decided (H11). */
+  endPending(message: string): void {
+    for (const batch of this.#pending.values()) answerUnknown(batch, message);
+    this.#pending.clear();
+  }
+
+  refuseWaiting(refusal: Refusal): void {
+    this.#refuseIf(() => true, refusal);
+  }
+
+  expire(nowMs: number): void {
+    this.#refuseIf(({ deadlineAtMs }) => deadlineAtMs <= nowMs, DEADLINE_PASSED);
+    for (const [index, batch] of this.#pending) {
+      if (batch.deadlineAtMs > nowMs) continue;
+      this.#pending.delete(index);
+      answerUnknown(batch, 'the deadline passed before the request was known to be decided');
+    }
+  }
+
+  get #isApplied(): boolean {
+    const { consensus, stateMachine } = this.#options;
+    return !stateMachine.isLoading && stateMachine.appliedIdx === consensus.getAcceptedIdx();
+  }
+
+  #leadsIn(ballot: Ballot | undefined): boolean {
+    const leader = this.#options.consensus.getCurrentLeader();
+    return ballot !== undefined && leader !== undefined && ballotsEqual(leader.ballot, ballot);
+  }
+
+  #admission(): 'admitted' | 'wait' | Refusal {
+    const { consensus, stateMachine, levels, diskRoom } = this.#options;
+    if (stateMachine.machineName !== undefined) return NOT_THE_STORE;
+    if (diskRoom() === 'none') return DISK_FULL;
+    if (consensus.refusal(0) === 'OMNIKV_NO_QUORUM') {
+      // If a neighbour hears another leader, the client can have its request relayed (X7).
+      const leader = consensus.routesToLeader()?.leader ?? 0;
+      return { code: 'OMNIKV_NO_QUORUM', message: 'the leader has lost its quorum', leader };
+    }
+    return levels.admit(REDIS_LEVEL);
+  }
+
+  #runRound(): void {
+    const { consensus, stateMachine, runner } = this.#options;
+    this.endPending('another entry took the place of the request');
+    const { executor, draft } = runner.begin('round', this.#freeSpace());
+    const round: Batch[] = [];
+    const entries: Uint8Array[] = [];
+    const sessions = new Set<number>();
+    for (const batch of this.#takeWaiting()) {
+      const { sessionId, sequence } = batch.command;
+      const stored = stateMachine.findReply(batch.command);
+      if (stored !== undefined) {
+        batch.sink.reply(batch.requestId, { kind: 'executed', reply: stored });
+        continue;
+      }
+      // A second batch of a session waits, because the state does not show the first yet (G10).
+      const mustWait =
+        executor.isFull || round.length === MAX_ROUND_BATCHES || sessions.has(sessionId);
+      const index = stateMachine.appliedIdx + entries.length;
+      const executed = mustWait ? 'wait' : this.#execute(executor, batch, index);
+      if (executed === 'wait') this.#keep(batch);
+      else if ('code' in executed) refuse(batch, executed);
+      else {
+        const { effects, results } = executed;
+        entries.push(
+          encodeCommand({ kind: 'effects', index, sessionId, sequence, effects, results }),
+        );
+        round.push(batch);
+        sessions.add(sessionId);
+      }
+    }
+    if (entries.length === 0) return;
+    if (!consensus.appendNow(entries)) {
+      for (const batch of round) this.#keep(batch);
+      return;
+    }
+    this.#ballot = consensus.getCurrentLeader()?.ballot;
+    round.forEach((batch, at) => this.#pending.set(stateMachine.appliedIdx + at, batch));
+    for (const { kind } of draft.effects) if (kind === 'expire') this.#ttlCount += 1;
+  }
+
+  /** Every batch gets an entry, even one without effects, so that no duplicate can run (G10). */
+  #execute(
+    executor: Executor,
+    batch: Batch,
+    index: number,
+  ): Pick<Executed, 'effects' | 'results'> | Refusal | 'wait' {
+    const { stateMachine, runner } = this.#options;
+    // Only the applied entry may say that a session has expired: this node may be deposed (C2).
+    if (!stateMachine.isNextOfSession(batch.command.sessionId, batch.command.sequence)) {
+      const writer = new ByteWriter(new Uint8Array(16));
+      beginResults(writer, index);
+      endResults(writer, 'none');
+      return { effects: new Uint8Array(0), results: writer.finish() };
+    }
+    const outcome = runner.run(executor, batch, index);
+    if (outcome.kind === 'malformed') return outcome.refusal;
+    return outcome.kind === 'executed' ? outcome : 'wait';
+  }
+
+  /** The tightest of the disk, the quota and the memory. */
+  #freeSpace(): FreeSpace | undefined {
+    const { stateMachine, memoryGuard, diskRoom } = this.#options;
+    if (diskRoom() !== 'enough') {
+      return { sizeBytes: 0, isOnlyForDeletes: true, error: `MISCONF ${DISK_FULL.message}` };
+    }
+    const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
+    const memory = memoryGuard?.freeMemory;
+    if (memory !== undefined && memory.sizeBytes < quotaBytes - usedBytes) {
+      const error = `MISCONF ${bytesOfText(memory.message)}`;
+      return { sizeBytes: Math.max(0, memory.sizeBytes), isOnlyForDeletes: false, error };
+    }
+    const sizeBytes = Math.max(0, quotaBytes - usedBytes);
+    return { sizeBytes, isOnlyForDeletes: false, error: QUOTA_USED_UP };
+  }
+
+  #refuseIf(isRefused: (batch: Batch) => boolean, refusal: Refusal): void {
+    if (!this.#waiting.some(isRefused)) return;
+    for (const batch of this.#takeWaiting()) {
+      if (isRefused(batch)) refuse(batch, refusal);
+      else this.#keep(batch);
+    }
+  }
+
+  #keep(batch: Batch): void {
+    this.#waiting.push(batch);
+    this.#waitingBytes += batch.batch.length;
+  }
+
+  #takeWaiting(): readonly Batch[] {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+    return waiting;
+  }
+}

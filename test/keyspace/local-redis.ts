@@ -1,0 +1,128 @@
+/** Runs Redis commands through the real executor and the real state, without a cluster. */
+
+import { encodeBatch, type Unit } from '../../src/core/keyspace/batch/batch.js';
+import { decodeResults, type BatchResult } from '../../src/core/keyspace/batch/results.js';
+import { ChangeLog } from '../../src/core/keyspace/execution/change-log.js';
+import { Draft } from '../../src/core/keyspace/execution/draft.js';
+import { Executor, type FreeSpace } from '../../src/core/keyspace/execution/executor.js';
+import { ALL_RIGHTS, type Rights } from '../../src/core/keyspace/execution/rights.js';
+import { findCommand } from '../../src/core/keyspace/commands/table.js';
+import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
+import { KvApplication } from '../../src/core/kv/kv-application.js';
+import { NO_OBSERVER } from '../../src/core/kv/model/state-observer.js';
+import { hashKey } from '../../src/core/kv/table/key-hash.js';
+import { DEFAULT_REDIS_WORK_LIMIT, MAX_REDIS_ALLOCATED_BYTES } from '../../src/core/limits.js';
+
+export function unitOf(commands: readonly (readonly string[])[], more: Partial<Unit> = {}): Unit {
+  const isTransaction = commands.length > 1;
+  return {
+    commands,
+    isTransaction,
+    isRetry: false,
+    protocol: 2,
+    db: 0,
+    user: 0,
+    watches: [],
+    ...more,
+  };
+}
+
+export class LocalRedis {
+  readonly store = new KvApplication(1);
+  readonly changeLog = new ChangeLog(0, 4_096);
+  /** The index of the next entry. */
+  index = 1;
+  logMs = 1_000;
+  wallMs = 1_800_000_000_000;
+  db = 0;
+  protocol: 2 | 3 = 2;
+  rights: Rights = ALL_RIGHTS;
+  limits = { workUnits: DEFAULT_REDIS_WORK_LIMIT, memoryBytes: MAX_REDIS_ALLOCATED_BYTES };
+  freeSpace: FreeSpace | undefined;
+  /** The size of the effects of the last call. */
+  effectBytes = 0;
+  #randomCount = 0;
+
+  constructor() {
+    this.store.observe({
+      ...NO_OBSERVER,
+      onEffect: (index, effect) => this.changeLog.addEffect(index, effect),
+    });
+  }
+
+  /** Returns the reply as RESP bytes. A blocking command that finds nothing times out at once. */
+  run(...args: string[]): string {
+    return this.#reply(unitOf([args], { db: this.db, protocol: this.protocol }));
+  }
+
+  /** Runs the commands as one EXEC. */
+  exec(...commands: string[][]): string {
+    return this.#reply(
+      unitOf(commands, { db: this.db, protocol: this.protocol, isTransaction: true }),
+    );
+  }
+
+  /** Lets time pass, and applies a clock entry. */
+  advance(ms: number): void {
+    this.logMs += ms;
+    this.wallMs += ms;
+    this.store.advance({ nowMs: this.logMs, wallMs: this.wallMs }, this.index++);
+  }
+
+  /** Runs one round of batches, and applies their effects. */
+  round(...batches: (readonly Unit[])[]): BatchResult[] {
+    return this.#run(batches, 'round');
+  }
+
+  read(...units: Unit[]): BatchResult {
+    return this.#run([units], 'seesOverdue')[0]!;
+  }
+
+  #reply(unit: Unit): string {
+    const isRead = unit.commands.every((args) => findCommand(args[0]!)?.access === 'read');
+    const { results, stop } = isRead ? this.read(unit) : this.round([unit])[0]!;
+    const [result] = results;
+    if (stop === 'needsScripts') return '-NOSCRIPT No matching script. Please use EVAL.\r\n';
+    if (result!.kind === 'discarded') return `-${result!.error}\r\n`;
+    if (result!.kind !== 'transaction') return result!.reply;
+    return `*${result!.replies.length}\r\n${result!.replies.join('')}`;
+  }
+
+  #run(batches: readonly (readonly Unit[])[], mode: 'round' | 'seesOverdue'): BatchResult[] {
+    const { store, logMs, wallMs, changeLog, freeSpace, limits } = this;
+    const executor = new Executor({
+      state: store,
+      draft: new Draft(store),
+      mode,
+      logMs,
+      wallMs,
+      changeLog,
+      freeSpace,
+      node: this,
+      random: () => (hashKey(String(this.#randomCount++)) >>> 0) / 2 ** 32,
+      onBug: (error) => {
+        throw error;
+      },
+    });
+    const entries = batches.map((units, at) => {
+      const options = { sinceIdx: this.index + at, rightsOf: () => this.rights, limits };
+      const outcome = executor.run(encodeBatch(units), { ...options, isTrial: units.length > 1 });
+      if (outcome.kind !== 'executed') throw new Error(`the batch is ${outcome.kind}`);
+      return { ...outcome, effects: outcome.effects.slice() };
+    });
+    this.effectBytes = entries.reduce((sum, { effects }) => sum + effects.length, 0);
+    const answers = entries.map(({ results, rest }) => {
+      const parts = [results];
+      const writer = new ReplyWriter((bytes) => parts.push(Buffer.from(bytes, 'latin1')));
+      writer.protocol = rest?.protocol ?? 2;
+      if (rest !== undefined) writer.write(rest.reply);
+      writer.flush();
+      return decodeResults(Buffer.concat(parts));
+    });
+    if (mode === 'round') {
+      for (const { effects } of entries) store.applyEffects(effects, this.index++);
+      if (store.hasUnstartedTtls) this.advance(0);
+    }
+    return answers;
+  }
+}
