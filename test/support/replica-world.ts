@@ -148,7 +148,10 @@ export class ReplicaWorld {
   constructor(
     count: number,
     readonly distances = DEFAULT_DISTANCES,
-    readonly replicaOptions: Pick<ReplicaOptions, 'versionOf' | 'historySizes'> = {},
+    readonly replicaOptions: Pick<
+      ReplicaOptions,
+      'versionOf' | 'historySizes' | 'redisWorkLimit'
+    > = {},
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(
