@@ -11,7 +11,7 @@ import { ByteWriter } from '../../codec/byte-writer.js';
 import { writeEvent, type RedisEvent } from '../../keyspace/batch/events.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Edit, Effect } from '../../kv/redis/effect.js';
-import { isStreamEdit, mayWakeReaders } from '../../kv/redis/stream/edit.js';
+import { mayWakeReaders } from '../../kv/redis/stream/edit.js';
 import {
   MAX_LONG_POLL_MS,
   REDIS_KEY_HISTORY_BYTES,
@@ -181,7 +181,7 @@ export class EventFeed {
 const WAKING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['drop', 'copy']);
 
 function mayWake(edit: Edit): boolean {
-  return edit.kind === 'listInsert' || edit.kind === 'zsetPut' || (isStreamEdit(edit) && mayWakeReaders(edit));
+  return edit.kind === 'listInsert' || edit.kind === 'zsetPut' || mayWakeReaders(edit);
 }
 
 function isVisible(event: RedisEvent, prefix: ByteString): boolean {
