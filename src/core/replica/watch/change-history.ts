@@ -18,6 +18,7 @@
 import { ByteReader } from '../../codec/byte-reader.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { CHANGE_CODE } from '../../kv/model/change.js';
+import { MAX_TRANSACTION_BYTES } from '../../kv/model/format-constants.js';
 import { readKey, VALUE_KIND, writeCheckedValue } from '../../kv/model/value-codec.js';
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
 import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../limits.js';
@@ -37,6 +38,8 @@ const VALUE_HEADER_BYTES = 16;
 const MARK_BYTES = 512;
 /** One call of `select` reads at most about this many times the size of a response (R8). */
 const SLICE_RESPONSES = 2;
+/** The changes of any transaction fit, with their indices and lengths. A Redis entry's may not. */
+const MAX_RESPONSE_BYTES = MAX_TRANSACTION_BYTES + 64 * 1_024;
 
 export interface HistorySizes {
   readonly changeBytes: number;
@@ -164,7 +167,7 @@ export class ChangeHistory {
 
   /**
    * Encodes the changes of those records that are at or after the index `since`. Returns undefined
-   * if one of them has been dropped.
+   * if one of them has been dropped, or if they do not fit one response.
    */
   encode(records: readonly ChangeRecord[], since: number): Uint8Array | undefined {
     const output = this.#output;
@@ -175,6 +178,7 @@ export class ChangeHistory {
       const record = page.bytes.subarray(from, to);
       if (!hasLargeValue) output.fixedBytes(record);
       else if (!this.#copyLargePut(new ByteReader(record))) return undefined;
+      if (output.sizeBytes > MAX_RESPONSE_BYTES) return undefined;
     }
     return output.copy();
   }
