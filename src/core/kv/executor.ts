@@ -1,12 +1,16 @@
 /** Executes operations on the keys and locks, within the quota. */
 
+import { bytesOfText } from '../codec/byte-string.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { executeStatement } from './execute/execute-statement.js';
 import { executeTransaction } from './execute/execute-transaction.js';
+import type { KeySpace } from './execute/key-space.js';
 import { Overlay } from './execute/overlay.js';
+import { redisEntryOf, SharedKeySpace } from './execute/shared-key-space.js';
 import type { Locks } from './locks.js';
 import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
 import {
+  keysOf,
   mayGrow,
   type StoreOperation,
   type KeyOperation,
@@ -54,9 +58,11 @@ export class Executor {
       case 'decrement':
       case 'compareAndSet':
       case 'touch':
+        if (this.#namesCollection(operation)) return this.#executeOnCollections(operation, index);
         if (this.#surelyFits(operation)) return executeStatement(this.#store, operation, index);
         return this.#executeOnOverlay(operation, index);
       case 'transaction':
+        if (this.#namesCollection(operation)) return this.#executeOnCollections(operation, index);
         return this.#executeOnOverlay(operation, index);
       case 'acquire':
         return this.#locks.acquire(operation, index, this.#freeBytes);
@@ -96,13 +102,35 @@ export class Executor {
 
   #executeOnOverlay(operation: KeyOperation | Transaction, index: number): OperationReply {
     const overlay = new Overlay(this.#store);
-    const reply =
-      operation.kind === 'transaction'
-        ? executeTransaction(overlay, operation, { index, nowMs: this.nowMs, isHeld: this.#isHeld })
-        : executeStatement(overlay, operation, index);
+    const reply = this.#executeOn(overlay, operation, index);
     if (reply.kind === 'aborted') return reply;
     if (!this.#fits(overlay)) return QUOTA_EXCEEDED;
     overlay.commit(this.#store, index);
     return reply;
+  }
+
+  #namesCollection(operation: KeyOperation | Transaction): boolean {
+    if (this.#redis.database(0).size === 0) return false;
+    return keysOf(operation).some((key) => redisEntryOf(this.#redis, key) !== undefined);
+  }
+
+  #executeOnCollections(operation: KeyOperation | Transaction, index: number): OperationReply {
+    const overlay = new Overlay(this.#store);
+    const keys = new SharedKeySpace(overlay, this.#redis);
+    const reply = this.#executeOn(keys, operation, index);
+    if (keys.wrongType !== undefined) return keys.wrongType;
+    if (reply.kind === 'aborted') return reply;
+    if (overlay.growthBytes - keys.freedBytes > this.#freeBytes) return QUOTA_EXCEEDED;
+    for (const key of Array.from(keys.removedKeys, bytesOfText)) {
+      this.#redis.writable(0).remove(key);
+      this.#store.observer.onEffect?.(index, { kind: 'drop', db: 0, key, isExpired: false });
+    }
+    overlay.commit(this.#store, index);
+    return reply;
+  }
+
+  #executeOn(keys: KeySpace, operation: KeyOperation | Transaction, index: number): OperationReply {
+    if (operation.kind !== 'transaction') return executeStatement(keys, operation, index);
+    return executeTransaction(keys, operation, { index, nowMs: this.nowMs, isHeld: this.#isHeld });
   }
 }

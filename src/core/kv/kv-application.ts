@@ -6,6 +6,7 @@
 import { assert } from '../assert.js';
 import type { Application, LogTime } from './application.js';
 import type { Digest } from './digest.js';
+import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.js';
 import { Executor } from './executor.js';
 import {
   frozenKeys,
@@ -25,6 +26,7 @@ import type { VersionedValue } from './model/value.js';
 import type { Command, OperationReply } from './operations/command.js';
 import { keysOf, type ApplicationOperation, type Operation } from './operations/index.js';
 import { isMachineOperation } from './operations/machine.js';
+import type { WrongType } from './operations/replies.js';
 import { applyEffects } from './redis/apply-effects.js';
 import { RedisData } from './redis/redis-data.js';
 import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
@@ -155,6 +157,16 @@ export class KvApplication implements Application {
 
   expiryOf(key: string): Expiry {
     return this.#store.expiryOf(key);
+  }
+
+  /** Like `expiryOf`, but also for a key that holds a Redis collection. */
+  expiryOfAnyType(key: string): Expiry {
+    return redisEntryOf(this.#redis, key)?.expiry ?? this.expiryOf(key);
+  }
+
+  /** Why the key cannot be read or written, if it holds a Redis collection. */
+  wrongTypeOf(key: string): WrongType | undefined {
+    return wrongTypeOf(this.#redis, key);
   }
 
   /**

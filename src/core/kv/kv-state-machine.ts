@@ -279,7 +279,9 @@ export class KvStateMachine {
         if (verdict.kind === 'answered') return verdict.reply;
         const reply = this.#execute(command.operation, index);
         const answer: CommandReply = { kind: 'executed', reply };
-        tables.sessions.executed(verdict.session, answer, index);
+        // The client gets a rejection for this reply, and then reuses its sequence number (K11).
+        if (reply.kind === 'wrongType') tables.sessions.end(verdict.session);
+        else tables.sessions.executed(verdict.session, answer, index);
         if (this.#level > BASE_LEVEL) tables.sessions.limitReplies(MAX_SESSION_REPLY_BYTES);
         return answer;
       }

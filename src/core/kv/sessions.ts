@@ -121,6 +121,11 @@ export class SessionTable {
     session.lastCommittedIdx = index;
   }
 
+  /** Ends a session, so that its later requests get `sessionExpired`. */
+  end(session: Session): void {
+    this.#remove(session);
+  }
+
   /**
    * Returns the stored reply if this is the session's last request. Undefined does not mean that
    * the request is new.

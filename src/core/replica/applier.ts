@@ -7,10 +7,12 @@
  */
 
 import { AssertionError } from '../assert.js';
+import { hasEqualBytes } from '../bytes.js';
 import { SLICE_MS } from '../limits.js';
 import type { Command, CommandReply, EffectsCommand } from '../kv/operations/command.js';
 import type { Clock } from '../platform/ports/index.js';
 import { decodeCommand, isClockEntry, isEffectsEntry } from '../kv/operations/command-codec.js';
+import { wrongTypeIn } from '../kv/operations/replies.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposal } from './requests/request.js';
 import type { Snapshots } from './snapshot/snapshots.js';
@@ -88,7 +90,8 @@ export class Applier {
       const reply = stateMachine.apply(firstIdx + i, command);
       snapshots?.applied(entries[from + i]!.length);
       const proposal = own[i];
-      if (proposal !== undefined) listener.answer(proposal, reply);
+      if (proposal !== undefined)
+        listener.answer(proposal, replyFor(proposal, entries[from + i]!, reply));
       else if (command.kind === 'effects') this.#options.onEffects(command, reply);
     });
   }
@@ -104,6 +107,19 @@ function endOfGroup(entries: readonly Uint8Array[], from: number): number {
     if (isClockEntry(entries[at]!) || isEffectsEntry(entries[at]!)) return at + 1;
   }
   return to;
+}
+
+/**
+ * A write that is rejected for the type of a key ends its session, and the client reuses its
+ * sequence number (K11). A node that applies that write late may already hold the next one.
+ */
+function replyFor(
+  { command, entry }: Proposal,
+  applied: Uint8Array,
+  reply: CommandReply,
+): CommandReply {
+  if (command.kind !== 'request' || wrongTypeIn(reply) === undefined) return reply;
+  return hasEqualBytes(entry, applied) ? reply : { kind: 'sessionExpired' };
 }
 
 function decode(entry: Uint8Array, idx: number): Command {

@@ -56,7 +56,7 @@ import { optional, record, uint, uintUpTo } from '../codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';
-import { REDIS_LEVEL } from '../kv/model/format-constants.js';
+import { HIGHEST_LEVEL, REDIS_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
 import { readRedisPart, writeRedisPart } from '../kv/redis/snapshot-parts.js';
@@ -74,7 +74,7 @@ export const CHUNK_HEADER_BYTES = 32;
 const optionalConfiguration = optional(configuration);
 const optionalAccess = optional(accessStateField);
 const coordination = record<Coordination>({
-  level: uintUpTo(REDIS_LEVEL, 'feature level'),
+  level: uintUpTo(HIGHEST_LEVEL, 'feature level'),
   nowMs: uint,
   wallMs: uint,
   quotaBytes: {

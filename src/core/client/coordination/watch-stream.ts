@@ -188,7 +188,7 @@ export class WatchStream {
     }
   }
 
-  #readPage(): void {
+  #readPage(scans = this.#request.selector.isPrefix): void {
     const { sender } = this.#context;
     const { key, isPrefix } = this.#request.selector;
     const options = persistent(this.#cancellation);
@@ -198,12 +198,12 @@ export class WatchStream {
       this.#page = page;
       this.#step();
     };
-    if (isPrefix) {
+    if (scans) {
       const from = this.#boundary === undefined ? undefined : `${this.#boundary}\0`;
       const range = {
         prefix: key,
         from,
-        to: undefined,
+        to: isPrefix ? undefined : `${key}\0`,
         limit: PAGE_KEYS,
         isReverse: false,
         isKeysOnly: false,
@@ -214,7 +214,14 @@ export class WatchStream {
     const settle = this.#settle(({ found: [found], appliedIdx }: AnswerTo<'getMany'>) => {
       onPage({ items: found === undefined ? [] : [{ ...found, key }], appliedIdx, hasMore: false });
     });
-    sender.send({ kind: 'getMany', keys: [key], consistency, omitsValues: false }, options, settle);
+    sender.send({ kind: 'getMany', keys: [key], consistency, omitsValues: false }, options, {
+      resolve: (found) => settle.resolve(found),
+      reject: (error) => {
+        // The key holds a Redis collection, which a scan skips, as a watch must.
+        if (error.code === 'OMNIKV_INVALID_KEY' && !this.#isEnded) this.#readPage(true);
+        else settle.reject(error);
+      },
+    });
   }
 
   #deliverPage({ items, hasMore }: Page): void {

@@ -60,9 +60,7 @@ export class OneShotExchange implements Exchange {
 
   body(floorIdx: number): ClientRequestBody {
     const operation = this.#operation;
-    if (this.#isFloorTooOld) {
-      return { kind: 'get', key: keysOf(operation)[0] ?? ANY_KEY, consistency: 'linearizable' };
-    }
+    if (this.#isFloorTooOld) return floorReadOf(operation);
     this.#floorIdx ??= floorIdx;
     const command = { kind: 'oneShot', nonce: this.#nonce, floorIdx: this.#floorIdx } as const;
     return { kind: 'execute', command: { ...command, operation } };
@@ -85,7 +83,7 @@ export class OneShotExchange implements Exchange {
   answered(answer: AnswerBody): ExchangeStep {
     if (this.#isFloorTooOld) {
       this.#isFloorTooOld = false;
-      return answer.kind === 'value' ? 'sendAgain' : 'broken';
+      return answer.kind === 'value' || answer.kind === 'items' ? 'sendAgain' : 'broken';
     }
     if (answer.kind !== 'executed') return 'broken';
     this.#isAwaiting = false;
@@ -109,6 +107,21 @@ export class OneShotExchange implements Exchange {
   end(error: OmnikvError): void {
     this.#settle.reject(error);
   }
+}
+
+/** A `get` fails for a Redis collection, which a delete may name, whereas a scan skips it. */
+function floorReadOf(operation: Operation): ClientRequestBody {
+  const key = keysOf(operation)[0] ?? ANY_KEY;
+  const consistency = 'linearizable';
+  if (operation.kind !== 'delete' && operation.kind !== 'transaction') {
+    return { kind: 'get', key, consistency };
+  }
+  const bounds = { prefix: key, from: undefined, to: undefined };
+  return {
+    kind: 'scan',
+    range: { ...bounds, limit: 1, isReverse: false, isKeysOnly: true },
+    consistency,
+  };
 }
 
 /** An unknown outcome that a retry with the request id cannot resolve (C4). */

@@ -5,7 +5,7 @@ import type { ReplyTo, Statement, Transaction } from '../operations/index.js';
 import { isFailure, operationReplyBytes, type StatementReply } from '../operations/replies.js';
 import { transactionSizeBytes } from '../operations/transaction.js';
 import { executeStatement } from './execute-statement.js';
-import type { Overlay } from './overlay.js';
+import type { KeySpace } from './key-space.js';
 
 /** What a transaction depends on, besides the keys. */
 export interface EntryContext {
@@ -24,7 +24,7 @@ const TOO_LARGE = { kind: 'replyTooLarge' } as const;
  * discard the overlay if the reply is `aborted`.
  */
 export function executeTransaction(
-  overlay: Overlay,
+  overlay: KeySpace,
   transaction: Transaction,
   { index, nowMs, isHeld }: EntryContext,
 ): ReplyTo<Transaction> {

@@ -47,8 +47,20 @@ export type StatementReply =
   | { readonly kind: 'skipped' }
   | StatementFailure;
 
+/**
+ * The operation names a key that holds a Redis collection, and changed nothing. Clients get a
+ * rejection instead of this reply, which released ones cannot decode.
+ */
+export interface WrongType {
+  readonly kind: 'wrongType';
+  readonly key: string;
+  /** The name that Redis's TYPE gives. */
+  readonly type: string;
+}
+
 export type OperationReply =
   | StatementReply
+  | WrongType
   /** `version` is the index of the entry, and `replies` has one reply for each statement. */
   | {
       readonly kind: 'committed';
@@ -125,6 +137,10 @@ const IS_FAILURE: Record<StatementReply['kind'], boolean> = {
   replyTooLarge: true,
   quotaExceeded: true,
 };
+
+export function wrongTypeIn(reply: CommandReply): WrongType | undefined {
+  return reply.kind === 'executed' && reply.reply.kind === 'wrongType' ? reply.reply : undefined;
+}
 
 export function isFailure(reply: StatementReply): reply is StatementFailure {
   return IS_FAILURE[reply.kind];

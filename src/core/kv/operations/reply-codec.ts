@@ -15,7 +15,12 @@ import {
   MAX_TRANSACTION_KEYS,
 } from '../model/format-constants.js';
 import type { TicketState } from '../model/ticket.js';
-import { readOptionalVersioned, writeOptionalVersioned } from '../model/value-codec.js';
+import {
+  readKey,
+  readOptionalVersioned,
+  writeKey,
+  writeOptionalVersioned,
+} from '../model/value-codec.js';
 import { machineDataField, machineMessageField } from './machine.js';
 import {
   isFailure,
@@ -70,6 +75,8 @@ export const ticketState = union<TicketState>(
   },
   'ticket state',
 );
+
+const MAX_TYPE_BYTES = 16;
 
 const STATEMENT_REPLIES: Variants<StatementReply> = {
   stored: {
@@ -222,6 +229,18 @@ export const operationReply = union<OperationReply>(
       code: 22,
       write: (writer, { count }) => writer.uint(count),
       read: (reader) => ({ kind: 'released', count: reader.uint() }),
+    },
+    wrongType: {
+      code: 71,
+      write: (writer, { key, type }) => {
+        writeKey(writer, key);
+        writer.text(type);
+      },
+      read: (reader) => ({
+        kind: 'wrongType',
+        key: readKey(reader),
+        type: reader.text(MAX_TYPE_BYTES, 'type'),
+      }),
     },
     quotaSet: {
       code: 23,

@@ -13,8 +13,8 @@ export interface Editable<Self, Edit> {
   readonly size: number;
   /** What the collection counts under the quota, which approximates its memory. */
   readonly sizeBytes: number;
-  /** About what the collection takes in a snapshot. If absent, `sizeBytes` stands for it. */
-  readonly storedBytes?: number;
+  /** About what the collection takes in a snapshot. */
+  readonly storedBytes: number;
   /**
    * Returns an equal collection in constant time, which shares its structure with this one. Edits
    * of the fork never show here. This collection must not be edited while the fork is in use.

@@ -163,8 +163,7 @@ export class Database implements RedisDatabase {
 
   /** Adds a key to the sums, or subtracts it. */
   #count(key: ByteString, value: RedisValue, sign: 1 | -1): void {
-    const valueBytes =
-      typeof value === 'string' ? value.length : (value.storedBytes ?? value.sizeBytes);
+    const valueBytes = typeof value === 'string' ? value.length : value.storedBytes;
     this.#usedBytes += sign * usageOf(key, value);
     this.#storedBytes += sign * (STORED_KEY_BYTES + key.length + valueBytes);
   }

@@ -1,9 +1,10 @@
 /**
- * Builds the responses to `getMany` and `locks`. Their remaining TTLs come from the leader's clock
- * (V7).
+ * Builds the responses to `get`, `getMany` and `locks`. Their remaining TTLs come from the leader's
+ * clock (V7).
  */
 
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
+import type { WrongType } from '../../kv/operations/replies.js';
 import { MAX_LISTED_TICKETS, MAX_READ_BYTES } from '../../limits.js';
 import type { ServerReplyBody, ValueWithTtl } from '../../wire/client-messages.js';
 import type { RequestOf } from '../../wire/requests.js';
@@ -17,6 +18,21 @@ interface Sources {
 
 const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
 
+/** The response to a read or write of a Redis collection. All releases know its error id. */
+export function rejectWrongType({ key, type }: WrongType): ServerReplyBody {
+  const name = type === 'zset' ? 'sorted set' : type;
+  const message = `key ${JSON.stringify(key)} holds a Redis ${name}; use a Redis client for it, or delete it`;
+  return { kind: 'refused', code: 'OMNIKV_INVALID_KEY', message, leader: 0 };
+}
+
+export function readOne({ store, appliedIdx }: StateMachine, key: string): ServerReplyBody {
+  const found = store.get(key);
+  const wrongType = found === undefined ? store.wrongTypeOf(key) : undefined;
+  return wrongType === undefined
+    ? { kind: 'value', found, appliedIdx }
+    : rejectWrongType(wrongType);
+}
+
 export function readMany(
   { stateMachine, logClock }: Sources,
   { keys, omitsValues }: RequestOf<'getMany'>,
@@ -26,6 +42,8 @@ export function readMany(
   stateMachine.store.readKeysAhead(keys);
   for (const key of keys) {
     const stored = stateMachine.store.get(key);
+    const wrongType = stored === undefined ? stateMachine.store.wrongTypeOf(key) : undefined;
+    if (wrongType !== undefined) return rejectWrongType(wrongType);
     const value = omitsValues || stored === undefined ? NO_VALUE : stored.value;
     sizeBytes += valueSizeBytes(value);
     if (sizeBytes > MAX_READ_BYTES) {

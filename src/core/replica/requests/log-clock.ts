@@ -128,7 +128,7 @@ export class LogClock {
   isOverdue(key: string): boolean {
     const { stateMachine } = this.#options;
     if (stateMachine.nextDeadlineMs > this.#logMs + this.#maxStepMs) return false;
-    return isDue(stateMachine.store.expiryOf(key), this.#read() ?? 0);
+    return isDue(stateMachine.store.expiryOfAnyType(key), this.#read() ?? 0);
   }
 
   /**

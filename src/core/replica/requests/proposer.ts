@@ -2,7 +2,8 @@
  * Turns clients' writes into log entries, and answers them once they are applied.
  *
  * A request can be rejected only before it is proposed. After that, its outcome is either the state
- * machine's reply or unknown (C4, C6). After a leader change, pending entries are proposed again
+ * machine's reply or unknown (C4, C6). Only the reply `wrongType` is sent as a rejection (K11).
+ * After a leader change, pending entries are proposed again
  * until they are applied or their outcome is reported as unknown (H12). Proposals are sent in
  * batches that fit a frame and do not saturate a link (R10); the rest wait here.
  */
@@ -18,8 +19,10 @@ import {
 } from '../../limits.js';
 import type { Command, CommandReply } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
-import type { ClientCommand } from '../../wire/client-messages.js';
+import { wrongTypeIn } from '../../kv/operations/replies.js';
+import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
+import { rejectWrongType } from './key-reads.js';
 import type { Disposition } from './leadership.js';
 import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
 import type { MemoryGuard } from './memory-guard.js';
@@ -194,11 +197,12 @@ export class Proposer {
 
   /** Answers the request and its retries. The entry must be decided and applied (P8). */
   answer(proposal: Proposal, reply: CommandReply): void {
-    proposal.sink.reply(proposal.requestId, { kind: 'executed', reply });
+    const wrongType = wrongTypeIn(reply);
+    const body: ServerReplyBody =
+      wrongType === undefined ? { kind: 'executed', reply } : rejectWrongType(wrongType);
+    proposal.sink.reply(proposal.requestId, body);
     if (proposal.duplicates === undefined) return;
-    for (const { sink, requestId } of proposal.duplicates) {
-      sink.reply(requestId, { kind: 'executed', reply });
-    }
+    for (const { sink, requestId } of proposal.duplicates) sink.reply(requestId, body);
   }
 
   /** Answers all pending writes with "unknown", because they may still be decided (H11). */

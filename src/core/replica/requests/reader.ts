@@ -25,7 +25,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { listLocks, readMany } from './key-reads.js';
+import { listLocks, readMany, readOne } from './key-reads.js';
 import type { LogClock } from './log-clock.js';
 
 export interface ReaderOptions {
@@ -267,11 +267,7 @@ export class Reader {
     const { appliedIdx } = stateMachine;
     switch (body.kind) {
       case 'get':
-        sink.reply(requestId, {
-          kind: 'value',
-          found: stateMachine.store.get(body.key),
-          appliedIdx,
-        });
+        sink.reply(requestId, readOne(stateMachine, body.key));
         return;
       case 'getMany':
         sink.reply(requestId, readMany(this.#options, body));

@@ -185,7 +185,7 @@ export class Relay {
   #handleReply(from: number, { id, body }: ServerReply, nowMs: number): void {
     const relayed = this.#relayed.find(id);
     if (relayed?.asked.has(from) !== true) return;
-    if (body.kind === 'refused') {
+    if (body.kind === 'refused' && !isOutcome(body)) {
       this.#suspect(from, nowMs);
       // Try a route that has not been tried yet. After a rejection, no route is tried twice.
       const next = relayed.isOwn ? this.#nextWay(nowMs) : undefined;
@@ -227,9 +227,10 @@ export class Relay {
 
 /**
  * Whether the response is a definite result of a write. A rejection or an "expired" may refer to
- * another copy of the same request.
+ * another copy of the same request, except that no copy takes effect after a wrong type (K11).
  */
 function isOutcome(body: ServerReplyBody): boolean {
+  if (body.kind === 'refused') return body.code === 'OMNIKV_INVALID_KEY';
   if (body.kind !== 'executed') return false;
   return body.reply.kind === 'executed' || body.reply.kind === 'registered';
 }
