@@ -1,0 +1,162 @@
+import { expect, it } from 'vitest';
+
+import { RestoredState } from '../../../src/core/backup/restored-state.js';
+import { MAX_REDIS_ENTRY_BYTES } from '../../../src/core/kv/model/format-constants.js';
+import type { Effect } from '../../../src/core/kv/redis/effect.js';
+import { MAX_VALUE_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../../src/core/limits.js';
+import { Prng } from '../../../src/core/simulator/base/prng.js';
+import {
+  encodeRelay,
+  decodeRelay,
+  FrameReader,
+  isRelayFrameKind,
+} from '../../../src/core/wire/index.js';
+import { decodeChunk } from '../../../src/core/wire/snapshot-codec.js';
+import { sweep } from '../../support/sweep.js';
+import { add, chunksOf, expire, loadChunks, randomEffect, RedisState, set } from './redis-state.js';
+
+const SEEDS = Array.from({ length: sweep({ part: 2, whole: 50 }) }, (_, seed) => seed);
+
+const members = (key: string, count: number, db = 0): Effect[] =>
+  Array.from({ length: count }, (_, at) => add(key, `member ${at}`, db));
+
+it.each(SEEDS)('a snapshot holds the state at its index while effects go on (seed %i)', (seed) => {
+  const prng = new Prng(seed);
+  const state = new RedisState();
+  const change = (): void => {
+    state.run(Array.from({ length: 300 }, () => randomEffect(prng)));
+    state.run([add('large', `${prng.next()}`, 3), set(`${prng.next()}`, 'v', 3)]);
+    if (prng.chance(0.5)) state.advance(state.machine.nowMs + 10);
+  };
+  state.run([...members('large', 9_000, 3), expire('large', 1_000_000, 3)]);
+  for (let round = 0; round < 3; round++) {
+    change();
+    const { machine, store } = state;
+    const expected = [
+      machine.digest(),
+      store.usedBytes,
+      machine.contentBytes,
+      machine.nextDeadlineMs,
+    ];
+    const chunks = chunksOf(machine.freeze(), change);
+    const loaded = loadChunks(chunks);
+    expect([
+      loaded.digest(),
+      loaded.store.usedBytes,
+      loaded.contentBytes,
+      loaded.nextDeadlineMs,
+    ]).toEqual(expected);
+    expect(Buffer.concat(chunksOf(loaded.freeze())).equals(Buffer.concat(chunks))).toBe(true);
+  }
+});
+
+it('a node that has loaded a snapshot continues like one that applied the log', () => {
+  const prng = new Prng('continue');
+  const state = new RedisState();
+  const someEffects = (): Effect[] => Array.from({ length: 2_000 }, () => randomEffect(prng));
+  state.run(someEffects());
+  const loaded = loadChunks(chunksOf(state.machine.freeze()));
+  const apply = state.apply.bind(state);
+  state.apply = (command) => {
+    loaded.apply(loaded.appliedIdx, command);
+    return apply(command);
+  };
+  for (let logMs = 0; logMs < 100; logMs += 20) {
+    state.advance(logMs);
+    state.run(someEffects());
+    expect(loaded.digest()).toBe(state.machine.digest());
+  }
+});
+
+it('the digest tells apart states that differ in a member, a key, a database or a TTL', () => {
+  const digests = [
+    [],
+    [add('k', 'a')],
+    [add('k', 'b')],
+    [add('l', 'a')],
+    [add('k', 'a', 1)],
+    [add('k', 'a'), expire('k', 1)],
+  ].map((effects) => {
+    const state = new RedisState();
+    state.run(effects);
+    return state.machine.digest();
+  });
+  expect(new Set(digests).size).toBe(digests.length);
+});
+
+it('a chunk exceeds the target size only for a single large item', () => {
+  const state = new RedisState();
+  const large = 'x'.repeat(MAX_VALUE_BYTES);
+  const edit = { kind: 'hashPut', field: large, value: large } as const;
+  state.run([
+    ...members('k'.repeat(60_000), 60),
+    ...members('s', 20_000),
+    { kind: 'edit', db: 0, key: 'h', edit },
+    set('v', large, 1),
+  ]);
+  const chunks = chunksOf(state.machine.freeze());
+  const sizes = chunks
+    .map(({ length }) => length)
+    .filter((size) => size > SNAPSHOT_CHUNK_BYTES + 64);
+  expect(sizes.map((size) => Math.round(size / MAX_VALUE_BYTES))).toEqual([2, 1]);
+  expect(loadChunks(chunks).digest()).toBe(state.machine.digest());
+});
+
+it('the estimated size of a snapshot is close to its real size', () => {
+  const state = new RedisState();
+  state.run([
+    ...members('s', 5_000),
+    ...Array.from({ length: 5_000 }, (_, at) => add(`key:${at}`, 'm', 1)),
+  ]);
+  const sizeBytes = Buffer.concat(chunksOf(state.machine.freeze())).length;
+  expect(state.machine.contentBytes / sizeBytes).toBeCloseTo(1, 0.5);
+});
+
+it('a peer can fetch the chunk with the largest stored reply', () => {
+  const state = new RedisState();
+  state.run([], new Uint8Array(MAX_REDIS_ENTRY_BYTES));
+  const fetched = chunksOf(state.machine.freeze()).map((bytes, number) => {
+    const reader = new FrameReader(2 * MAX_REDIS_ENTRY_BYTES);
+    reader.push(encodeRelay({ kind: 'chunk', snapshotIdx: 4, digest: 0, number, bytes }));
+    const frame = reader.next();
+    if (frame?.kind !== 'frame' || !isRelayFrameKind(frame.frameKind)) throw new Error('no frame');
+    const decoded = decodeRelay(frame.frameKind, frame.body);
+    if (!decoded.ok || decoded.value.kind !== 'chunk') throw new Error('no chunk');
+    return decoded.value.bytes!;
+  });
+  const reply = loadChunks(fetched).findReply({
+    kind: 'request',
+    sessionId: 2,
+    sequence: 1,
+    operation: { kind: 'delete', keys: [] },
+  });
+  expect(reply).toHaveProperty('reply.results.length', MAX_REDIS_ENTRY_BYTES);
+});
+
+it('D40, D41: a restore drops the subscriptions, and ages the deadlines of Redis keys', () => {
+  const state = new RedisState();
+  state.run([
+    ...members('soon', 5_000, 1),
+    expire('soon', 10, 1),
+    add('later', 'm'),
+    expire('later', 500),
+  ]);
+  state.run([add('gateway', 'channel', 16), expire('gateway', 500, 16)]);
+  state.advance(0);
+  const restored = new RestoredState({
+    clusterId: 'cd'.repeat(16),
+    wallMs: 1_000_100,
+    keepsDeadlines: false,
+  });
+  const { machine } = new RedisState();
+  for (const chunk of chunksOf(state.machine.freeze())) {
+    const decoded = decodeChunk(chunk);
+    const part =
+      decoded.ok && decoded.value.kind !== 'end' ? restored.convert(decoded.value) : undefined;
+    if (part !== undefined) machine.load(part);
+  }
+  machine.endLoading(100);
+  expect([restored.expiringKeyCount, restored.overdueKeyCount]).toEqual([2, 1]);
+  machine.apply(100, { kind: 'clock', logMs: machine.nowMs, wallMs: 0 });
+  expect([0, 1, 16].map((db) => machine.store.redis.database(db).size)).toEqual([1, 0, 0]);
+});
