@@ -7,7 +7,7 @@ import { REDIS_LEVEL } from '../../../src/core/kv/model/format-constants.js';
 import type { Command, CommandReply } from '../../../src/core/kv/operations/command.js';
 import { writeEffect } from '../../../src/core/kv/redis/effect-codec.js';
 import type { Edit, Effect } from '../../../src/core/kv/redis/effect.js';
-import { entryOf } from '../../../src/core/kv/redis/stream/entry.js';
+import { packEntry } from '../../../src/core/kv/redis/stream/entry.js';
 import { idOf } from '../../../src/core/kv/redis/stream/id.js';
 import type { Prng } from '../../../src/core/simulator/base/prng.js';
 import { SnapshotDecoder, SnapshotEncoder } from '../../../src/core/wire/snapshot-codec.js';
@@ -115,7 +115,7 @@ export function randomEffect(prng: Prng): Effect {
       { kind: 'zsetRemoveRange', rank: at, count },
     ],
     [
-      { kind: 'streamAdd', entry: entryOf(id, [key, value]) },
+      { kind: 'streamAdd', entry: packEntry(id, [key, value]) },
       { kind: 'streamRemove', id },
       { kind: 'streamTrim', count },
       { kind: 'streamCounters', lastId: id, addedCount: at, maxDeletedId: id },
