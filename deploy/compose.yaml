@@ -11,7 +11,7 @@ x-node: &node
     context: ..
     dockerfile: deploy/Dockerfile
   # Each node finds its own entry by its host name.
-  command: ['run', '--members', 'db1,db2,db3', '--http', '0.0.0.0:16680']
+  command: ['run', '--members', 'db1,db2,db3', '--http', '[::]:16680']
   environment:
     OMNIKV_TOKEN: ${OMNIKV_TOKEN:?set it to the output of omnikv token}
   restart: unless-stopped

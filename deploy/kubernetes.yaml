@@ -76,7 +76,7 @@ spec:
             - run
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
             - --token-file=/etc/omnikv/token
-            - --http=0.0.0.0:16680
+            - --http=[::]:16680
           env:
             - name: NAMESPACE
               valueFrom:

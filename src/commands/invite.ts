@@ -3,6 +3,8 @@ import { string } from '@oclif/core/flags';
 import { byDefault, durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
+import type { DirectoryFlags } from '../cli/base/cluster-command.js';
+import { addressBookOf, type ReachedCluster } from '../core/cluster/index.js';
 import { renderInvitation } from '../cli/views/render-access.js';
 import { createInvitation } from '../core/admin/index.js';
 import { CLIENT_ROLES } from '../core/identity.js';
@@ -50,6 +52,13 @@ export default class Invite extends StoreCommand {
       return createInvitation(client, { offer, validForMs: flags.for });
     });
     renderInvitation(this.output, offer, created);
+  }
+
+  /** Only the leader creates an invitation, and no node relays that request. */
+  protected override reachCluster(flags: DirectoryFlags): ReachedCluster {
+    const cluster = super.reachCluster(flags);
+    addressBookOf(cluster).allowGateways('anyNode');
+    return cluster;
   }
 }
 

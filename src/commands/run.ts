@@ -60,7 +60,7 @@ export default class Run extends ClusterCommand {
       dependsOn: ['members'],
     }),
     listen: string({
-      description: 'where a new node listens (its entry if that is an IP address, else 0.0.0.0)',
+      description: 'where a new node listens (its entry if that is an IP address, else [::])',
       helpValue: 'HOST:PORT',
       dependsOn: ['members'],
     }),
@@ -92,7 +92,8 @@ export default class Run extends ClusterCommand {
     // The parents are not searched, because an empty directory is to become a node.
     const directory = resolve(workingDirectory(), flags.dir ?? '');
     makePrivate(directory);
-    await foundOrJoin({ directory, members, network, key: keyOfToken(token), http, logger });
+    const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
+    await foundOrJoin({ directory, members, network, isListenGiven, key, http, logger });
     const founding = { members: members.map(formatEndpoint), address, token };
     await runHere(findCluster({ directory }), { pid: undefined, http: flags.http, founding });
   }

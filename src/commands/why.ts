@@ -21,13 +21,15 @@ import { dataDirectoryOf } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
 
 const SHOWN_PAST = 6;
+const MOVED =
+  'If the addresses have changed, give the new ones in --members, or as seeds in config/cluster.toml, and restart the nodes.';
 
 export default class Why extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Explain why the leader leads, or why nothing is decided.';
   static override description =
     'For a leader: who answers and follows it, and what keeps the others from taking over. For a ' +
-    'cluster that is stuck: the missing nodes and links, and the smallest remedies, as commands. ' +
+    'cluster that is stuck: the missing nodes and links, the addresses that were dialled, and the smallest remedies, as commands. ' +
     'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long no client could ' +
     'write. ' +
     'Exit status: 0 a leader serves, 3 full disks block writes, 69 no node leads with a quorum.';
@@ -57,7 +59,7 @@ export default class Why extends ClusterCommand {
 }
 
 function errorOf(
-  { stuck, deadNodes = [] }: ClusterExplanation,
+  { stuck, deadNodes = [], connections }: ClusterExplanation,
   dataDirectory: string | undefined,
 ): OmnikvError | undefined {
   switch (stuck.kind) {
@@ -76,7 +78,11 @@ function errorOf(
       }
       const check = unreachable.length > 0 ? checkHosts(unreachable) : 'omnikv logs';
       const commands = smallest === undefined ? [check] : commandsOf(smallest.remedies);
-      const suggestions = withFailureRemedies(deadNodes, commands);
+      const mayHaveMoved = unreachable.length + (connections?.dials.length ?? 0) > 0;
+      const suggestions = withFailureRemedies(deadNodes, [
+        ...commands,
+        ...(mayHaveMoved ? [MOVED] : []),
+      ]);
       const message = `no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum of ${needed}`;
       return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions });
     }

@@ -11,7 +11,7 @@ function warningFor(listen: string, address: string | Error): Promise<string | u
 
 it("warns if the machine's own name leads to a loopback address, and only then", async () => {
   expect(await warningFor('db1.example:7', '127.0.1.1')).toContain(
-    'set listen = "0.0.0.0:7" and advertise = "db1.example:7"',
+    'set listen = "[::]:7" and advertise = "db1.example:7"',
   );
   const others = [
     warningFor('db1', '10.0.0.1'),

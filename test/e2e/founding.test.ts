@@ -91,6 +91,8 @@ describe('three nodes with one list and one token', () => {
     const stranger = start(2, 'x'.repeat(32));
     await untilWaiting(first, `${addresses[2]}: it has another token`);
     expect((await first.fetch('/livez')).status).toBe(200);
+    const { text } = await first.fetch('/metrics');
+    expect(text).toMatch(/^omnikv_is_ready 0$.*^omnikv_is_leader 0$/ms);
     expect(first.stderr).not.toContain('"founding"');
     expect(await stranger.stop('SIGTERM')).toBe(0);
   });
@@ -153,6 +155,58 @@ describe('three nodes with one list and one token', () => {
     expect(await node.ended).toBe(73);
     expect(node.stderr).toContain('but no config/cluster.toml');
   });
+});
+
+describe('a cluster of one node that restarts with a longer list', () => {
+  it('keeps serving while the others are missing, and then admits them', async () => {
+    const list = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const startWith = (count: number, at: number): RunProcess => {
+      const words = ['--members', list.slice(0, count).join(), '--advertise', list[at]!];
+      const flags = [...words, '--dir', directoryOf(10 + at), '--http', '127.0.0.1:0'];
+      const node = new RunProcess(flags, {
+        cwd: root.directory,
+        environment: { OMNIKV_TOKEN: token },
+      });
+      all.push(node);
+      return node;
+    };
+    const alone = startWith(1, 0);
+    await alone.readiness(200);
+    await alone.stop();
+    await startWith(3, 0).readiness(200);
+    const second = startWith(3, 1);
+    await second.logged('started');
+    await ask(10, 'put', 'key', 'kept');
+    await Promise.all([second, startWith(3, 2)].map((node) => node.readiness(200)));
+    expect(await ask(12, 'get', 'key')).toBe('kept');
+  });
+});
+
+it('a node that waits without data starts from a backup that is restored into its directory', async () => {
+  const list = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  await ask(10, 'backup', root.path('state.omnikv'));
+  const flags = ['--members', list.join(), '--advertise', list[0]!, '--http', '127.0.0.1:0'];
+  const node = new RunProcess([...flags, '--dir', directoryOf(20)], {
+    cwd: root.directory,
+    environment: { OMNIKV_TOKEN: token },
+  });
+  all.push(node);
+  await node.logged('waiting');
+  const { stderr } = await root.run(['status', '--dir', directoryOf(20)]);
+  expect(stderr).toContain('has not founded or joined a cluster here yet');
+  expect(stderr).not.toContain('init');
+  await root.ok(
+    'restore',
+    'state.omnikv',
+    '--nodes',
+    '1',
+    '--listen',
+    list[0]!,
+    '--dir',
+    directoryOf(20),
+  );
+  await node.readiness(200);
+  expect(await ask(20, 'get', 'key')).toBe('kept');
 });
 
 it.each([

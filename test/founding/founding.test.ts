@@ -127,8 +127,8 @@ describe('the command line', () => {
   it('finds the own entry by the host name or by --advertise, and where to listen', () => {
     const found = [own('KV-1'), own('kv-0.example'), own('kv-0', '127.0.0.1:8')];
     expect(found.map((entry) => [entry, defaultListen(entry)].map(formatEndpoint))).toEqual([
-      ['kv-1.kv.ns.svc:16664', '0.0.0.0:16664'],
-      ['kv-0.kv.ns.svc:16664', '0.0.0.0:16664'],
+      ['kv-1.kv.ns.svc:16664', '[::]:16664'],
+      ['kv-0.kv.ns.svc:16664', '[::]:16664'],
       ['127.0.0.1:8', '127.0.0.1:8'],
     ]);
   });

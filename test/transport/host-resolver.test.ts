@@ -43,6 +43,18 @@ describe('resolving host names', () => {
     expect(names.running()).toEqual(['b']);
   });
 
+  it('tries the other addresses of a name before one at which a dial has failed', () => {
+    const names = manualResolver();
+    names.resolve('a');
+    names.answer('a', ['127.0.0.1', '127.0.0.2', '127.0.0.3']);
+    const firsts = [1, 2, 3, 4].map(() => {
+      const [[first = ''] = []] = names.resolve('a') as string[][];
+      names.resolver.refresh('a', first);
+      return first;
+    });
+    expect(firsts).toEqual(['127.0.0.1', '127.0.0.2', '127.0.0.3', '127.0.0.1']);
+  });
+
   it('starts one more lookup beside one that hangs, but never a third', () => {
     const names = manualResolver();
     for (const host of ['a', 'b', 'c']) names.resolve(host);

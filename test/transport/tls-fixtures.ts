@@ -17,6 +17,8 @@ import type { Credentials, Identity } from '../../src/core/identity.js';
 import { nodeClock } from '../../src/core/platform/node/node-clock.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import { ClientConnection } from '../../src/core/transport/client-connection.js';
+import type { Detour } from '../../src/core/transport/dial-or-forward.js';
+import type { ForwarderOptions } from '../../src/core/transport/port/forwarder.js';
 import type { PskService } from '../../src/core/transport/port/psk-service.js';
 import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
 import type { NodeHello } from '../../src/core/wire/connection-handlers.js';
@@ -86,6 +88,7 @@ export class TlsWorld {
       peers?: number[];
       pskServices?: PskService[];
       handshakeLimit?: number;
+      routeTo?: ForwarderOptions['routeTo'];
     } = {},
   ): Promise<TlsNode> {
     const { peers = [], pskServices = [], handshakeLimit = 256 } = options;
@@ -99,6 +102,7 @@ export class TlsWorld {
       node: {
         credentials,
         onAuthenticated: (socket, identity) => started.server.acceptAuthenticated(socket, identity),
+        routeTo: options.routeTo,
       },
       pskServices,
       handshakeLimit,
@@ -114,7 +118,11 @@ export class TlsWorld {
   client(
     endpoint: TcpEndpoint,
     credentials: Credentials | undefined,
-    { pid = 0, clusterId: id = CLUSTER }: { pid?: number; clusterId?: Uint8Array } = {},
+    {
+      pid = 0,
+      clusterId: id = CLUSTER,
+      detour,
+    }: { pid?: number; clusterId?: Uint8Array; detour?: Detour } = {},
   ): Promise<NodeHello | OmnikvError> {
     return new Promise((resolve) => {
       const ignore = (): void => undefined;
@@ -123,6 +131,7 @@ export class TlsWorld {
         credentials,
         clusterId: id,
         pid,
+        detour,
         scheduler: nodeScheduler,
         handshakeTimeoutMs: 60_000,
         handlers: { opened: resolve, closed: resolve, replied: ignore, drained: ignore },

@@ -7,9 +7,11 @@ import { nodeClock } from '../../src/core/platform/node/node-clock.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import type { Scheduler } from '../../src/core/platform/ports/index.js';
 import type { GateDecision } from '../../src/core/transport/access-gate.js';
+import { dial } from '../../src/core/transport/dial.js';
 import { callWithPsk } from '../../src/core/transport/port/psk-call.js';
 import type { PskService } from '../../src/core/transport/port/psk-service.js';
 import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
+import { HostResolver } from '../../src/core/transport/tls/host-resolver.js';
 import {
   decodeHelloReply,
   encodeClientRequest,
@@ -17,6 +19,7 @@ import {
   FrameReader,
 } from '../../src/core/wire/index.js';
 import { encodePskRequest } from '../../src/core/wire/psk-codec.js';
+import { ManualScheduler } from '../support/manual-scheduler.js';
 import { until } from '../support/until.js';
 import { hello, largePeerFrame, memoryLogger, OTHER_CLUSTER, peerFrame } from './fixtures.js';
 import {
@@ -95,6 +98,28 @@ describe('a caller with a certificate', () => {
     expect(node.clients).toEqual([]);
   });
 
+  it('looks a name up again after another node has answered at its address', async () => {
+    const { endpoint } = await firstNode();
+    const time = new ManualScheduler();
+    let lookupCount = 0;
+    const resolver = new HostResolver({
+      clock: time,
+      scheduler: time,
+      lookup: (_host, done) => {
+        lookupCount += 1;
+        nodeScheduler.defer(() => {
+          done([endpoint.host]);
+          time.advance(1_000);
+        });
+      },
+    });
+    const target = { endpoint: tcpEndpoint('db2', endpoint.port), credentials: keys.writer };
+    const failure = await new Promise((onFailed) => {
+      dial({ ...target, resolver, hello: hello(0, 2), scheduler }, { onOpen: onFailed, onFailed });
+    });
+    expect([failure, lookupCount]).toMatchObject([{ kind: 'wrongNode' }, 2]);
+  });
+
   it.each([
     ['forged', "was not issued by this cluster's authority"],
     ['stranger', 'belongs to another cluster, 08080808 instead of 07070707'],
@@ -170,6 +195,48 @@ describe('a caller with a certificate', () => {
     )) as [Buffer];
     const reply = await talk(world.tls(node.endpoint, { session }), encodeHello(hello(0, 1)));
     expect(helloReplyIn(reply)).toMatchObject({ reason: 'certificate' });
+  });
+});
+
+describe('a connection that node 1 is asked to forward to node 2 (N30)', () => {
+  async function setUp(handshakeLimit = 256) {
+    const second = await world.node(2, keys.node2, { scheduler });
+    const routes = new Map([2, 3].map((pid) => [pid, second.endpoint]));
+    const first = await firstNode({ handshakeLimit, routeTo: (pid) => routes.get(pid) });
+    const closed = await world.server((socket) => socket.destroy());
+    const detour = { gateway: first.endpoint, onOpen: () => undefined };
+    const connect = (pid: number, credentials = keys.writer) => {
+      return world.client(closed, credentials, { pid, detour });
+    };
+    return { first, second, connect };
+  }
+
+  it('arrives with the identity of the client, and node 1 can be the target itself', async () => {
+    const { first, second, connect } = await setUp();
+    expect(await connect(2)).toMatchObject({ pid: 2 });
+    expect(second.clients[0]?.caller).toEqual({ ...WRITER, isLocal: false });
+    expect(first.clients).toEqual([]);
+    expect(await connect(1)).toMatchObject({ pid: 1 });
+  });
+
+  it('fails for a wrong or unknown target, and for a caller that node 1 does not trust', async () => {
+    const { second, connect } = await setUp();
+    const results = [await connect(3), await connect(4)];
+    results.push(await connect(2, trusting(keys.forged, keys.node1)));
+    expect(results).toMatchObject([
+      failing('OMNIKV_UNREACHABLE', 'node 2 answered in its place'),
+      failing('OMNIKV_UNREACHABLE', '; through 127.0.0.1:'),
+      failing('OMNIKV_UNREACHABLE', '; through 127.0.0.1:'),
+    ]);
+    expect(second.clients).toEqual([]);
+  });
+
+  it('fails beyond the limit, until another one has closed', async () => {
+    const { second, connect } = await setUp(4);
+    expect(await connect(2)).toMatchObject({ pid: 2 });
+    expect(await connect(2)).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+    second.clients[0]!.close();
+    await until(async () => 'pid' in (await connect(2)), 'a free place');
   });
 });
 

@@ -16,16 +16,20 @@ import {
   inBallot,
   nodeList,
 } from '../../core/admin/diagnosis/describe-diagnosis.js';
+import { describeConnections } from '../../core/admin/diagnosis/connections.js';
+import { printable } from '../../core/text.js';
 import type { JsonObject } from '../terminal/output.js';
 import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
 
 /** Explains why the cluster is stuck, or else why the leader leads and what problems remain. */
-export function renderWhy({ leader, stuck, deadNodes = [] }: ClusterExplanation): string[] {
+export function renderWhy(why: ClusterExplanation): string[] {
+  const { leader, stuck, deadNodes = [], connections } = why;
+  const dials = connections === undefined ? [] : describeConnections(connections).map(printable);
   const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${remedy}`);
   const deaths = [...describeFailures(deadNodes), ...remedies];
-  if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...deaths];
+  if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...dials, ...deaths];
   const [, ...remarks] = renderWhyStuck(stuck);
-  return [...renderWhyLeader(leader), ...remarks, ...deaths];
+  return [...renderWhyLeader(leader), ...remarks, ...dials, ...deaths];
 }
 
 export function whyToJson(why: ClusterExplanation): JsonObject {
@@ -34,6 +38,7 @@ export function whyToJson(why: ClusterExplanation): JsonObject {
     ...whyLeaderToJson(leader),
     ...whyStuckToJson(stuck),
     deadNodes,
+    failedDials: why.connections?.dials,
     because: renderWhy(why),
   };
 }

@@ -6,6 +6,7 @@
  * deletes or replaces it. The caller verifies the content.
  */
 
+import { addressBookOf } from '../cluster/directory/cluster-addresses.js';
 import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
 import { hasCode } from '../cluster/directory/cluster-files.js';
 import { isRemote, type ClusterLocation } from '../cluster/directory/find-cluster.js';
@@ -23,6 +24,8 @@ export async function openNewSnapshot(
   cluster: ClusterLocation,
   options: CallOptions,
 ): Promise<OpenBackup> {
+  // Only the leader can serve this, and no node relays it.
+  addressBookOf(cluster).allowGateways('anyNode');
   const client = await connectToCluster(cluster);
   try {
     for (let attempt = 1; ; attempt += 1) {

@@ -9,7 +9,6 @@
  */
 
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 
 import { ClusterLayout } from '../config/cluster-layout.js';
 import type { HttpAddress } from '../config/http-address.js';
@@ -19,6 +18,7 @@ import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import {
   answerCodec,
   answerWithoutData,
+  FOUNDER,
   FOUNDING_PSK_NAME,
   nextStep,
   questionCodec,
@@ -32,12 +32,14 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
 import { realScheduler, sleep } from '../platform/node/real-time.js';
 import type { Logger } from '../platform/ports/index.js';
-import { serveHealth } from '../transport/health-server.js';
+import { serveHealth } from '../transport/port/health-server.js';
+import { AddressWait } from '../transport/port/bind.js';
 import { callWithPsk } from '../transport/port/psk-call.js';
 import type { PskService } from '../transport/port/psk-service.js';
 import { TlsListener } from '../transport/port/tls-listener.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
 import { findCluster } from './directory/find-cluster.js';
+import { followMove } from './follow-move.js';
 import { findRemains, initCluster } from './init-cluster.js';
 import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.js';
 
@@ -46,6 +48,8 @@ export interface FoundOrJoinOptions {
   readonly members: readonly TcpEndpoint[];
   /** `advertise` is one of `members`. */
   readonly network: NetworkConfig;
+  /** Whether `network.listen` comes from `--listen`, and is not the default. */
+  readonly isListenGiven: boolean;
   readonly key: Uint8Array;
   /** Where to answer health checks while the directory has no node. */
   readonly http: HttpAddress | undefined;
@@ -61,20 +65,28 @@ const TRANSIENT: ReadonlySet<ErrorId | undefined> = new Set([
   'OMNIKV_INVITATION_REJECTED',
 ]);
 
+/** The alerts for a cluster without a leader and for a node that is not ready need these series. */
+const EMPTY_NODE_METRICS = ['omnikv_is_ready', 'omnikv_is_leader', 'omnikv_has_quorum']
+  .map((name) => `# HELP ${name} 0 while the node has no data.\n# TYPE ${name} gauge\n${name} 0\n`)
+  .join('');
+
 /** Resolves when the directory holds a node. Waits for as long as the other nodes require. */
 export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
-  const { directory } = options;
+  const { directory, members } = options;
   const layout = new ClusterLayout({ directory, fileSystem });
-  const intentFile = join(layout.configDirectory, 'founding');
+  const { foundingFile } = layout;
   if (existsSync(layout.clusterFile)) {
+    followMove(findCluster({ directory }), options);
     await rejoinIfPassedOver(findCluster({ directory }));
   } else {
-    if (!existsSync(intentFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
+    if (!existsSync(foundingFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
     ensureDirectory(fileSystem, layout.configDirectory);
-    writeFileAtomically(fileSystem, intentFile, new Uint8Array());
-    await new EmptyNode(options).run();
+    writeFileAtomically(fileSystem, foundingFile, new Uint8Array());
+    await new EmptyNode(options, layout).run();
   }
-  removeIfThere(fileSystem, intentFile);
+  // A node that has once been the whole list may have taken writes, and must keep serving.
+  if (members.length === 1) removeIfThere(fileSystem, layout.founderFile(FOUNDER));
+  removeIfThere(fileSystem, foundingFile);
 }
 
 function requireEmpty(layout: ClusterLayout): void {
@@ -88,14 +100,21 @@ function requireEmpty(layout: ClusterLayout): void {
 
 class EmptyNode implements PskService {
   readonly #options: FoundOrJoinOptions;
+  readonly #layout: ClusterLayout;
   readonly #own: Question;
   #isInstalling = false;
   #reason = 'the other nodes have not been asked yet';
 
-  constructor(options: FoundOrJoinOptions) {
+  constructor(options: FoundOrJoinOptions, layout: ClusterLayout) {
     this.#options = options;
+    this.#layout = layout;
     const address = formatEndpoint(options.network.advertise);
     this.#own = { address, members: options.members.map(formatEndpoint) };
+  }
+
+  /** Whether another command, such as `omnikv restore`, has given the directory a node. */
+  get #isRestored(): boolean {
+    return existsSync(this.#layout.clusterFile);
   }
 
   keyOf(name: string): Uint8Array | undefined {
@@ -103,7 +122,7 @@ class EmptyNode implements PskService {
   }
 
   handle(_name: string, request: Uint8Array): Promise<Uint8Array> {
-    const own = { ...this.#own, isInstalling: this.#isInstalling };
+    const own = { ...this.#own, isInstalling: this.#isInstalling || this.#isRestored };
     return Promise.resolve(
       answerCodec.encode(answerWithoutData(own, questionCodec.decode(request))),
     );
@@ -111,9 +130,10 @@ class EmptyNode implements PskService {
 
   async run(): Promise<void> {
     const { network, http, logger } = this.#options;
+    const address = new AddressWait(logger);
     const source = {
-      metrics: () => '',
-      whyNotReady: () => `the node has no data: ${this.#reason}`,
+      metrics: () => EMPTY_NODE_METRICS,
+      whyNotReady: () => address.whyWaiting ?? `the node has no data: ${this.#reason}`,
     };
     const health = http && (await serveHealth(http, source, logger));
     const listener = new TlsListener({
@@ -125,10 +145,13 @@ class EmptyNode implements PskService {
       logger,
     });
     try {
-      await listener.listen();
+      await address.begin(() => listener.listen());
+      // The address goes into the node's files, so nothing is installed while it may be wrong.
+      while (address.whyWaiting !== undefined && !this.#isRestored) await sleep(POLL_MS);
       while (!(await this.#perform(nextStep(this.#own, await this.#askAll()))))
         await sleep(POLL_MS);
     } finally {
+      address.cancel();
       listener.close();
       await health?.close();
     }
@@ -164,6 +187,7 @@ class EmptyNode implements PskService {
 
   /** Returns true once the directory holds a node. */
   async #perform(step: Step): Promise<boolean> {
+    if (this.#isRestored) return true;
     if (step.kind === 'wait') return this.#wait(step.reason);
     const { directory, network, logger } = this.#options;
     this.#isInstalling = true;
@@ -174,6 +198,10 @@ class EmptyNode implements PskService {
         nodeCount: 1,
         mode: 'replace',
         network,
+        fill: ({ layout }) => {
+          writeFileAtomically(fileSystem, layout.founderFile(FOUNDER), new Uint8Array());
+          return Promise.resolve();
+        },
       });
       logger.info('founded', { clusterId });
       return true;

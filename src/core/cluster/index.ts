@@ -7,6 +7,7 @@
 export { CHAOS_KINDS, parseChaosKinds } from './chaos-draws.js';
 export { runChaos, type ChaosAction, type ChaosReport } from './chaos.js';
 export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-cluster.js';
+export { addressBookOf } from './directory/cluster-addresses.js';
 export { connectToCluster } from './directory/connect-to-cluster.js';
 export {
   chooseCluster,

@@ -22,7 +22,7 @@ import { encodeAddressesFile } from '../config/addresses-file.js';
 import { ClusterLayout } from '../config/cluster-layout.js';
 import type { NetworkConfig } from '../config/network-config.js';
 import { renderClusterFile, renderNodeFile } from '../config/templates.js';
-import { formatEndpoint } from '../endpoint.js';
+import { formatEndpoint, type TcpEndpoint } from '../endpoint.js';
 import { errorIdOf, OmnikvError } from '../errors.js';
 import type { Offer } from '../kv/model/access.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../limits.js';
@@ -71,7 +71,7 @@ export interface JoinReport {
   readonly offer: Offer;
   /** The id of the new node; undefined for a client. */
   readonly pid: number | undefined;
-  /** The addresses of the members. */
+  /** The addresses of the members and, for a client, those in the invitation. */
   readonly seeds: readonly string[];
   /** The file with the key and the certificate. */
   readonly credentialsFile: string;
@@ -114,7 +114,7 @@ export async function joinCluster(
     }
     throw error;
   });
-  const report = await install(before, welcome, { ...options, privateKey });
+  const report = await install(before, welcome, { ...options, privateKey, given: token.seeds });
   // A key that outlived the node's data could ask for the same id again (M16).
   for (const path of pendingKeys(layout)) removeIfThere(fileSystem, path);
   return report;
@@ -180,13 +180,16 @@ async function wasRemoved(cluster: Cluster, pid: number): Promise<boolean> {
 async function install(
   before: Cluster,
   welcome: Welcome,
-  options: JoinOptions & { readonly privateKey: string },
+  options: JoinOptions & { readonly privateKey: string; readonly given: readonly TcpEndpoint[] },
 ): Promise<JoinReport> {
   const { layout } = before;
   const { directory } = layout;
   const { clusterId, offer, node, roster } = welcome;
   const members = roster.nodes.filter(({ standing }) => standing === 'member');
-  const seeds = members.flatMap(({ address }) => address ?? []);
+  const addresses = members.flatMap(({ address }) => address ?? []);
+  // An address in the invitation may be a forwarded port, and a client's only way to the cluster.
+  const given = node === undefined ? options.given.map(formatEndpoint) : [];
+  const seeds = [...given.filter((address) => !addresses.includes(address)), ...addresses];
   const credentials = options.privateKey + welcome.certificate;
   const report = { directory, clusterId, offer, pid: node?.pid, seeds };
   if (node === undefined) {
@@ -221,7 +224,7 @@ async function install(
       layout.nodeConfigFile(pid),
       renderNodeFile({ fileSystem, pid, pids, network, timing }),
     );
-    writeText(layout.clusterFile, renderClusterFile({ fileSystem, clusterId }));
+    writeText(layout.clusterFile, renderClusterFile({ fileSystem, clusterId, seeds }));
     fileSystem.syncDirectory(directory);
     return { ...report, credentialsFile: layout.nodeCredentialsFile(pid), movedTo };
   });

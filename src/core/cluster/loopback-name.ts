@@ -27,6 +27,6 @@ export async function loopbackWarning(
   if (!address.startsWith('127.') && address !== '::1') return undefined;
   return (
     `${listen.host} resolves to ${address} here, which other hosts cannot reach; in config/node*.toml, ` +
-    `set listen = "0.0.0.0:${listen.port}" and advertise = "${formatEndpoint(advertise)}"`
+    `set listen = "[::]:${listen.port}" and advertise = "${formatEndpoint(advertise)}"`
   );
 }

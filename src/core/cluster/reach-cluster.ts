@@ -19,7 +19,10 @@ export function reach(location: ClusterLocation): ReachedCluster {
     ...location,
     pids: [],
     network: networkOf(location),
-    connect: () => connectToCluster(location),
+    connect: () => {
+      addressBookOf(location).allowGateways('seeds');
+      return connectToCluster(location);
+    },
     stateOf: noLocalNode,
     isListening: noLocalNode,
     detailsOf: noLocalNode,

@@ -5,6 +5,7 @@
  * and should start quickly. Comments and whitespace are allowed; anything else is rejected.
  */
 
+import { readTcpEndpoint, type TcpEndpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
@@ -46,6 +47,18 @@ export function readClusterConfig(options: {
   const clusterId = required(values, 'cluster_id', path);
   const seeds = values.get('seeds')?.match(/[^\s,]+/g) ?? undefined;
   return seeds === undefined ? { format, clusterId } : { format, clusterId, seeds };
+}
+
+/** Parses the `seeds` of the file at `path`. Throws `OMNIKV_INVALID_CONFIG`. */
+export function parseSeeds(seeds: readonly string[], path: string): readonly TcpEndpoint[] {
+  return seeds.map((text) => {
+    const seed = readTcpEndpoint(text);
+    if (typeof seed !== 'string') return seed;
+    const message = `${path}: the seed ${JSON.stringify(text)} is not a valid address: ${seed}`;
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+      suggestions: ['Write seeds = "db1:16664 db2:16664".'],
+    });
+  });
 }
 
 function readValues(text: string, path: string): ReadonlyMap<string, string> {

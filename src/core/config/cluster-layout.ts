@@ -112,6 +112,16 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'addresses.json');
   }
 
+  /** Exists if the node founded its cluster for a list of several nodes, which must all enter (M14). */
+  founderFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'founder');
+  }
+
+  /** Exists while `omnikv run --members` has not given this directory a node yet. */
+  get foundingFile(): string {
+    return join(this.configDirectory, 'founding');
+  }
+
   /** The node's log file, unless its configuration names another (Z8). */
   defaultLogFile(pid: number): string {
     return join(this.logDirectory, `node${pid}.log`);

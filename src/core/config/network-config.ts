@@ -45,7 +45,7 @@ export function parseNetwork(listen: string, advertise: string | undefined): Net
   const result = readNetwork(listen, advertise);
   if (!('reason' in result)) return result;
   throw new OmnikvError('OMNIKV_USAGE', `--${result.key} ${result.reason}`, {
-    suggestions: ['Write --listen db1:16664, or --listen 0.0.0.0:16664 --advertise db1.'],
+    suggestions: ["Write --listen db1:16664, or --listen '[::]:16664' --advertise db1."],
   });
 }
 

@@ -110,6 +110,23 @@ function networkSettings(network: NetworkConfig) {
   return { listen, advertise: advertise === listen ? undefined : advertise };
 }
 
+/**
+ * Returns a node's file with other addresses, and with its comments and other settings unchanged.
+ * Returns undefined if the file has no line `listen` under a line `[network]`.
+ */
+export function withNetwork(text: string, network: NetworkConfig): string | undefined {
+  const [section] = /^[ \t]*\[network\].*(?:\r?\n(?![ \t]*\[).*)*/m.exec(text) ?? [];
+  const listenLine = /^[ \t]*listen[ \t]*=.*/m;
+  if (section === undefined || !listenLine.test(section)) return undefined;
+  const lines = Object.entries(networkSettings(network)).flatMap(([key, value]) => {
+    return value === undefined ? [] : [`${key} = ${value}`];
+  });
+  const edited = section
+    .replace(/\r?\n[ \t]*advertise[ \t]*=.*/, '')
+    .replace(listenLine, lines.join('\n'));
+  return text.replace(section, () => edited);
+}
+
 function renderDefaults(options: RenderNodeFileOptions): string {
   const { pid, pids } = options;
   const peers = pids.filter((other) => other !== pid);
@@ -139,10 +156,11 @@ function withSetting(text: string, key: string, value: string): string {
 export function renderClusterFile(options: {
   readonly fileSystem: FileSystem;
   readonly clusterId: string;
+  readonly seeds?: readonly string[];
 }): string {
-  return render(readTemplate(options.fileSystem, 'cluster.toml'), {
-    cluster_id: options.clusterId,
-  });
+  const { fileSystem, clusterId, seeds = [] } = options;
+  const text = render(readTemplate(fileSystem, 'cluster.toml'), { cluster_id: clusterId });
+  return seeds.length === 0 ? text : withSetting(text, 'seeds', `"${seeds.join(' ')}"`);
 }
 
 export function renderGuestFile(options: {

@@ -46,7 +46,7 @@ export async function admit(
     [peer, await askStatus(connector, peer, startup.signal)] as const;
   const listener = new Listener(settings, statusServer(settings, own));
   try {
-    await listener.listen();
+    await listener.listen(startup);
     for (;;) {
       const answers = new Map(await Promise.all(others.map(ask)));
       const verdict = decideAdmission(pid, own, answers);

@@ -115,7 +115,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
   /** Resolves when the node has caught up with a leader. After a rejection, the node is closed. */
   async start(startup: Startup): Promise<void> {
     try {
-      await this.#listener.listen();
+      await this.#listener.listen(startup);
       this.#host.replica.start();
       this.#host.connect();
       await startup.retry((signal) => this.#catchUp({ signal }));

@@ -20,10 +20,12 @@ import { withIo } from '../storage/format/storage-errors.js';
 import type { GateDecision } from '../transport/access-gate.js';
 import { tlsHandshakeLimit } from '../transport/connection-limits.js';
 import type { SocketServer } from '../transport/socket-server.js';
+import { MissingAddressError } from '../transport/port/bind.js';
 import { TlsListener } from '../transport/port/tls-listener.js';
 import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
 import type { TextByNode } from './node-directory.js';
 import type { Settings } from './settings.js';
+import type { Startup } from './startup.js';
 
 /** What a node of a machine answers to `status`. */
 export interface MachineStatus {
@@ -142,7 +144,8 @@ export class Listener {
     this.#server = server;
   }
 
-  async listen(): Promise<void> {
+  /** Waits for a TCP address that does not exist yet. */
+  async listen(startup: Startup): Promise<void> {
     const { listen, credentials, logger } = this.#settings;
     if (listen.kind === 'unix') {
       const parent = dirname(listen.path);
@@ -162,7 +165,15 @@ export class Listener {
       scheduler: nodeScheduler,
       logger,
     });
-    await this.#port.listen();
+    for (;;) {
+      try {
+        await this.#port.listen();
+        return;
+      } catch (error) {
+        if (!(error instanceof MissingAddressError)) throw error;
+        await startup.pause(error.message);
+      }
+    }
   }
 
   async close(): Promise<void> {

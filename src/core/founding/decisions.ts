@@ -11,6 +11,9 @@
 
 import type { Answer, Question } from './messages.js';
 
+/** The id that the founder has, and no later node. */
+export const FOUNDER = 1;
+
 export type Step =
   | { readonly kind: 'found' }
   | { readonly kind: 'join'; readonly invitation: string }

@@ -43,13 +43,13 @@ export function findOwnEntry(
 }
 
 /**
- * Where a node listens by default. A name other than `localhost` means every IPv4 interface,
+ * Where a node listens by default. A name other than `localhost` means every interface, IPv4 and IPv6,
  * because a host often resolves its own name to a loopback address, and a pod's name may not
  * resolve yet.
  */
 export function defaultListen(own: TcpEndpoint): TcpEndpoint {
   const isFixed = /^[\d.]+$|:|^localhost$/.test(own.host);
-  return isFixed ? own : tcpEndpoint('0.0.0.0', own.port);
+  return isFixed ? own : tcpEndpoint('::', own.port);
 }
 
 function firstLabel(name: string): string | undefined {

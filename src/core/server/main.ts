@@ -7,9 +7,10 @@
  * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
-import { readClusterConfig } from '../config/cluster-config.js';
+import { parseSeeds, readClusterConfig } from '../config/cluster-config.js';
 import { ClusterLayout } from '../config/cluster-layout.js';
 import { loadNodeConfig } from '../config/node-config.js';
+import { parseTcpEndpoint } from '../endpoint.js';
 import { EXIT, OmnikvError } from '../errors.js';
 import { keyOfToken } from '../founding/index.js';
 import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../limits.js';
@@ -20,7 +21,7 @@ import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
-import { serveHealth } from '../transport/health-server.js';
+import { serveHealth } from '../transport/port/health-server.js';
 import type { FoundingSettings } from './access/founding-service.js';
 import { notifyWhenReady } from './monitor/systemd.js';
 import { RecentEvents } from './recent-events.js';
@@ -66,7 +67,7 @@ async function run(): Promise<void> {
   runDirectory = new RunDirectory(layout, pid);
   runDirectory.removeFailure();
   checkOpenFileLimit();
-  const { clusterId } = readClusterConfig({ fileSystem, path: layout.clusterFile });
+  const { clusterId, seeds = [] } = readClusterConfig({ fileSystem, path: layout.clusterFile });
   const config = loadNodeConfig({ fileSystem, layout, pid });
   logger = new FileLogger({
     path: layout.localPath(config.loggerFile),
@@ -85,6 +86,10 @@ async function run(): Promise<void> {
     logger: events,
     onFatal: fatal.end,
     founding,
+    seeds: [
+      ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),
+      ...parseSeeds(seeds, layout.clusterFile),
+    ],
   });
   const http = args.http ?? config.http;
   if (http !== undefined) await serveHealth(http, node.monitor, logger);

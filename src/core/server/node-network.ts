@@ -20,6 +20,8 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import type { Logger, Timer } from '../platform/ports/index.js';
 import type { SocketServer } from '../transport/socket-server.js';
+import { AddressWait } from '../transport/port/bind.js';
+import type { ForwarderOptions } from '../transport/port/forwarder.js';
 import type { PskService } from '../transport/port/psk-service.js';
 import { contextOf } from '../transport/tls/tls-connect.js';
 import { TlsListener, type TlsListenerCounters } from '../transport/port/tls-listener.js';
@@ -33,11 +35,13 @@ export interface NodeNetworkOptions {
   /** The most connections that may be open without a valid certificate. */
   readonly handshakeLimit: number;
   readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
+  readonly routeTo: ForwarderOptions['routeTo'];
   readonly logger: Logger;
 }
 
 export class NodeNetwork {
   readonly #options: NodeNetworkOptions;
+  readonly #wait: AddressWait;
   #credentials: Credentials | undefined;
   #listener: TlsListener | undefined;
   #timer: Timer | undefined;
@@ -46,6 +50,12 @@ export class NodeNetwork {
 
   constructor(options: NodeNetworkOptions) {
     this.#options = options;
+    this.#wait = new AddressWait(options.logger);
+  }
+
+  /** Undefined unless the listen address is missing. */
+  get whyWaiting(): string | undefined {
+    return this.#wait.whyWaiting;
   }
 
   /** Undefined until `loadCredentials` has resolved. */
@@ -67,13 +77,15 @@ export class NodeNetwork {
     this.#credentials = readNodeCredentials(layout, clusterId, pid);
   }
 
+  /** If the address is missing, this resolves anyway, and the port opens once the address exists. */
   async listen(): Promise<void> {
     const { config, pskServices, handshakeLimit, socketServer, logger } = this.#options;
-    this.#listener = new TlsListener({
+    const listener = new TlsListener({
       endpoint: config.listen,
       node: {
         credentials: this.#credentials!,
         onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
+        routeTo: this.#options.routeTo,
       },
       pskServices,
       handshakeLimit,
@@ -81,8 +93,11 @@ export class NodeNetwork {
       scheduler: nodeScheduler,
       logger,
     });
-    const address = formatEndpoint(await this.#listener.listen());
-    logger.info('listening', { address, advertise: formatEndpoint(config.advertise) });
+    this.#listener = listener;
+    await this.#wait.begin(async () => {
+      const address = formatEndpoint(await listener.listen());
+      logger.info('listening', { address, advertise: formatEndpoint(config.advertise) });
+    });
     this.#checkLater();
   }
 
@@ -113,6 +128,7 @@ export class NodeNetwork {
   /** Frees the port. The `SocketServer` closes the authenticated connections. */
   close(): void {
     this.#timer?.cancel();
+    this.#wait.cancel();
     this.#listener?.close();
   }
 

@@ -10,6 +10,7 @@
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { NodeConfig } from '../config/node-config.js';
+import type { TcpEndpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import { KvStateMachine } from '../kv/index.js';
 import { machine } from '../platform/machine.js';
@@ -26,6 +27,7 @@ import type { NodeStatus, RecoveredStatus, StoreStatus } from '../wire/node-stat
 import { NodeAccess } from './access/node-access.js';
 import { admitByAddress } from './access/founding-admission.js';
 import { FoundingService, type FoundingSettings } from './access/founding-service.js';
+import { PeerSearch } from './access/peer-search.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
 import { LowPriorityStart } from './low-priority-start.js';
@@ -53,6 +55,8 @@ export interface ServerNodeOptions {
   readonly onFatal: (error: unknown) => never;
   /** Set if the node was started with `omnikv run --members`. */
   readonly founding: FoundingSettings | undefined;
+  /** Where to look for peers that do not answer at their known addresses. */
+  readonly seeds: readonly TcpEndpoint[];
 }
 
 export class ServerNode {
@@ -67,6 +71,7 @@ export class ServerNode {
   readonly #faults: FaultLoader;
   /** Undefined if the node opens no port. */
   readonly #network: NodeNetwork | undefined;
+  readonly #search: PeerSearch | undefined;
   /** The services that the port offers to callers without a certificate. */
   readonly #pskServices: PskService[] = [];
   readonly #founding: FoundingService | undefined;
@@ -119,6 +124,7 @@ export class ServerNode {
       epochMs: () => Date.now(),
     });
     this.#network = this.#buildNetwork();
+    this.#search = this.#network && this.#buildSearch();
     this.#watchdog = new RunFileWatchdog({
       layout: options.layout,
       pid: config.omniPaxos.pid,
@@ -142,6 +148,7 @@ export class ServerNode {
     await this.#host.socketServer.listen();
     if (this.#isStopping) return;
     this.#host.connect();
+    this.#search?.start();
     this.#writeRunFile();
     this.#watchdog.start();
   }
@@ -168,6 +175,7 @@ export class ServerNode {
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#watchdog.stop();
+    this.#search?.stop();
     await this.#host.stop();
     this.#network?.close();
     await this.#host.socketServer.close();
@@ -255,9 +263,11 @@ export class ServerNode {
   }
 
   #buildFounding(settings: FoundingSettings): FoundingService {
+    const { pid } = this.#options.config.omniPaxos;
     const service = new FoundingService({
       ...settings,
-      pid: this.#options.config.omniPaxos.pid,
+      pid,
+      isFounder: nodeFileSystem.status(this.#options.layout.founderFile(pid)) !== undefined,
       replica: this.#replica,
       stateMachine: this.#stateMachine,
       access: this.access,
@@ -299,7 +309,20 @@ export class ServerNode {
       pskServices: this.#pskServices,
       handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
       socketServer: this.#host.socketServer,
+      routeTo: (pid, caller) => this.access.routeTo(pid, caller),
       logger,
+    });
+  }
+
+  #buildSearch(): PeerSearch {
+    return new PeerSearch({
+      clusterId: this.#options.clusterId,
+      seeds: this.#options.seeds,
+      links: this.#host.links,
+      knownAddresses: () => this.access.knownAddresses(),
+      credentials: () => this.#network?.credentials,
+      onFound: (peer, address) => this.access.found(peer, address),
+      scheduler: nodeScheduler,
     });
   }
 
@@ -336,6 +359,7 @@ export class ServerNode {
   #describeStatus(): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
+    const whyNotListening = this.#network?.whyWaiting;
     const status: NodeStatus = {
       ...describeProtocol(this.#replica.status(), this.#host.links),
       osPid: process.pid,
@@ -354,7 +378,11 @@ export class ServerNode {
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
       isDiskFull: this.#replica.isDiskFull,
-      warnings: this.#replica.warnings,
+      whyNotListening,
+      warnings: [
+        ...(whyNotListening === undefined ? [] : [whyNotListening]),
+        ...this.#replica.warnings,
+      ],
       loopDelay: this.#loopDelay.summary(),
       disk: this.#storage.diskSpace,
       digest: isLoading ? undefined : this.#digest.read(this.#replica.isAtRest),

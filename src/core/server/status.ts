@@ -3,9 +3,9 @@
 import { formatBallot } from '../omnipaxos/model/ballot.js';
 import type { ElectionStatus, OmniPaxosStatus } from '../omnipaxos/omnipaxos.js';
 import type { PeerLinks } from '../transport/peer-links.js';
-import type { HeartbeatStatus, LinkStatus } from '../wire/node-status.js';
+import type { DialStatus, HeartbeatStatus, LinkStatus } from '../wire/node-status.js';
 
-type Links = Pick<PeerLinks, 'isUp' | 'faultTo'>;
+type Links = Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial'>;
 
 /** Returns the fields of `NodeStatus` that come from the protocol and the links. */
 export function describeProtocol(protocol: OmniPaxosStatus, links: Links) {
@@ -39,9 +39,14 @@ function describeLinks(
       acceptedIdx,
       heartbeat: lastReply && heartbeatOf(lastReply),
       fault: links.faultTo(pid),
+      dial: dialOf(links.failedDial(pid)),
     },
   ]);
   return Object.fromEntries(described);
+}
+
+function dialOf(dial: DialStatus | undefined): DialStatus | undefined {
+  return dial && { address: dial.address, resolved: dial.resolved, problem: dial.problem };
 }
 
 function heartbeatOf({ ballot, followed, isHappy }: ElectionStatus): HeartbeatStatus {

@@ -24,10 +24,11 @@ import {
 } from '../wire/index.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
-import type { DialFailure } from './dial.js';
+import type { DialFailure, DialHandlers, DialOptions } from './dial.js';
 import { formatEndpoint, type Endpoint } from '../endpoint.js';
 import type { Credentials } from '../identity.js';
 import { dial } from './dial.js';
+import { dialOrForward, type Detour } from './dial-or-forward.js';
 import type { FrameSocket } from './frame-socket.js';
 
 export interface ClientConnectionOptions {
@@ -37,6 +38,8 @@ export interface ClientConnectionOptions {
   readonly credentials?: Credentials | undefined;
   /** The node that is expected at the other end, or 0 for any node of the cluster. */
   readonly pid: Pid;
+  /** Another way to the node, in case `endpoint` cannot be reached. */
+  readonly detour?: Detour | undefined;
   readonly scheduler: Scheduler;
   readonly handshakeTimeoutMs?: number;
   readonly handlers: ConnectionHandlers;
@@ -57,27 +60,28 @@ export class ClientConnection {
   constructor(options: ClientConnectionOptions) {
     this.#options = options;
     this.#pid = options.pid;
-    this.#cancelDial = dial(
-      {
-        endpoint: options.endpoint,
-        credentials: options.credentials,
-        hello: {
-          lowestVersion: PROTOCOL_VERSIONS.lowest,
-          highestVersion: PROTOCOL_VERSIONS.highest,
-          clusterId: options.clusterId,
-          from: 0,
-          to: options.pid,
-          role: 'client',
-          configurationId: 0,
-        },
-        scheduler: options.scheduler,
-        timeoutMs: options.handshakeTimeoutMs,
+    const target: DialOptions = {
+      endpoint: options.endpoint,
+      credentials: options.credentials,
+      hello: {
+        lowestVersion: PROTOCOL_VERSIONS.lowest,
+        highestVersion: PROTOCOL_VERSIONS.highest,
+        clusterId: options.clusterId,
+        from: 0,
+        to: options.pid,
+        role: 'client',
+        configurationId: 0,
       },
-      {
-        onOpen: (socket, server) => this.#opened(socket, server),
-        onFailed: (failure) => options.handlers.closed(this.#dialError(failure)),
-      },
-    );
+      scheduler: options.scheduler,
+      timeoutMs: options.handshakeTimeoutMs,
+    };
+    const handlers: DialHandlers = {
+      onOpen: (socket, server) => this.#opened(socket, server),
+      onFailed: (failure) => options.handlers.closed(this.#dialError(failure)),
+    };
+    const { detour } = options;
+    this.#cancelDial =
+      detour === undefined ? dial(target, handlers) : dialOrForward(target, detour, handlers);
   }
 
   /** The negotiated protocol version, or 0 until the connection is open. */
@@ -173,7 +177,8 @@ export class ClientConnection {
 
   #dialError(failure: DialFailure): OmnikvError {
     const { pid, endpoint } = this.#options;
-    const isDown = failure.kind === 'unreachable' && NO_LISTENER.test(failure.detail);
+    const isOneCause = failure.kind === 'unreachable' && this.#options.detour === undefined;
+    const isDown = isOneCause && NO_LISTENER.test(failure.detail);
     const reason = isDown ? 'nothing listens there' : failure.detail;
     const address = endpoint.kind === 'unix' ? endpoint.path : formatEndpoint(endpoint);
     return new OmnikvError(

@@ -11,7 +11,7 @@
  */
 
 import { createConnection, type Socket } from 'node:net';
-import type { SecureContext } from 'node:tls';
+import type { SecureContext, TLSSocket } from 'node:tls';
 
 import { hasEqualBytes, hexOf } from '../bytes.js';
 import { reasonOf } from '../errors.js';
@@ -29,8 +29,16 @@ import type { Endpoint, TcpEndpoint } from '../endpoint.js';
 import type { CloseReason } from './close-reason.js';
 import { FrameSocket } from './frame-socket.js';
 import type { HostResolver } from './tls/host-resolver.js';
-import { connectTls, contextOf, describeTlsError, isNotTls } from './tls/tls-connect.js';
-import { authenticate } from './tls/tls-context.js';
+import { systemResolver } from './tls/system-resolver.js';
+import type { TcpConnectOptions } from './tls/tcp-connect.js';
+import {
+  connectTls,
+  contextOf,
+  describeTlsError,
+  isNotTls,
+  type TlsConnectHandlers,
+} from './tls/tls-connect.js';
+import { authenticate, forwardingProtocol, forwardingTarget } from './tls/tls-context.js';
 import { checkSocketPath } from './unix-address.js';
 
 export interface DialOptions {
@@ -39,6 +47,9 @@ export interface DialOptions {
   readonly credentials?: Credentials | undefined;
   /** Default: the system's resolver. */
   readonly resolver?: HostResolver | undefined;
+  readonly onAddress?: TcpConnectOptions['onAddress'];
+  /** Whether any node may answer at the TCP endpoint, and is to forward the connection (N30). */
+  readonly isForwarded?: boolean | undefined;
   readonly hello: Hello;
   /**
    * The membership that the remote node must also have (M12). Undefined for a client, and for a
@@ -80,6 +91,11 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
     options.timeoutMs ??
     (endpoint.kind === 'unix' ? HANDSHAKE_TIMEOUT_MS : NETWORK_HANDSHAKE_TIMEOUT_MS);
   let isOver = false;
+  let connectedAddress: string | undefined;
+  const onAddress = (address: string, isConnected: boolean): void => {
+    if (isConnected) connectedAddress = address;
+    options.onAddress?.(address, isConnected);
+  };
   /** Aborts the current stage: connecting, or waiting for the reply to the hello. */
   let abort: () => void;
   const cancel = (): void => {
@@ -90,6 +106,10 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
   const fail = (failure: DialFailure): void => {
     if (isOver) return;
     cancel();
+    // The address may have passed to another node or program, which accepts connections too.
+    if (endpoint.kind === 'tcp') {
+      (options.resolver ?? systemResolver()).refresh(endpoint.host, connectedAddress);
+    }
     handlers.onFailed(failure);
   };
   const timer = scheduler.after(timeoutMs, () => {
@@ -115,7 +135,7 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
     socket.flush();
   };
   if (endpoint.kind === 'unix') greet(createConnection(endpoint.path), options.hello);
-  else abort = connectToNode({ ...options, endpoint }, greet, fail);
+  else abort = connectToNode({ ...options, endpoint, onAddress }, greet, fail);
   return cancel;
 }
 
@@ -136,28 +156,43 @@ function connectToNode(
     scheduler.defer(() => fail({ kind: 'certificate', detail }));
     return () => undefined;
   }
-  return connectTls(
-    options,
-    { secureContext },
-    {
-      onSecure(socket) {
-        const found = authenticate(socket, hexOf(hello.clusterId));
-        if (!('problem' in found) && found.role === 'node' && [0, found.pid].includes(hello.to)) {
-          greet(socket, { ...hello, to: found.pid });
-          return;
-        }
-        // Let the handshake's last message leave, so that the other end can log who called.
-        socket.end(() => socket.destroy());
-        if ('problem' in found) fail({ kind: 'certificate', detail: found.detail });
-        else
-          fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
-      },
-      onFailed(error) {
-        if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });
-        else fail({ kind: 'unreachable', detail: describeTlsError(error) });
-      },
+  /** Calls `next` only if the certificate is that of node `pid`, or of any node if `pid` is 0. */
+  const expecting = (
+    pid: number,
+    next: (socket: TLSSocket, pid: number) => void,
+  ): TlsConnectHandlers => ({
+    onSecure(socket) {
+      const found = authenticate(socket, hexOf(hello.clusterId));
+      if (!('problem' in found) && found.role === 'node' && [0, found.pid].includes(pid)) {
+        next(socket, found.pid);
+        return;
+      }
+      // Let the handshake's last message leave, so that the other end can log who called.
+      socket.end(() => socket.destroy());
+      if ('problem' in found) fail({ kind: 'certificate', detail: found.detail });
+      else fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
     },
+    onFailed(error) {
+      if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });
+      else fail({ kind: 'unreachable', detail: describeTlsError(error) });
+    },
+  });
+  const atNode = expecting(hello.to, (socket, to) => greet(socket, { ...hello, to }));
+  if (options.isForwarded !== true) return connectTls(options, { secureContext }, atNode);
+  let cancel = connectTls(
+    options,
+    { secureContext, ALPNProtocols: [forwardingProtocol(hello.to)] },
+    expecting(0, (socket, pid) => {
+      if (pid === hello.to) greet(socket, hello);
+      else if (forwardingTarget(socket) !== undefined) {
+        cancel = connectTls({ socket }, { secureContext }, atNode);
+      } else {
+        socket.end(() => socket.destroy());
+        fail({ kind: 'unreachable', detail: `node ${pid} is too old to forward connections` });
+      }
+    }),
   );
+  return () => cancel();
 }
 
 /** Validates the server's reply to our hello. */

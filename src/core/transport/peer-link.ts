@@ -38,10 +38,11 @@ import type { Pid } from '../omnipaxos/model/ballot.js';
 import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
 import type { Hello, RejectionReason, RelayFrameKind } from '../wire/index.js';
 import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../wire/index.js';
+import type { DialStatus } from '../wire/node-status.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { DialFailure } from './dial.js';
-import type { Endpoint } from '../endpoint.js';
+import { formatEndpoint, type Endpoint } from '../endpoint.js';
 import { dial } from './dial.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkProbe, ProbeResponder } from './link-probe.js';
@@ -86,6 +87,11 @@ type Outbound =
       readonly probe: LinkProbe | undefined;
     };
 
+export interface FailedDial extends DialStatus {
+  /** Whether another node or cluster answered at the address. */
+  readonly isWrongNode: boolean;
+}
+
 const PEER_LIMITS = {
   maxBodyBytes: MAX_PEER_FRAME_BYTES,
   maxSendBufferBytes: MAX_PEER_SEND_BUFFER_BYTES,
@@ -104,6 +110,8 @@ export class PeerLink {
   #unreportedLoss: CloseReason | undefined;
   #isClosed = false;
   #failureCount = 0;
+  /** The last dial over TCP. Undefined once the peer has answered. */
+  #failedDial: FailedDial | undefined;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
@@ -122,6 +130,10 @@ export class PeerLink {
 
   get rttMs(): number | undefined {
     return this.#outbound.kind === 'open' ? this.#outbound.probe?.rttMs : undefined;
+  }
+
+  get failedDial(): FailedDial | undefined {
+    return this.#failedDial;
   }
 
   send(frame: Uint8Array): boolean {
@@ -155,6 +167,16 @@ export class PeerLink {
     }
     this.#failureCount++;
     this.#dialLater(TCP_RETRY_MS);
+  }
+
+  /** Abandons a dial to the peer's previous address, which could take seconds to fail. */
+  addressChanged(): void {
+    this.#stopReplacing();
+    if (this.#outbound.kind === 'dialling') {
+      this.#outbound.cancel();
+      this.#outbound = { kind: 'idle' };
+    }
+    this.connect();
   }
 
   /** Called when the cut ends. Reports any loss that the cut hid, and reconnects. */
@@ -258,17 +280,32 @@ export class PeerLink {
     const { membership, scheduler, lowestVersion } = this.#options;
     const hello = { ...this.#options.hello, lowestVersion: lowestVersion() };
     const credentials = this.#options.credentials?.();
+    const address = formatEndpoint(endpoint);
+    let resolved: string | undefined;
+    const note = (problem: string, isWrongNode = false): void => {
+      if (endpoint.kind === 'tcp') this.#failedDial = { address, resolved, problem, isWrongNode };
+    };
+    const isFirst = this.#failedDial?.address !== address;
+    if (isFirst) note('no answer yet');
+    const onAddress = (ip: string): void => {
+      if (endpoint.kind === 'tcp' && ip !== endpoint.host) resolved = ip;
+      if (isFirst) note('no answer yet');
+    };
     return dial(
-      { endpoint, credentials, hello, membership, scheduler },
+      { endpoint, credentials, hello, membership, scheduler, onAddress },
       {
         onOpen: (socket, { version }) => this.#opened(socket, version, endpoint),
-        onFailed: (failure) => this.#dialFailed(failure, endpoint),
+        onFailed: (failure) => {
+          note(failure.detail, failure.kind === 'wrongNode');
+          this.#dialFailed(failure, endpoint);
+        },
       },
     );
   }
 
   #opened(socket: FrameSocket, version: number, endpoint: Endpoint): void {
     this.#cancelReplacement = undefined;
+    this.#failedDial = undefined;
     const older = this.#outbound;
     if (older.kind === 'open') {
       older.probe?.stop();
@@ -308,7 +345,10 @@ export class PeerLink {
       intervalMs: this.#probeIntervalMs,
       clock,
       scheduler,
-      onHeard: () => this.#stopReplacing(),
+      onHeard: () => {
+        this.#failedDial = undefined;
+        this.#stopReplacing();
+      },
       onSilent: (silentMs) => {
         if (silentMs >= DEAD_LINK_MS) {
           socket.close({ kind: 'disconnected', detail: `no answer for ${silentMs} ms` });
@@ -348,6 +388,9 @@ export class PeerLink {
     this.#failureCount++;
     if (failure.kind !== 'unreachable') {
       this.#options.log.warn(`peer ${this.#pid}`, 'peer-refused', { peer: this.#pid, ...failure });
+    } else if (endpoint.kind === 'tcp') {
+      const fields = { peer: this.#pid, address: formatEndpoint(endpoint), detail: failure.detail };
+      this.#options.log.warn(`dial ${this.#pid}`, 'peer-unreachable', fields);
     }
     // After a failed replacement, the probe starts another one if the connection is still silent.
     this.#cancelReplacement = undefined;

@@ -23,7 +23,7 @@ import { PROTOCOL_VERSIONS } from '../wire/index.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkFaults, type ActiveFault } from './link-faults.js';
 import { LogThrottle } from './log-throttle.js';
-import { PeerLink } from './peer-link.js';
+import { PeerLink, type FailedDial } from './peer-link.js';
 
 export interface PeerLinksHandlers {
   /**
@@ -170,6 +170,23 @@ export class PeerLinks {
   /** Returns the last round trip to this peer, or undefined unless it is connected over TCP. */
   rttMs(pid: Pid): number | undefined {
     return this.#links.get(pid)?.rttMs;
+  }
+
+  /** Returns the last dial to this peer over TCP, unless the peer has answered since. */
+  failedDial(pid: Pid): FailedDial | undefined {
+    return this.#links.get(pid)?.failedDial;
+  }
+
+  /** The nodes of `keepWith()` that do not answer at their TCP address, or have no known address. */
+  missingPeers(): readonly Pid[] {
+    return [...this.#kept].filter((pid) => {
+      return this.failedDial(pid) !== undefined || this.#options.endpointOf(pid) === undefined;
+    });
+  }
+
+  /** Dials the peer's new address at once, unless the peer is connected. */
+  addressChanged(pid: Pid): void {
+    if (this.#isStarted) this.#links.get(pid)?.addressChanged();
   }
 
   /** Returns the negotiated protocol version, or 0 if there is no outbound connection. */

@@ -64,6 +64,8 @@ export interface NodeStatus {
   readonly store?: StoreStatus | undefined;
   /** True if the disk is nearly full, so that new writes are rejected (D19). */
   readonly isDiskFull: boolean;
+  /** Present while the node's listen address does not exist. The text is also in `warnings`. */
+  readonly whyNotListening?: string | undefined;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
   /**
@@ -111,6 +113,17 @@ export interface LinkStatus {
   readonly heartbeat?: HeartbeatStatus;
   /** The fault that is injected into the frames that this node sends to the peer. */
   readonly fault?: LinkFault;
+  /** Present while the node dials the peer over TCP without success. Older nodes omit it. */
+  readonly dial?: DialStatus;
+}
+
+export interface DialStatus {
+  /** The `HOST:PORT` that was dialled. */
+  readonly address: string;
+  /** The IP address of the last attempt, if the host is a name and could be resolved. */
+  readonly resolved?: string | undefined;
+  /** What happened, such as "connect ECONNREFUSED 10.0.0.2:16664". */
+  readonly problem: string;
 }
 
 /** One node's leader election state (E3). */

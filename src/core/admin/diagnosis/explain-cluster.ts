@@ -10,6 +10,7 @@ import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
 import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.js';
 import { explainStuck, type StuckExplanation } from './why-stuck.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
+import { connectionProblemsOf, type ConnectionProblems } from './connections.js';
 import type { DeadNode } from './failures.js';
 
 export interface StatusOptions {
@@ -50,6 +51,7 @@ export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;
   readonly deadNodes?: readonly DeadNode[];
+  readonly connections?: ConnectionProblems;
 }
 
 export async function explainCluster(
@@ -58,5 +60,6 @@ export async function explainCluster(
 ): Promise<ClusterExplanation> {
   const { status, overview } = await collectOverview(cluster, options);
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
-  return { leader: explainLeader(overview), stuck: explainStuck(overview), deadNodes };
+  const connections = connectionProblemsOf(status.nodes);
+  return { leader: explainLeader(overview), stuck: explainStuck(overview), deadNodes, connections };
 }

@@ -33,6 +33,12 @@ export interface AddressBookOptions {
   readonly onChange?: ((list: MemberList) => void) | undefined;
 }
 
+/**
+ * Which addresses may forward a connection to a member that cannot be reached (N30). `seeds` means
+ * those seeds that are not the address of a member, such as a forwarded port.
+ */
+export type Gateways = 'seeds' | 'anyNode';
+
 export class AddressBook implements Endpoints {
   readonly #options: AddressBookOptions;
   #list: MemberList;
@@ -42,6 +48,9 @@ export class AddressBook implements Endpoints {
   readonly #displaced = new Set<number>();
   /** The nodes on this host, as `keys` last listed them. */
   #localPids: readonly number[] = [];
+  #gateways: Gateways | undefined;
+  /** For each member, how many detours in a row have failed, or that it needs none. */
+  readonly #detours = new Map<number, number | 'direct'>();
 
   constructor(options: AddressBookOptions) {
     this.#options = options;
@@ -91,6 +100,36 @@ export class AddressBook implements Endpoints {
     const name = id < 0 ? 'the node' : `node ${id}`;
     const endpoint = this.isRemote(id) ? this.#tcpEndpointOf(id) : undefined;
     return endpoint === undefined ? name : `${name} at ${formatEndpoint(endpoint)}`;
+  }
+
+  /**
+   * Lets clients reach each member through another node. Reads and writes do not need this, because
+   * nodes relay them, and a node forwards only a few connections.
+   */
+  allowGateways(gateways: Gateways): void {
+    if (this.#gateways !== 'anyNode') this.#gateways = gateways;
+  }
+
+  /** Each call returns the next gateway, until a connection has opened. */
+  detourTo(pid: number) {
+    const count = this.#detours.get(pid) ?? 0;
+    if (this.#gateways === undefined || count === 'direct') return undefined;
+    if (pid < 0 || !this.isRemote(pid)) return undefined;
+    const gateways = this.#options.seeds.filter((seed) => {
+      return this.members.every(({ address }) => address !== formatEndpoint(seed));
+    });
+    if (this.#gateways === 'anyNode') {
+      const others = this.members.filter((member) => member.pid !== pid);
+      gateways.push(...others.flatMap((member) => this.#tcpEndpointOf(member.pid) ?? []));
+    }
+    if (gateways.length === 0) return undefined;
+    this.#detours.set(pid, count + 1);
+    return {
+      gateway: gateways[count % gateways.length]!,
+      onOpen: (way: 'direct' | 'forwarded'): void => {
+        this.#detours.set(pid, way === 'direct' ? way : count);
+      },
+    };
   }
 
   /** Adopts a node's list, unless it is empty or a more recent one is known. */

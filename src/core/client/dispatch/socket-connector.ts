@@ -8,6 +8,7 @@ import type { Scheduler } from '../../platform/ports/index.js';
 import { ClientConnection } from '../../transport/client-connection.js';
 import { COORDINATION_VERSION, RELAY_VERSION } from '../../wire/handshake-codec.js';
 import { versionOfRequest } from '../../wire/requests.js';
+import { AddressBook } from './address-book.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
 import { REMOTE_CONNECT_TIMEOUT_MS } from './node-link.js';
 import type { Violation } from '../../kv/model/validate.js';
@@ -40,6 +41,7 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
       credentials,
       // A seed has a negative id, and any node may answer there.
       pid: Math.max(pid, 0),
+      detour: options.nodes instanceof AddressBook ? options.nodes.detourTo(pid) : undefined,
       handshakeTimeoutMs: endpoint.kind === 'tcp' ? REMOTE_CONNECT_TIMEOUT_MS : undefined,
       scheduler,
       handlers,

@@ -10,9 +10,9 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 import { readCredentials } from '../../certificates/credentials.js';
 import { parseClusterUrl } from '../../cluster-url.js';
-import { readClusterConfig } from '../../config/cluster-config.js';
+import { parseSeeds, readClusterConfig } from '../../config/cluster-config.js';
 import { ClusterLayout } from '../../config/cluster-layout.js';
-import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
 import { OmnikvError, type ErrorId } from '../../errors.js';
 import { nodeFileSystem } from '../../platform/node/node-file-system.js';
 import type { FileSystem } from '../../platform/ports/index.js';
@@ -121,8 +121,11 @@ export function locateCluster(options: FindClusterOptions): ClusterLocation {
     readClusterConfig({ fileSystem, path: layout.clusterFile }),
   );
   const pids = reading(layout.configDirectory, () => layout.pids());
-  if (pids.length === 0 && seeds !== undefined) {
-    const endpoints = seeds.map((seed) => readSeed(seed, layout.clusterFile));
+  // The directory of a node may have seeds too, but has no client's credentials.
+  const wasHost = (): boolean =>
+    existsSync(layout.authorityKeyFile) && !existsSync(layout.clientCredentialsFile);
+  if (pids.length === 0 && seeds !== undefined && !wasHost()) {
+    const endpoints = parseSeeds(seeds, layout.clusterFile);
     const credentialsPath = layout.clientCredentialsFile;
     return { isRemote: true, clusterId, seeds: endpoints, credentialsPath, layout };
   }
@@ -140,15 +143,6 @@ function clusterAt(url: string, from: string | undefined): RemoteCluster {
   const credentialsPath = isAbsolute(path) ? path : resolve(from ?? workingDirectory(), path);
   const { clusterId } = readCredentials(credentialsPath).identity;
   return { isRemote: true, clusterId, seeds, credentialsPath, layout: undefined, url };
-}
-
-function readSeed(text: string, path: string): TcpEndpoint {
-  const seed = readTcpEndpoint(text);
-  if (typeof seed !== 'string') return seed;
-  const message = `${path}: the seed ${JSON.stringify(text)} is not a valid address: ${seed}`;
-  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-    suggestions: ['Write seeds = "db1:16664 db2:16664".'],
-  });
 }
 
 /** Makes `pids` read the directory on each access, because nodes can be added or removed. */
@@ -190,6 +184,12 @@ function findDirectory(options: FindClusterOptions, fileSystem: FileSystem): str
 function notACluster(directory: string, message: string): OmnikvError {
   const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
   if (existsSync(layout.destroyedFile)) return interruptedDestroy(layout, 'OMNIKV_NOT_A_CLUSTER');
+  if (existsSync(layout.foundingFile)) {
+    const waits = 'omnikv run --members has not founded or joined a cluster here yet';
+    return new OmnikvError('OMNIKV_NOT_A_CLUSTER', `${message}; ${waits}`, {
+      suggestions: ['The output of omnikv run, and its /readyz, say what the node waits for.'],
+    });
+  }
   if (![layout.nodeConfigFile(1), layout.nodeDataDirectory(1)].some((path) => existsSync(path))) {
     return new OmnikvError('OMNIKV_NOT_A_CLUSTER', message);
   }

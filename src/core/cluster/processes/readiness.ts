@@ -41,6 +41,9 @@ export interface Readiness {
   readonly pausedPids: readonly number[];
 }
 
+const WRONG_ADDRESS =
+  'The node keeps waiting. If the address is wrong, correct listen in its configuration file, and run omnikv restart.';
+
 type LiveNode = Exclude<LaunchedNode, { kind: 'refused' }>;
 
 export async function awaitReadiness(
@@ -143,6 +146,7 @@ class ReadinessWaiter {
 
   #note(answers: readonly NodeAnswer[]): void {
     const { onStep } = this.#options;
+    const wereWaiting = this.#waitingForAddress();
     for (const { pid } of this.#awaited) {
       const status = answers.find((answer) => answer.pid === pid)?.status;
       if (status === undefined) continue;
@@ -151,6 +155,9 @@ class ReadinessWaiter {
         onStep?.(`node ${pid} is up, decided entries: ${status.decidedIdx}`);
       }
       this.#last.set(pid, status);
+    }
+    for (const line of this.#waitingForAddress()) {
+      if (!wereWaiting.includes(line)) onStep?.(line);
     }
     const leader = servingLeader(answers);
     if (leader?.pid !== this.#leader && leader !== undefined) {
@@ -165,6 +172,7 @@ class ReadinessWaiter {
     const isUp = this.#awaited.every(({ pid }) => {
       return answers.find((answer) => answer.pid === pid)?.status !== undefined;
     });
+    if (this.#waitingForAddress().length > 0) return false;
     if (!isUp || this.#replaying().length > 0 || this.#unadmitted(answers).length > 0) return false;
     if (this.#leader === undefined) {
       const hasQuorum = this.#liveCount(answers) >= this.#quorumSize;
@@ -189,6 +197,13 @@ class ReadinessWaiter {
       if (status === undefined) return false;
       const storedIdx = Math.min(status.decidedIdx, status.recovered?.acceptedIdx ?? 0);
       return status.isLoading === true || status.appliedIdx < storedIdx;
+    });
+  }
+
+  /** Returns a sentence for each node whose listen address is missing. */
+  #waitingForAddress(): readonly string[] {
+    return [...this.#last].flatMap(([pid, { whyNotListening }]) => {
+      return whyNotListening === undefined ? [] : [`node ${pid}: ${whyNotListening}`];
     });
   }
 
@@ -229,7 +244,8 @@ class ReadinessWaiter {
   #timedOut(answers: readonly NodeAnswer[]): OmnikvError {
     const seconds = this.#timeoutMs / 1000;
     const silent = this.#awaited.filter((node) => !this.#first.has(node.pid));
-    const facts: string[] = [];
+    const waiting = this.#waitingForAddress();
+    const facts = [...waiting];
     for (const { pid } of silent) {
       const problem = answers.find((answer) => answer.pid === pid)?.problem;
       facts.push(`node ${pid} does not answer${problem === undefined ? '' : `: ${problem}`}`);
@@ -246,6 +262,7 @@ class ReadinessWaiter {
     const message = `after ${seconds} s ${facts.join('; ')}`;
     const slowest = silent[0] ?? this.#awaited[0];
     const suggestions = ['omnikv status', `omnikv logs ${slowest?.pid ?? ''}`.trim()];
+    if (waiting.length > 0) suggestions.unshift(WRONG_ADDRESS);
     for (const pid of unadmitted) {
       const address = this.#cluster.network.addressOf(pid) ?? `node ${pid}`;
       suggestions.push(`Check that the members can connect to ${address}, and this host to them.`);

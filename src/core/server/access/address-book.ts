@@ -20,6 +20,8 @@ export class AddressBook {
   readonly #own: OwnAddress;
   #roster: KnownRoster;
   readonly #announced = new Map<number, string>();
+  /** The seeds at which peers have answered. A seed is only dialled, and never enters the log. */
+  readonly #found = new Map<number, string>();
   readonly #save: (roster: KnownRoster) => void;
 
   constructor(
@@ -41,7 +43,16 @@ export class AddressBook {
     return this.#announced.get(pid) ?? loggedAddress(this.#roster, pid);
   }
 
+  dialAddressOf(pid: number): string | undefined {
+    return this.#found.get(pid) ?? this.addressOf(pid);
+  }
+
+  found(pid: number, address: string): void {
+    this.#found.set(pid, address);
+  }
+
   announce(pid: number, address: string): void {
+    this.#found.delete(pid);
     this.#announced.set(pid, address);
   }
 
@@ -51,7 +62,9 @@ export class AddressBook {
     if (appliedIdx < old.idx || nodes === old.nodes) return;
     const next = { idx: appliedIdx, lastPid, nodes };
     for (const { pid, address } of old.nodes) {
-      if (loggedAddress(next, pid) !== address) this.#announced.delete(pid);
+      if (loggedAddress(next, pid) === address) continue;
+      this.#announced.delete(pid);
+      this.#found.delete(pid);
     }
     this.#roster = next;
     this.#save(next);

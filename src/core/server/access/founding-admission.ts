@@ -1,9 +1,7 @@
 /** How the leader admits nodes if it was started with `omnikv run --members` (M14). Pure. */
 
+import { FOUNDER } from '../../founding/index.js';
 import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
-
-/** The id that the founder has, and no later node. */
-const FOUNDER = 1;
 
 /**
  * Whether no node but the founder has ever been a member, although the list names other nodes.
@@ -15,7 +13,8 @@ export function isFounding(listed: readonly string[], lastPid: number | undefine
 
 /**
  * An address identifies a place in the cluster, so a new node replaces the member that has its
- * address. The founder admits all other nodes of the list together.
+ * address. A lone founder admits all other nodes of the list together, because a cluster of two
+ * would stop if either node did.
  */
 export function admitByAddress(listed: readonly string[]): AdmissionPolicy {
   return ({ members, lastPid, nodes, candidates: all }) => {

@@ -27,6 +27,8 @@ export interface FoundingSettings {
 
 export interface FoundingServiceOptions extends FoundingSettings {
   readonly pid: number;
+  /** False if the cluster has served with one node, for example before its list grew. */
+  readonly isFounder: boolean;
   readonly replica: Pick<Replica, 'isMember' | 'configuration'>;
   readonly stateMachine: Pick<StateMachine, 'access'>;
   readonly access: Pick<NodeAccess, 'members' | 'invitations'>;
@@ -47,8 +49,8 @@ export class FoundingService implements PskService {
 
   /** Why the node takes no writes yet, or undefined if it is not founding the cluster. */
   get whyWaiting(): string | undefined {
-    const { members, replica } = this.#options;
-    if (!isFounding(members, replica.configuration?.lastPid)) return undefined;
+    const { members, replica, isFounder } = this.#options;
+    if (!isFounder || !isFounding(members, replica.configuration?.lastPid)) return undefined;
     return `the cluster is being founded, and waits until all of ${members.join(', ')} have joined`;
   }
 

@@ -16,7 +16,7 @@ import type { ClusterLayout } from '../../config/cluster-layout.js';
 import type { NodeConfig } from '../../config/node-config.js';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
 import { reasonOf } from '../../errors.js';
-import type { Caller } from '../../identity.js';
+import type { Caller, Identity } from '../../identity.js';
 import { isRemoved, NO_ACCESS, type AccessState } from '../../kv/model/access.js';
 import { ROSTER_POLL_MS } from '../../limits.js';
 import { nodeClock } from '../../platform/node/node-clock.js';
@@ -46,7 +46,7 @@ export interface NodeAccessOptions {
   readonly config: NodeConfig;
   readonly replica: Replica;
   readonly stateMachine: StateMachine;
-  readonly links: Pick<PeerLinks, 'send' | 'versionOf' | 'rejectFrame'>;
+  readonly links: Pick<PeerLinks, 'send' | 'versionOf' | 'rejectFrame' | 'addressChanged'>;
   /** Decides when invited nodes enter, and which members they replace. Default: `admitInOrder`. */
   readonly admission?: AdmissionPolicy | undefined;
   /** Called when `gate` may decide differently about a caller that is connected. */
@@ -112,10 +112,31 @@ export class NodeAccess {
    */
   endpointOf(pid: number): TcpEndpoint | undefined {
     const { config, layout } = this.#options;
-    const address = config.network && this.#book.addressOf(pid);
+    const address = config.network && this.#book.dialAddressOf(pid);
     if (address === undefined || existsSync(layout.nodeDataDirectory(pid))) return undefined;
     const endpoint = readTcpEndpoint(address);
     return typeof endpoint === 'string' ? undefined : endpoint;
+  }
+
+  /** Where a connection of this caller to another node is forwarded to, if anywhere (N30). */
+  routeTo(pid: number, caller: Identity): TcpEndpoint | undefined {
+    const isAccepted = this.gate({ ...caller, isLocal: false }) === 'accept';
+    const address = isAccepted ? this.#book.dialAddressOf(pid) : undefined;
+    const endpoint = address === undefined ? undefined : readTcpEndpoint(address);
+    return typeof endpoint === 'string' ? undefined : endpoint;
+  }
+
+  /** This node's own address, and those at which it dials the others. */
+  knownAddresses(): readonly string[] {
+    return this.#book.roster.nodes.flatMap(({ pid }) => this.#book.dialAddressOf(pid) ?? []);
+  }
+
+  /** Dials the peer at this address, until the peer or the log names another. */
+  found(peer: number, address: string): void {
+    if (this.#book.dialAddressOf(peer) === address) return;
+    this.#options.logger.info('peer-found', { peer, address });
+    this.#book.found(peer, address);
+    this.#options.links.addressChanged(peer);
   }
 
   /** A node with an unknown higher id is accepted, because this one may have missed its arrival. */
@@ -179,7 +200,9 @@ export class NodeAccess {
       return;
     }
     this.#usesNetwork = true;
+    const hasMoved = this.#book.dialAddressOf(from) !== decoded.value.address;
     this.#keeper.receive(from, decoded.value);
+    if (hasMoved) this.#options.links.addressChanged(from);
     this.#schedulePoll();
   }
 

@@ -9,7 +9,7 @@ import type { KvStateMachine } from '../../kv/index.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
 import type { PersistentStorage } from '../../storage/index.js';
-import type { HealthSource } from '../../transport/health-server.js';
+import type { HealthSource } from '../../transport/port/health-server.js';
 import type { PeerLinks } from '../../transport/peer-links.js';
 import type { TlsListenerCounters } from '../../transport/port/tls-listener.js';
 import type { SocketServer } from '../../transport/socket-server.js';
@@ -28,7 +28,9 @@ export interface MonitoredNode {
   readonly links: PeerLinks;
   readonly socketServer: SocketServer;
   /** Undefined if the node opens no port. */
-  readonly network: { counters(): TlsListenerCounters | undefined } | undefined;
+  readonly network:
+    | { readonly whyWaiting: string | undefined; counters(): TlsListenerCounters | undefined }
+    | undefined;
   /** Undefined unless the node was started with `omnikv run --members`. */
   readonly founding: { readonly whyWaiting: string | undefined } | undefined;
   readonly requests: RequestMeter;
@@ -54,7 +56,8 @@ export class NodeMonitor implements HealthSource {
   }
 
   whyNotReady(): string | undefined {
-    return this.#node.founding?.whyWaiting ?? whyNotReady(this.#node.replica);
+    const { network, founding, replica } = this.#node;
+    return network?.whyWaiting ?? founding?.whyWaiting ?? whyNotReady(replica);
   }
 
   metrics(): string {

@@ -6,7 +6,7 @@
  */
 
 import type { Logger, Scheduler } from '../../platform/ports/index.js';
-import type { HealthSource } from '../../transport/health-server.js';
+import type { HealthSource } from '../../transport/port/health-server.js';
 
 const POLL_MS = 50;
 

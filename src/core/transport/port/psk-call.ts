@@ -9,6 +9,8 @@ import type { Scheduler } from '../../platform/ports/index.js';
 import { FRAME_KIND } from '../../wire/index.js';
 import { decodePskReply, encodePskRequest } from '../../wire/psk-codec.js';
 import { FrameSocket } from '../frame-socket.js';
+import { systemResolver } from '../tls/system-resolver.js';
+import type { TcpConnectOptions } from '../tls/tcp-connect.js';
 import { connectTls, describeTlsError, isNotTls } from '../tls/tls-connect.js';
 import { contextOptions, loadTls } from '../tls/tls-context.js';
 
@@ -35,16 +37,25 @@ export interface PskCall {
  */
 export async function callWithPsk(call: PskCall): Promise<Uint8Array> {
   const request = encodePskRequest(call.request);
-  const socket = await connect(call);
-  // Any server can finish a handshake by presenting a certificate instead of proving the key.
-  if (!socket.isSessionReused()) {
-    socket.end(() => socket.destroy());
-    throw failure(call, 'OMNIKV_CERTIFICATE', REJECTED);
+  let wrongAddress: string | undefined;
+  try {
+    const socket = await connect(call, (address, isConnected) => {
+      if (isConnected) wrongAddress = address;
+    });
+    // Any server can finish a handshake by presenting a certificate instead of proving the key.
+    if (!socket.isSessionReused()) {
+      socket.end(() => socket.destroy());
+      throw failure(call, 'OMNIKV_CERTIFICATE', REJECTED);
+    }
+    wrongAddress = undefined;
+    return await exchange(call, socket, request);
+  } finally {
+    // Several nodes share a key, so even a response does not show that the address is current.
+    systemResolver().refresh(call.endpoint.host, wrongAddress);
   }
-  return await exchange(call, socket, request);
 }
 
-function connect(call: PskCall): Promise<TLSSocket> {
+function connect(call: PskCall, onAddress: TcpConnectOptions['onAddress']): Promise<TLSSocket> {
   const { endpoint, scheduler, timeoutMs = NETWORK_HANDSHAKE_TIMEOUT_MS } = call;
   const tls = {
     secureContext: loadTls().createSecureContext({
@@ -58,7 +69,7 @@ function connect(call: PskCall): Promise<TLSSocket> {
       cancel();
       reject(failure(call, 'OMNIKV_UNREACHABLE', `no answer within ${timeoutMs} ms`));
     });
-    const cancel = connectTls({ endpoint, scheduler }, tls, {
+    const cancel = connectTls({ endpoint, scheduler, onAddress }, tls, {
       onSecure(socket) {
         timer.cancel();
         resolve(socket);

@@ -3,23 +3,24 @@
  * ends can learn why a caller is rejected (N14):
  *
  *     the caller has                        what happens
- *     a valid certificate of this cluster   the connection goes to `onAuthenticated`
+ *     a valid certificate of this cluster   the connection goes to `onAuthenticated`, or is forwarded
  *     the key of a `PskService`             one request is answered, and nothing else
  *     neither                               its first frame is answered with a rejection
  */
 
-import { createServer, type AddressInfo, type Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
-import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { errorIdOf, OmnikvError } from '../../errors.js';
+import type { TcpEndpoint } from '../../endpoint.js';
+import { errorIdOf } from '../../errors.js';
 import type { Credentials, Identity } from '../../identity.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
-import { systemError } from '../../system-error.js';
 import { encodeHelloReply } from '../../wire/index.js';
 import { FrameSocket } from '../frame-socket.js';
 import { LogThrottle } from '../log-throttle.js';
+import { bind } from './bind.js';
+import { Forwarder, type ForwarderOptions } from './forwarder.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { servePskRequest, type PskService } from './psk-service.js';
 import { TCP_OPTIONS } from '../tls/tcp-connect.js';
@@ -27,6 +28,7 @@ import { describeTlsError } from '../tls/tls-connect.js';
 import {
   authenticate,
   contextOptions,
+  forwardingTarget,
   loadTls,
   type CertificateProblem,
 } from '../tls/tls-context.js';
@@ -40,10 +42,15 @@ export interface TlsListenerOptions {
   readonly node?: {
     readonly credentials: Credentials;
     onAuthenticated(socket: TLSSocket, identity: Identity): void;
+    /** Without this, the node forwards no connection to another node. */
+    readonly routeTo?: ForwarderOptions['routeTo'];
   };
   /** The first service that knows a name serves it. The list is read for each connection. */
   readonly pskServices: readonly PskService[];
-  /** The most connections that may be open without a valid certificate. */
+  /**
+   * The most connections that may be open without a valid certificate. Forwarded connections may use
+   * half of these file descriptors.
+   */
   readonly handshakeLimit: number;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -63,6 +70,7 @@ export class TlsListener {
   /** This server never listens. It gets its connections from the queue. */
   readonly #tls: TlsServer;
   readonly #queue: HandshakeQueue;
+  readonly #forwarder: Forwarder;
   /** The last key name that each connection has offered, and the service that knew it. */
   readonly #offers = new WeakMap<TLSSocket, { name: string; service: PskService | undefined }>();
   readonly #tally: TlsListenerCounters = {
@@ -72,6 +80,7 @@ export class TlsListener {
     handshake: 0,
     certificate: 0,
   };
+  #isClosed = false;
 
   constructor(options: TlsListenerOptions) {
     this.#options = options;
@@ -81,11 +90,20 @@ export class TlsListener {
       requestCert: true,
       rejectUnauthorized: false,
       pskCallback: (socket, name) => this.#keyOf(socket, name),
+      ALPNCallback: ({ protocols }) => protocols[0],
     });
     this.#tls.on('secureConnection', (socket) => this.#secured(socket));
     this.#tls.on('tlsClientError', (error, socket) => this.#handshakeFailed(socket, error));
+    const forwarder = new Forwarder({
+      routeTo: (pid, caller) => options.node?.routeTo?.(pid, caller),
+      limit: Math.floor(options.handshakeLimit / 4),
+      scheduler: options.scheduler,
+    });
+    this.#forwarder = forwarder;
     this.#queue = new HandshakeQueue({
-      limit: options.handshakeLimit,
+      get limit() {
+        return options.handshakeLimit - forwarder.fileCount;
+      },
       scheduler: options.scheduler,
       start: (raw) => void this.#tls.emit('connection', raw),
       onDropped: (address, cause, detail) => this.#dropped(address, cause, detail),
@@ -93,23 +111,19 @@ export class TlsListener {
     this.#server = createServer(TCP_OPTIONS, (raw) => this.#queue.add(raw));
   }
 
-  /** Resolves to the bound address. Rejects with an `OmnikvError`, such as `OMNIKV_PORT_IN_USE`. */
+  /**
+   * Resolves to the bound address. Rejects with an `OmnikvError`, such as `OMNIKV_PORT_IN_USE`. After a
+   * `MissingAddressError` it may be called again.
+   */
   async listen(): Promise<TcpEndpoint> {
-    const { endpoint } = this.#options;
-    const server = this.#server;
-    await new Promise<void>((resolve, reject) => {
-      const onError = (error: Error): void => reject(listenError(endpoint, error));
-      server.once('error', onError);
-      server.listen({ host: endpoint.host, port: endpoint.port }, () => {
-        server.off('error', onError);
-        resolve();
-      });
+    const bound = await bind(this.#server, this.#options.endpoint, {
+      remedy: "Stop the other program, or change listen in the node's configuration file.",
+      isClosed: () => this.#isClosed,
     });
-    server.on('error', ({ message }) =>
+    this.#server.on('error', ({ message }) =>
       this.#log.warn('accept', 'accept-failed', { error: message }),
     );
-    const { address, port } = server.address() as AddressInfo;
-    return { kind: 'tcp', host: address, port };
+    return bound;
   }
 
   /** New connections use these credentials. Open ones are not affected. */
@@ -123,8 +137,10 @@ export class TlsListener {
 
   /** Frees the port at once, and closes the connections that were not handed on. */
   close(): void {
+    this.#isClosed = true;
     this.#server.close();
     this.#queue.close();
+    this.#forwarder.close();
   }
 
   #keyOf(socket: TLSSocket, name: string): Uint8Array | null {
@@ -160,7 +176,11 @@ export class TlsListener {
     const result = authenticate(socket, node.credentials.identity.clusterId);
     if (!('problem' in result)) {
       this.#queue.release(socket, { isNode: result.role === 'node' });
-      node.onAuthenticated(socket, result);
+      const target = forwardingTarget(socket);
+      const own = node.credentials.identity;
+      const isForThisNode = target === undefined || (own.role === 'node' && own.pid === target);
+      if (isForThisNode) node.onAuthenticated(socket, result);
+      else this.#forwarder.forward(socket, target, result);
     } else if (offer === undefined) {
       this.#reject(socket, result);
     } else {
@@ -211,23 +231,4 @@ export class TlsListener {
     this.#tally[cause]++;
     this.#log.warn(cause, 'connection-dropped', { source: 'tls', address, reason: detail });
   }
-}
-
-function listenError(endpoint: TcpEndpoint, error: NodeJS.ErrnoException): OmnikvError {
-  const what = `cannot listen at ${formatEndpoint(endpoint)}`;
-  if (error.code === 'EADDRINUSE' || error.code === 'EACCES') {
-    const why = error.code === 'EACCES' ? 'the port is reserved for root' : 'the port is in use';
-    return new OmnikvError('OMNIKV_PORT_IN_USE', `${what}: ${why}`, {
-      suggestions: ["Stop the other program, or change listen in the node's configuration file."],
-    });
-  }
-  if (error.code !== 'EADDRNOTAVAIL' && error.syscall !== 'getaddrinfo') {
-    return systemError(error, what);
-  }
-  const message = `${what}: ${endpoint.host} is not an address of this machine (${error.code})`;
-  return new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-    suggestions: [
-      `Set listen = "0.0.0.0:${endpoint.port}" and advertise = "${formatEndpoint(endpoint)}" in the node's configuration file.`,
-    ],
-  });
 }

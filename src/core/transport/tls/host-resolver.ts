@@ -4,7 +4,7 @@
  *
  * Lookups therefore run one at a time. One that hangs must not delay the names of other peers, so a
  * second may run concurrently, for a name that was not slow the last time. A result is used until a
- * connection to it fails, and even then until a new result has arrived.
+ * dial fails for any cause, and even then until a new result has arrived.
  */
 
 import type { Clock, Scheduler } from '../../platform/ports/index.js';
@@ -32,6 +32,8 @@ interface Name {
   resolvedAtMs: number;
   /** Whether the running lookup, or else the previous one, was slow. */
   isSlow: boolean;
+  /** The addresses that accepted a connection whose dial then failed, most recent last. */
+  wrong: readonly string[];
   readonly waiting: Set<(result: Resolution) => void>;
 }
 
@@ -53,7 +55,7 @@ export class HostResolver {
     if (result !== undefined && (!(result instanceof Error) || this.#isRecent(name))) {
       let isCancelled = false;
       this.#options.scheduler.defer(() => {
-        if (!isCancelled) done(result);
+        if (!isCancelled) done(inDialOrder(result, name));
       });
       return () => {
         isCancelled = true;
@@ -64,10 +66,19 @@ export class HostResolver {
     return () => void name.waiting.delete(done);
   }
 
-  /** Looks the name up again in the background, because a connection to its addresses failed. */
-  refresh(host: string): void {
+  /**
+   * Looks the name up again in the background, because a dial failed. `wrongAddress` is the address
+   * that accepted the connection, if any did. The name's other addresses are tried before it.
+   */
+  refresh(host: string, wrongAddress?: string): void {
     const name = this.#names.get(host);
-    if (name !== undefined && !this.#isRecent(name)) this.#enqueue(name);
+    if (name === undefined) return;
+    if (wrongAddress !== undefined) {
+      const listed = name.result instanceof Error ? [] : (name.result ?? []);
+      const others = name.wrong.filter((each) => each !== wrongAddress && listed.includes(each));
+      name.wrong = [...others, wrongAddress];
+    }
+    if (!this.#isRecent(name)) this.#enqueue(name);
   }
 
   #isRecent(name: Name): boolean {
@@ -107,11 +118,23 @@ export class HostResolver {
       const waiting = [...name.waiting];
       name.waiting.clear();
       this.#startNext();
-      for (const done of waiting) done(result);
+      for (const done of waiting) done(inDialOrder(result, name));
     });
   }
 }
 
+function inDialOrder(result: Resolution, { wrong }: Name): Resolution {
+  if (result instanceof Error) return result;
+  return result.toSorted((a, b) => wrong.indexOf(a) - wrong.indexOf(b));
+}
+
 function newName(host: string): Name {
-  return { host, result: undefined, resolvedAtMs: -Infinity, isSlow: false, waiting: new Set() };
+  return {
+    host,
+    result: undefined,
+    resolvedAtMs: -Infinity,
+    isSlow: false,
+    wrong: [],
+    waiting: new Set(),
+  };
 }

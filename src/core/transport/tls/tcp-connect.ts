@@ -32,6 +32,8 @@ export interface TcpConnectOptions {
   readonly scheduler: Scheduler;
   /** Default: the system's resolver. */
   readonly resolver?: HostResolver | undefined;
+  /** Called with the IP address of each attempt, and again for the one that has connected. */
+  readonly onAddress?: ((address: string, isConnected: boolean) => void) | undefined;
 }
 
 /** Calls `done` once, never synchronously, unless it is cancelled. It has no timeout of its own. */
@@ -76,10 +78,12 @@ export class TcpConnect {
     if (this.#attempts.length >= MAX_OPEN_ATTEMPTS) this.#attempts.splice(1, 1)[0]!.destroy();
     const socket = createConnection({ ...TCP_OPTIONS, host, port: endpoint.port });
     this.#attempts.push(socket);
+    this.#options.onAddress?.(host, false);
     socket.on('error', (error) => this.#failed(socket, host, error));
     socket.once('connect', () => {
       if (!this.#remove(socket)) return;
       this.#stop();
+      this.#options.onAddress?.(host, true);
       this.#done(socket);
     });
     this.#timer?.cancel();

@@ -26,11 +26,11 @@ export function contextOf(credentials: Credentials): SecureContext {
 
 /**
  * Calls one handler once, and never synchronously. Returns a function that cancels the attempt, and
- * has no effect after a handler was called.
+ * has no effect after a handler was called. The target may be a connection that is already open.
  */
 export function connectTls(
-  target: TcpConnectOptions,
-  tls: Pick<ConnectionOptions, 'secureContext' | 'pskCallback'>,
+  target: TcpConnectOptions | { readonly socket: Socket },
+  tls: Pick<ConnectionOptions, 'secureContext' | 'pskCallback' | 'ALPNProtocols'>,
   handlers: TlsConnectHandlers,
 ): () => void {
   let pending: TLSSocket | undefined;
@@ -53,12 +53,16 @@ export function connectTls(
       handlers.onSecure(socket);
     });
   };
-  const tcp = new TcpConnect(target, (result) => {
-    if (isError(result)) handlers.onFailed(result);
-    else shakeHands(result);
-  });
+  let tcp: TcpConnect | undefined;
+  if ('socket' in target) shakeHands(target.socket);
+  else {
+    tcp = new TcpConnect(target, (result) => {
+      if (isError(result)) handlers.onFailed(result);
+      else shakeHands(result);
+    });
+  }
   return () => {
-    tcp.cancel();
+    tcp?.cancel();
     const socket = pending;
     pending = undefined;
     socket?.destroy();

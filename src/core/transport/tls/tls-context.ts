@@ -19,6 +19,17 @@ export function contextOptions(credentials: Credentials | undefined): Tls.Secure
   return { key, cert, ca: [...ca], minVersion: 'TLSv1.3', secureOptions };
 }
 
+/** The ALPN protocol with which a client asks a node to forward its connection to node `pid`. */
+export function forwardingProtocol(pid: number): string {
+  return `omnikv-forward/${pid}`;
+}
+
+/** The inverse of `forwardingProtocol`. Returns undefined for any other protocol. */
+export function forwardingTarget({ alpnProtocol }: Tls.TLSSocket): number | undefined {
+  const [, digits] = /^omnikv-forward\/(\d{1,10})$/.exec(String(alpnProtocol)) ?? [];
+  return digits === undefined ? undefined : Number(digits);
+}
+
 export interface CertificateProblem {
   readonly problem: 'missing' | 'untrusted' | 'unnamed' | 'otherCluster';
   /** A clause whose subject is the other end, such as "it has no certificate". */

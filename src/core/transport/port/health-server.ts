@@ -8,8 +8,9 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { OmnikvError, reasonOf } from '../errors.js';
-import type { Logger } from '../platform/ports/index.js';
+import { tcpEndpoint } from '../../endpoint.js';
+import type { Logger } from '../../platform/ports/index.js';
+import { AddressWait, bind } from './bind.js';
 
 export interface HealthSource {
   /** Returns the metrics in the Prometheus text format. */
@@ -28,7 +29,7 @@ const MAX_CONNECTIONS = 16;
 /** A connection is closed if it sends no complete request in this time. */
 const REQUEST_TIMEOUT_MS = 2_000;
 
-/** Rejects with `OMNIKV_PORT_IN_USE`. */
+/** Rejects with `OMNIKV_PORT_IN_USE`. If the address is missing, it is awaited in the background. */
 export async function serveHealth(
   address: { readonly host: string; readonly port: number },
   source: HealthSource,
@@ -46,20 +47,21 @@ export async function serveHealth(
   );
   server.maxConnections = MAX_CONNECTIONS;
   server.timeout = REQUEST_TIMEOUT_MS;
-  try {
-    await once(server.listen(address.port, address.host), 'listening');
-  } catch (error) {
-    throw new OmnikvError('OMNIKV_PORT_IN_USE', `cannot serve HTTP: ${reasonOf(error)}`, {
-      suggestions: ['Choose another address with listen under [http], or with omnikv run --http.'],
-      cause: error,
-    });
-  }
+  let isClosed = false;
+  const wait = new AddressWait(logger);
   // A failed accept, such as for lack of file descriptors, must not stop the node.
   server.on('error', () => undefined);
-  const { port } = server.address() as { readonly port: number };
-  logger.info('http-listening', { host: address.host, port });
+  await wait.begin(async () => {
+    const { port } = await bind(server, tcpEndpoint(address.host, address.port), {
+      remedy: 'Choose another address with listen under [http], or with omnikv run --http.',
+      isClosed: () => isClosed,
+    });
+    logger.info('http-listening', { host: address.host, port });
+  });
   return {
     async close() {
+      isClosed = true;
+      wait.cancel();
       const closed = once(server.close(), 'close');
       server.closeAllConnections();
       await closed;

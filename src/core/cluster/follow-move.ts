@@ -1,0 +1,64 @@
+/**
+ * Writes a node's new address from `omnikv run --members` into its configuration file. In a
+ * container that exits at once, the operator could not edit that file.
+ */
+
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+
+import type { NetworkConfig } from '../config/network-config.js';
+import { loadNodeConfig } from '../config/node-config.js';
+import { withNetwork } from '../config/templates.js';
+import { formatEndpoint, isWildcard, type TcpEndpoint } from '../endpoint.js';
+import { requireOwner } from '../platform/node/ownership.js';
+import type { Logger } from '../platform/ports/index.js';
+import { reading, writeFileAtomically } from './directory/cluster-files.js';
+import type { Cluster } from './directory/find-cluster.js';
+
+interface CommandLine {
+  readonly members: readonly TcpEndpoint[];
+  readonly network: NetworkConfig;
+  readonly isListenGiven: boolean;
+  readonly logger: Logger;
+}
+
+/**
+ * Changes nothing if the file has another entry of the list, because the volume then probably
+ * belongs to another node. `runHere` reports that.
+ */
+export function followMove(cluster: Cluster, given: CommandLine): void {
+  const { fileSystem, layout } = cluster;
+  const [pid, ...others] = cluster.pids;
+  if (pid === undefined || others.length > 0) return;
+  const { network: stored } = loadNodeConfig({ fileSystem, layout, pid });
+  if (stored === undefined || !hasMoved(stored, given)) return;
+  requireOwner(layout, [pid]);
+  const path = layout.nodeConfigFile(pid);
+  const text = new TextDecoder().decode(reading(path, () => fileSystem.readFile(path)));
+  const edited = withNetwork(text, given.network);
+  if (edited === undefined) return;
+  writeFileAtomically(fileSystem, path, new TextEncoder().encode(edited));
+  const [from, to, listen] = [stored.advertise, given.network.advertise, given.network.listen].map(
+    formatEndpoint,
+  );
+  given.logger.info('address-changed', { from, to, listen });
+}
+
+function hasMoved(
+  stored: NetworkConfig,
+  { members, network, isListenGiven }: CommandLine,
+): boolean {
+  const address = formatEndpoint(stored.advertise);
+  if (address !== formatEndpoint(network.advertise)) {
+    return !members.map(formatEndpoint).includes(address);
+  }
+  // The name is the same, but `--listen` may follow the IP address of a container.
+  const isOther = formatEndpoint(stored.listen) !== formatEndpoint(network.listen);
+  return isListenGiven && isOther && isForeign(stored.listen);
+}
+
+function isForeign(listen: TcpEndpoint): boolean {
+  if (isIP(listen.host) === 0 || isWildcard(listen)) return false;
+  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  return own.every(({ address }) => address !== listen.host);
+}
