@@ -4,7 +4,7 @@ import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import { REDIS_TRIAL_WORK } from '../../src/core/limits.js';
 import { unitOf } from '../keyspace/local-redis.js';
 import { increment, put } from '../support/replica-world.js';
-import { RedisWorld, repliesOf } from './redis-world.js';
+import { RedisWorld, repliesOf, type Line } from './redis-world.js';
 
 const times = (count: number, line: string) => Array.from({ length: count }, () => line.split(' '));
 
@@ -233,13 +233,17 @@ describe('a long command (G13)', () => {
   });
 
   it('does not delay the failover after the leader has crashed', () => {
-    const world = new RedisWorld();
-    const { leader } = world;
-    world.send(leader, world.newSession(), 1, long);
-    world.settle();
-    world.crash(leader.pid);
-    world.until(() => world.serving() !== undefined, 30);
-    expect(world.leader).not.toBe(leader);
+    const failoverMs = (line: Line) => {
+      const world = new RedisWorld();
+      const { leader, scheduler } = world;
+      world.send(leader, world.newSession(), 1, line);
+      world.settle();
+      world.crash(leader.pid);
+      const crashedAtMs = scheduler.nowMs();
+      world.until(() => world.serving() !== undefined);
+      return scheduler.nowMs() - crashedAtMs;
+    };
+    expect(failoverMs(long)).toBe(failoverMs('INCR n'));
   });
 });
 
