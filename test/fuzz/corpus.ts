@@ -155,6 +155,17 @@ export function createCorpus(seed: number): readonly Sample[] {
     ),
     ...samplesOf(
       {
+        name: 'busy notice',
+        frameKind: FRAME_KIND.busy,
+        maxBodyBytes: MAX_PEER_FRAME_BYTES,
+        decode: (body) => decodeRelay(FRAME_KIND.busy, body),
+        values: arbitrary.busyNotice,
+        encode: inFrame(encodeRelay),
+      },
+      seed,
+    ),
+    ...samplesOf(
+      {
         name: 'announcement',
         frameKind: FRAME_KIND.announcement,
         maxBodyBytes: MAX_PEER_FRAME_BYTES,

@@ -28,11 +28,11 @@ function olderCluster() {
 
 describe('the feature level', () => {
   it('is raised at once in a new cluster, which can then use it with a node down', () => {
-    const world = new ReplicaWorld(3, undefined, { versionOf: () => 9 });
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => 10 });
     world.crash(3);
     const leader = world.elect();
     world.settle();
-    expect(leader.stateMachine.level).toBe(3);
+    expect(leader.stateMachine.level).toBe(4);
   });
 
   it('is not raised while a member is older, and the error names that member', () => {

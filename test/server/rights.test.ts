@@ -170,6 +170,14 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       })),
   ],
   ticket: ['reader', 'data', ({ ticket }) => [{ kind: 'ticket', ticket, waitMs: 0 }]],
+  // The leader checks the keys of Redis commands while it executes them.
+  redisRead: ['reader', 'no data', () => [{ kind: 'redisRead', batch: new Uint8Array(0) }]],
+  redisMore: ['reader', 'no data', () => [{ kind: 'redisMore', id: 1 }]],
+  redisEvents: [
+    'reader',
+    'no data',
+    () => [{ kind: 'redisEvents', since: 0, waitMs: 0, wantsKeys: true, wantsMessages: true }],
+  ],
   status: ['reader', 'no data', () => [{ kind: 'status' }]],
   metrics: ['reader', 'no data', () => [{ kind: 'metrics' }]],
   ping: ['reader', 'no data', () => [{ kind: 'ping' }]],
@@ -242,6 +250,7 @@ const OPERATION_ROWS: Record<Operation['kind'], Row<Operation>> = {
   acquire: ['writer', 'data', ({ name }) => [acquire(name)]],
   renew: ['writer', 'data', ({ ticket }) => [{ kind: 'renew', tickets: [0, ticket] }]],
   release: ['writer', 'data', ({ ticket }) => [{ kind: 'release', tickets: [0, ticket] }]],
+  redis: ['writer', 'no data', () => [{ kind: 'redis', batch: new Uint8Array(0) }]],
   setQuota: ['admin', 'no data', () => [{ kind: 'setQuota', quotaBytes: undefined }]],
   apply: ['admin', 'data', () => [{ kind: 'apply', command: '' }]],
   enroll: ['admin', 'no data', () => [{ kind: 'enroll', pid: 9, dirId: '', address: '' }]],

@@ -89,7 +89,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
 );
 
 const clientCommand: fc.Arbitrary<
-  Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' }>
+  Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }>
 > = fc.oneof(
   fc.record({ kind: fc.constant('register' as const), nonce }),
   fc.record({ kind: fc.constant('request' as const), sessionId: uint, sequence: uint, operation }),
@@ -97,6 +97,14 @@ const clientCommand: fc.Arbitrary<
 );
 export const command: fc.Arbitrary<Command> = fc.oneof(
   clientCommand,
+  fc.record({
+    kind: fc.constant('effects' as const),
+    index: uint,
+    sessionId: uint,
+    sequence: uint,
+    effects: fc.uint8Array(),
+    results: fc.uint8Array(),
+  }),
   fc.record({ kind: fc.constant('configure' as const), sessionLimit: uint, oneShotLimit: uint }),
   fc.record({
     kind: fc.constant('stopSign' as const),
@@ -175,6 +183,15 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     waitMs: uint,
   }),
   fc.record({ kind: fc.constant('ticket' as const), ticket: uint, waitMs: uint }),
+  fc.record({ kind: fc.constant('redisRead' as const), batch: fc.uint8Array() }),
+  fc.record({ kind: fc.constant('redisMore' as const), id: uint }),
+  fc.record({
+    kind: fc.constant('redisEvents' as const),
+    since: uint,
+    waitMs: uint,
+    wantsKeys: fc.boolean(),
+    wantsMessages: fc.boolean(),
+  }),
   fc.record({ kind: fc.constant('digest' as const), atIdx: uint }),
   fc.record({
     kind: fc.constant('reconfigure' as const),
@@ -222,6 +239,7 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     rowCount: uint,
     keyCount: uint,
   }),
+  fc.record({ kind: fc.constant('redisPart' as const), bytes: fc.uint8Array(), nextId: uint }),
   fc.record({ kind: fc.constant('changes' as const), changes: fc.uint8Array(), next: uint }),
   fc.record({
     kind: fc.constant('ticket' as const),
@@ -247,6 +265,11 @@ export const relayedRequest: fc.Arbitrary<RelayMessage> = fc.record({
   hopsLeft: fc.constantFrom(0 as const, 1 as const),
   request: clientRequest.filter(isOfClient),
 });
+export const busyNotice: fc.Arbitrary<SideMessage> = fc.record({
+  kind: fc.constant('busy' as const),
+  forMs: uint,
+});
+
 const chunkName = { snapshotIdx: uint, digest: uint, number: uint };
 export const chunkRequest: fc.Arbitrary<SideMessage> = fc.record({
   kind: fc.constant('chunkRequest' as const),
