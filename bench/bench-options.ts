@@ -5,6 +5,8 @@ import { parseArgs } from 'node:util';
 export interface BenchArguments {
   count(name: string): number;
   list(name: string): readonly string[];
+  /** Like `list`, for an option whose default names every allowed word. */
+  subset(name: string): readonly string[];
   readonly isJson: boolean;
 }
 
@@ -18,6 +20,8 @@ export function readArguments(defaults: Readonly<Record<string, string>>): Bench
   });
   const texts: Readonly<Record<string, unknown>> = values;
   const textOf = (name: string): string => String(texts[name]);
+  const list = (name: string) =>
+    [...new Set(textOf(name).split(','))].filter((word) => word !== '');
   return {
     isJson: values.json,
     count: (name) => {
@@ -25,6 +29,11 @@ export function readArguments(defaults: Readonly<Record<string, string>>): Bench
       if (Number.isSafeInteger(count) && count >= 0) return count;
       throw new Error(`--${name} ${textOf(name)}: it is a whole number`);
     },
-    list: (name) => [...new Set(textOf(name).split(','))].filter((word) => word !== ''),
+    list,
+    subset: (name) => {
+      const allowed = defaults[name]?.split(',') ?? [];
+      if (list(name).every((word) => allowed.includes(word))) return list(name);
+      throw new Error(`--${name} ${textOf(name)}: the choices are ${allowed.join(', ')}`);
+    },
   };
 }

@@ -1,10 +1,12 @@
-/** Measures two sides interleaved, and compares them within each round, because a shared machine drifts. */
+/** Measures two sides interleaved, because a shared machine drifts. */
 
 import { loadPuts, withSystem } from './bench-run.js';
 import { median } from './report.js';
 import type { RunningSystem } from './system.js';
 import { systemsAgainst, type MeasuredSystem } from './systems.js';
 import { say, type Target } from './targets.js';
+
+const FIGURE_DIGITS = 3;
 
 export interface Contestant {
   readonly measured: MeasuredSystem;
@@ -25,14 +27,13 @@ export interface Rounds {
 type Measure = () => Promise<number>;
 type Goal = { readonly atLeast: number } | { readonly atMost: number };
 
-/** `own` and `other` are medians, and `ratio` is the median of the ratios within rounds. */
+/** `own` and `other` are the medians of their rounds. */
 export interface Comparison {
   readonly what: string;
   readonly unit: '/s' | 'ms';
   readonly against: string;
   readonly own: number;
   readonly other: number;
-  readonly ratio: number;
   readonly goal: Goal | undefined;
 }
 
@@ -66,25 +67,31 @@ export async function compare(
     );
     if (round > 0) pairs.push(pair);
   }
-  const ratio = median(pairs.map(({ own, other }) => own / other));
   const [own, other] = [
     median(pairs.map(({ own }) => own)),
     median(pairs.map(({ other }) => other)),
   ];
-  return { what, unit, against, own, other, ratio, goal };
+  return { what, unit, against, own, other, goal };
 }
 
 export function format(value: number, unit: Comparison['unit']): string {
-  const text = value.toLocaleString('en', { maximumSignificantDigits: 3 });
+  const text = value.toLocaleString('en', { maximumSignificantDigits: FIGURE_DIGITS });
   return unit === 'ms' ? `${text} ms` : `${text}/s`;
 }
 
-export function formatRatio(ratio: number): string {
+/** Divides the figures as `format` prints them, so that a reader who divides them gets the same. */
+export function formatRatio(own: number, other: number): string {
+  const printed = (value: number): number =>
+    Number(
+      value.toLocaleString('en', { maximumSignificantDigits: FIGURE_DIGITS, useGrouping: false }),
+    );
+  const ratio = printed(own) / printed(other);
   return `${ratio.toLocaleString('en', { maximumSignificantDigits: 2 })} ×`;
 }
 
-export function targetOf({ what, unit, against, own, ratio, goal }: Comparison): Target {
-  const measured = `${format(own, unit)}, ${formatRatio(ratio)} ${against}`;
+export function targetOf({ what, unit, against, own, other, goal }: Comparison): Target {
+  const ratio = own / other;
+  const measured = `${format(own, unit)}, ${formatRatio(own, other)} ${against} (${format(other, unit)})`;
   if (goal === undefined) return { what, measured, target: '', holds: undefined };
   if ('atMost' in goal)
     return { what, measured, target: `≤ ${goal.atMost} ×`, holds: ratio <= goal.atMost };

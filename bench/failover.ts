@@ -89,9 +89,15 @@ function targetsOf(gaps: readonly Gap[], others: readonly string[]): readonly Ta
     const otherMs = median(gapsOf(name, 'SIGKILL'));
     const factor = FACTORS.get(name);
     const row = { what: `${name}: SIGKILL of the leader, median`, measured: ms(otherMs) };
-    if (factor === undefined) return [{ ...row, target: '', holds: undefined }];
+    const silent = {
+      what: `${name}: SIGSTOP of the leader, median`,
+      measured: ms(median(gapsOf(name, 'SIGSTOP'))),
+      target: '',
+      holds: undefined,
+    };
+    if (factor === undefined) return [{ ...row, target: '', holds: undefined }, silent];
     const target = `omnikv ≤ ${factor} × of it`;
-    return [{ ...row, target, holds: ownMs <= factor * otherMs }];
+    return [{ ...row, target, holds: ownMs <= factor * otherMs }, silent];
   });
   return [
     { what: 'omnikv: SIGKILL, median', measured: ms(ownMs), target: '', holds: undefined },
@@ -139,9 +145,8 @@ await runScript('bench:failover', async () => {
   for (let repetition = 1; repetition <= given.count('repetitions'); repetition++) {
     for (const measured of systems) await measure(measured, 'SIGKILL', repetition);
   }
-  const own = systems.filter(({ system }) => system.name === 'omnikv');
   for (let repetition = 1; repetition <= given.count('pauses'); repetition++) {
-    for (const measured of own) await measure(measured, 'SIGSTOP', repetition);
+    for (const measured of systems) await measure(measured, 'SIGSTOP', repetition);
   }
   const others = systems.map(({ system }) => system.name).filter((name) => name !== 'omnikv');
   reportTargets({ targets: targetsOf(gaps, others), figures: gaps }, given.isJson);

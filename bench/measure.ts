@@ -1,9 +1,8 @@
 /** Runs the load processes side by side, from one start, and adds up what they saw. */
 
-import { spawn, type ChildProcess } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { mergeLatencies, type LoadResult } from './latencies.js';
+import { startLineProcess, type LineProcess } from './line-process.js';
 import { partsOf, type LoadOptions, type LoadPart } from './load-options.js';
 import type { PartResult } from './load-process.js';
 
@@ -21,46 +20,38 @@ export interface Measured {
   readonly putCount: number;
 }
 
-interface LoadProcess {
-  readonly child: ChildProcess;
-  readonly begin: (startAtEpochMs: number) => void;
-  /** The next line that it prints. */
-  readonly line: () => Promise<string>;
-}
+/** A driver's module exports this as `startLoad` if its client has a load process of its own. */
+export type StartLoad = (
+  part: LoadPart,
+  signal: AbortSignal,
+) => { readonly child: LineProcess; readonly parse: (line: string) => PartResult };
 
 export async function measure({ driverUrl, options, signal }: Load): Promise<Measured> {
-  const processes = partsOf(options).map((part) => startLoad(driverUrl, part, signal));
+  const driver = (await import(driverUrl)) as { readonly startLoad?: StartLoad };
+  const startLoad = driver.startLoad ?? loadInNode(driverUrl);
+  const loads = partsOf(options).map((part) => startLoad(part, signal));
   try {
-    await Promise.all(processes.map(({ line }) => line()));
+    await Promise.all(loads.map(({ child }) => child.line()));
     const startAtEpochMs = Date.now() + options.warmUpMs;
-    for (const { begin } of processes) begin(startAtEpochMs);
-    const lines = await Promise.all(processes.map(({ line }) => line()));
-    const parts = lines.map((line) => JSON.parse(line) as PartResult);
+    for (const { child } of loads) child.input.end(`${startAtEpochMs}\n`);
+    const lines = await Promise.all(loads.map(({ child }) => child.line()));
+    const parts = loads.map(({ parse }, at) => parse(lines[at]!));
     const latencies = parts.map((part) => part.latencies);
     return {
       result: mergeLatencies(latencies, options.durationMs),
       putCount: parts.reduce((sum, part) => sum + part.putCount, 0),
     };
   } finally {
-    for (const { child } of processes) child.kill('SIGKILL');
+    for (const { child } of loads) child.kill();
   }
 }
 
-function startLoad(driverUrl: string, part: LoadPart, signal: AbortSignal): LoadProcess {
-  const args = [LOAD_PROCESS, driverUrl, JSON.stringify(part)];
-  const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'], signal });
-  // Whatever ends it ends its output, and that is what is noticed.
-  child.on('error', () => undefined);
-  child.stdin.on('error', () => undefined);
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  return {
-    child,
-    begin: (startAtEpochMs) => child.stdin.end(`${startAtEpochMs}\n`),
-    line: async () => {
-      const next = await lines.next();
-      if (next.done !== true) return next.value;
-      if (signal.aborted) throw new Error('interrupted');
-      throw new Error(`the load on ${driverUrl} ended without a result`);
-    },
+function loadInNode(driverUrl: string): StartLoad {
+  return (part, signal) => {
+    const command = [process.execPath, LOAD_PROCESS, driverUrl, JSON.stringify(part)] as const;
+    return {
+      child: startLineProcess(`the load on ${driverUrl}`, command, signal),
+      parse: (line) => JSON.parse(line) as PartResult,
+    };
   };
 }

@@ -23,18 +23,24 @@ export function startProcess(
   }
 }
 
-export async function stopProcess(child: ChildProcess): Promise<void> {
+export async function stopProcess(
+  child: ChildProcess,
+  signal: NodeJS.Signals = 'SIGTERM',
+): Promise<void> {
   // Ctrl-C reaches the whole group: it may be gone.
   if (child.exitCode !== null || child.signalCode !== null) return;
   const ended = once(child, 'exit');
-  child.kill('SIGTERM');
+  child.kill(signal);
   const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
   await ended;
   clearTimeout(timer);
 }
 
-export async function stopAll(children: readonly ChildProcess[]): Promise<void> {
-  await Promise.all(children.map(stopProcess));
+export async function stopAll(
+  children: readonly ChildProcess[],
+  signal?: NodeJS.Signals,
+): Promise<void> {
+  await Promise.all(children.map((child) => stopProcess(child, signal)));
 }
 
 /** Ports of loopback that are free now, all different. */

@@ -1,5 +1,5 @@
 /**
- * What a run printed: the median of the repetitions, and ratios within each repetition.
+ * What a run printed: the medians of the repetitions, and their ratios.
  */
 
 import type { RunResult } from './run.js';
@@ -43,13 +43,18 @@ export function renderResults(measurements: readonly Measurement[]): string {
   return renderTable([['', ...COLUMNS.map(({ title }) => title)], ...rows]);
 }
 
-/** `base` as a multiple of each other system, throughput and p50: median, smallest, largest. */
+/**
+ * Prints `base` as a multiple of each other system, in throughput and p50: the ratio of the medians
+ * that `renderResults` prints, and the smallest and largest ratio within a repetition.
+ */
 export function renderRatios(measurements: readonly Measurement[], base: string): string {
   const others = systemsOf(measurements).filter((system) => system !== base);
   const rows = others.map((other) => {
     const figures = [opsPerSecond, p50Ms].flatMap((figure) => {
       const ratios = ratiosOf(measurements, { base, other, figure });
-      return [median(ratios), Math.min(...ratios), Math.max(...ratios)];
+      const medianOf = (name: string): number =>
+        median(measurements.filter(({ system }) => system === name).map(figure));
+      return [medianOf(base) / medianOf(other), Math.min(...ratios), Math.max(...ratios)];
     });
     return [`${base} / ${other}`, ...figures.map((ratio) => ratio.toFixed(2))];
   });

@@ -4,8 +4,13 @@
  * They come from a process of their own, and find new nodes by themselves.
  */
 
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+
+import { startLineProcess, type LineProcess } from './line-process.js';
+import { startEtcdLoad } from './peers/etcd-load.js';
+
+export const WRITERS = 256;
+const WRITES_PROCESS = fileURLToPath(new URL('./writes-process.js', import.meta.url));
 
 /** By the clock that the nodes' logs have, too. */
 export const nowMs = (): number => performance.timeOrigin + performance.now();
@@ -36,19 +41,26 @@ export async function whileWriting<Result>(
   load: WriteLoad,
   act: () => Promise<Result>,
 ): Promise<{ readonly result: Result; readonly writes: Writes }> {
-  const child = fork(new URL('./writes-process.js', import.meta.url), [JSON.stringify(load)]);
-  const ended = once(child, 'exit').then(() => {
-    throw new Error('the writers ended without a result');
-  });
+  const child = startWriters(load);
   try {
-    await Promise.race([once(child, 'message'), ended]);
-    const result = await Promise.race([act(), ended]);
-    child.send('end');
-    const [bursts] = (await Promise.race([once(child, 'message'), ended])) as [readonly Burst[]];
-    return { result, writes: new Writes(bursts) };
+    await child.line();
+    const output = child.line();
+    const acting = act();
+    // The writers print nothing more until their input ends, so only a failure can come first.
+    await Promise.race([acting, output]);
+    child.input.end();
+    const bursts = JSON.parse(await output) as readonly Burst[];
+    return { result: await acting, writes: new Writes(bursts) };
   } finally {
-    child.kill('SIGKILL');
+    child.kill();
   }
+}
+
+function startWriters(load: WriteLoad): LineProcess {
+  const { etcdAddress, keys: keyCount, valueBytes } = load;
+  if (etcdAddress !== undefined)
+    return startEtcdLoad('writes', etcdAddress, { concurrency: WRITERS, keyCount, valueBytes });
+  return startLineProcess('the writers', [process.execPath, WRITES_PROCESS, JSON.stringify(load)]);
 }
 
 export class Writes {

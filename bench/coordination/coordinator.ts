@@ -1,14 +1,18 @@
-/** The operations that the coordination benchmark needs from each system. */
+/** The measurements that the coordination benchmark takes of each system. */
 
-export interface Coordinator {
-  put(key: string, value: number): Promise<unknown>;
-  /** Checks that a key that is never written is absent, and writes two keys, in one transaction. */
-  writeTwo(first: string, second: string, value: number): Promise<unknown>;
-  /** Creates one contender. Each call of the result waits for the lock and releases it. */
-  contender(name: string): Promise<() => Promise<void>>;
-  /** Resolves when the watch is established. `close` ends it. */
-  watch(prefix: string, onValue: (value: number) => void): Promise<void>;
-  close(): Promise<void>;
+export interface Workload {
+  /** The number of callers, contenders or watchers. */
+  readonly concurrency: number;
+  /** The key that a transaction checks, the name of the lock, or the watched prefix. */
+  readonly name: string;
+  readonly durationMs: number;
 }
 
-export const GUARD_KEY = 'guard';
+export interface Coordinator {
+  /** Returns the rate of transactions that check that one key is absent, and write two others. */
+  transactions(workload: Workload & { readonly keyCount: number }): Promise<number>;
+  /** Returns how often per second a contender acquires and releases the lock. */
+  locks(workload: Workload): Promise<number>;
+  /** Returns the 99th percentile of the milliseconds from the start of a put until a watcher has it. */
+  watches(workload: Workload & { readonly intervalMs: number }): Promise<number>;
+}

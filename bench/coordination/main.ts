@@ -1,18 +1,24 @@
 /**
  * Transactions, locks, watches and expiry, against etcd and against plain puts in the same run.
  *
- * npm run bench:coordination -- --repetitions 3 --duration 3
+ * npm run bench:coordination -- --repetitions 3 --duration 3 --vs etcd,puts
  */
 
 import { readArguments } from '../bench-options.js';
 import { runScript } from '../bench-run.js';
 import { targetOf, withContestants } from '../comparison.js';
 import { reportTargets } from '../targets.js';
-import { compareCoordination } from './comparisons.js';
+import { compareWithEtcd, compareWithPlainPuts } from './comparisons.js';
 
 await runScript('bench:coordination', async () => {
-  const given = readArguments({ repetitions: '3', duration: '3' });
+  const given = readArguments({ repetitions: '3', duration: '3', vs: 'etcd,puts' });
+  const others = given.subset('vs');
   const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
-  const figures = await withContestants((contestants) => compareCoordination(contestants, rounds));
+  const figures = await withContestants(async (contestants) => [
+    ...(others.includes('etcd') ? await compareWithEtcd(contestants, rounds) : []),
+    ...(others.includes('puts')
+      ? await compareWithPlainPuts(contestants.omnikv.directory, rounds)
+      : []),
+  ]);
   reportTargets({ targets: figures.map(targetOf), figures }, given.isJson);
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { startEtcd, statusAt } from '../peers/etcd-system.js';
+import { startEtcd } from '../peers/etcd-system.js';
 import { freePorts, stopAll, untilReady } from '../processes.js';
 
 const NODES = [1, 2, 3];
@@ -94,23 +94,30 @@ export async function startEtcdOverTls(directory: string): Promise<LoadedCluster
   ]);
   const cluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
   const children = members.map((member) => {
-    const listen = `--listen-client-urls=${member.clientUrl},${member.statusUrl}`;
+    // If HTTP has no port of its own, etcd serves gRPC over TLS through Go's slower HTTP server.
+    const listen = `--listen-client-http-urls=${member.statusUrl}`;
     return startEtcd(member, cluster, [...tlsFlags, listen]);
   });
-  let hosts = '';
+  let url = '';
   try {
     await untilReady('etcd', async () => {
-      const statuses = await Promise.all(members.map(({ statusUrl }) => statusAt(statusUrl)));
-      const at = statuses.findIndex(({ leader, header }) => leader === header.member_id);
-      hosts = members[at]?.clientUrl ?? '';
-      return hosts !== '';
+      const at = (await Promise.all(members.map(({ statusUrl }) => isLeader(statusUrl)))).indexOf(
+        true,
+      );
+      url = members[at]?.clientUrl ?? '';
+      return url !== '';
     });
   } catch (error) {
     await stopAll(children);
     throw error;
   }
-  const address = JSON.stringify({ hosts, certificate, key });
-  return { driver: './peers/etcd-driver.js', address, stop: () => stopAll(children) };
+  const address = JSON.stringify({ url, certificate, key });
+  return { driver: './peers/etcd-driver.js', address, stop: () => stopAll(children, 'SIGKILL') };
+}
+
+async function isLeader(statusUrl: string): Promise<boolean> {
+  const response = await fetch(`${statusUrl}/metrics`);
+  return /^etcd_server_is_leader 1$/m.test(await response.text());
 }
 
 /** One self-signed certificate serves as authority, server and client. It uses omnikv's curve. */

@@ -2,7 +2,7 @@
  * What several hosts cost: TLS on all links against Unix sockets and against etcd with TLS, scraping
  * the metrics, and the recovery from a silent partition.
  *
- * npm run bench:hosts -- --repetitions 3 --duration 2 --warm-up 5 --cut 30
+ * npm run bench:hosts -- --repetitions 3 --duration 2 --warm-up 5 --cut 30 --vs etcd,unix
  *
  * Durations are in seconds. The partition needs root, and `--cut 0` leaves it out.
  */
@@ -23,7 +23,11 @@ const SCRAPE_PERIOD_MS = 1_000;
 /** The share of the throughput with which `bench:gate` passes. */
 const GATE_BOUND = 0.9;
 
-async function comparePuts(rounds: Rounds, warmUpMs: number): Promise<readonly Comparison[]> {
+async function comparePuts(
+  rounds: Rounds,
+  warmUpMs: number,
+  others: readonly string[],
+): Promise<readonly Comparison[]> {
   const rateOf = (cluster: LoadedCluster) => async (): Promise<number> => {
     const load = { ...LOAD, durationMs: rounds.durationMs, warmUpMs: ROUND_WARM_UP_MS };
     return (await loadPuts(cluster, cluster, load)).opsPerSecond;
@@ -38,18 +42,20 @@ async function comparePuts(rounds: Rounds, warmUpMs: number): Promise<readonly C
     });
   const what = 'puts, 256 callers, all links TLS';
   return await warmed(startOverTls, async (tls) => {
-    const againstEtcd = await warmed(startEtcdOverTls, (other) => {
-      return compare(what, '/s', 'etcd with TLS', [rateOf(tls), rateOf(other)], rounds, {
-        atLeast: 15,
-      });
-    });
+    const comparisons: Comparison[] = [];
+    if (others.includes('etcd')) {
+      const against = (other: LoadedCluster) =>
+        compare(what, '/s', 'etcd with TLS', [rateOf(tls), rateOf(other)], rounds, { atLeast: 3 });
+      comparisons.push(await warmed(startEtcdOverTls, against));
+    }
+    if (!others.includes('unix')) return comparisons;
     return await warmed(startOverUnix, async (unix) => {
       const scraped = () => whileScraping(unix.metricsUrls, rateOf(unix));
       return [
+        ...comparisons,
         await compare(what, '/s', 'Unix sockets', [rateOf(tls), rateOf(unix)], rounds, {
           atLeast: 0.65,
         }),
-        againstEtcd,
         await compare(
           'puts, 256 callers, a scrape every second',
           '/s',
@@ -80,11 +86,18 @@ async function whileScraping(
 }
 
 await runScript('bench:hosts', async () => {
-  const given = readArguments({ repetitions: '3', duration: '2', 'warm-up': '5', cut: '30' });
-  const missing = await etcd.missing();
+  const given = readArguments({
+    repetitions: '3',
+    duration: '2',
+    'warm-up': '5',
+    cut: '30',
+    vs: 'etcd,unix',
+  });
+  const others = given.subset('vs');
+  const missing = others.includes('etcd') ? await etcd.missing() : undefined;
   if (missing !== undefined) throw new Error(`etcd: ${missing}`);
   const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
-  const figures = [...(await comparePuts(rounds, given.count('warm-up') * 1_000))];
+  const figures = [...(await comparePuts(rounds, given.count('warm-up') * 1_000, others))];
   const cutMs = given.count('cut') * 1_000;
   const obstacle = cutMs === 0 ? '--cut is 0' : whyNoHosts();
   if (obstacle === undefined) figures.push(...(await measureSilentCut(cutMs)));

@@ -58,7 +58,6 @@ export async function measureSilentCut(cutMs: number): Promise<readonly Comparis
         against: 'an election timeout',
         own,
         other: ELECTION_TIMEOUT_MS,
-        ratio: own / ELECTION_TIMEOUT_MS,
         goal: { atMost: 3 },
       };
     });

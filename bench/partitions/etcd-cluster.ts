@@ -1,12 +1,13 @@
 /**
  * A cluster of etcd, default timings, each member behind a proxy of the harness.
  *
- * Its clients speak to one member each, over the HTTP gateway: no client's balancer or circuit
- * breaker is part of what is measured.
+ * Each client is etcd's Go client with the address of one member, so no balancer is part of what is
+ * measured.
  */
 
 import { join } from 'node:path';
-import { missingFor } from '../peers/missing.js';
+import { connect } from '../peers/etcd-driver.js';
+import { ETCD_SERVER, missingEtcd } from '../peers/etcd-load.js';
 import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
 import {
   CALL_DEADLINE_MS,
@@ -44,9 +45,7 @@ export const etcdBehindProxies: PartitionedSystem = {
   name: 'etcd',
   electionTimeoutMs: 1_000,
   hasLossAndDelay: false,
-  missing: async () => {
-    return await Promise.resolve(missingFor({ program: 'etcd', debianPackage: 'etcd-server' }));
-  },
+  missing: () => Promise.resolve(missingEtcd()),
   start: async ({ directory, nodeCount }) => {
     const members = await membersIn(directory, nodeCount);
     const links = new CutLinks();
@@ -55,7 +54,7 @@ export const etcdBehindProxies: PartitionedSystem = {
     );
     const children = members.map((member) => startMember(member, members));
     const stop = async (): Promise<void> => {
-      await stopAll(children);
+      await stopAll(children, 'SIGKILL');
       await Promise.all(proxies.map((proxy) => proxy.close()));
     };
     try {
@@ -79,7 +78,7 @@ function clusterOf(members: readonly Member[], { links, proxies, stop }: Parts):
   const memberOf = (node: number): Member => members[node - 1]!;
   return {
     nodes: members.map(({ node }) => node),
-    connect: async (node) => await Promise.resolve(clientOf(memberOf(node))),
+    connect: (node) => clientOf(memberOf(node)),
     view: async (node) => await viewOf(memberOf(node)),
     set: async (troubles) => {
       if (!hasOnlyCuts(troubles)) throw new Error('the proxies of etcd can cut and no more');
@@ -140,7 +139,7 @@ function startMember(member: Member, members: readonly Member[]) {
     ...['--initial-advertise-peer-urls', advertised(member)],
     ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
   ];
-  return startProcess('etcd', args, `${member.dataPath}.log`);
+  return startProcess(ETCD_SERVER, args, `${member.dataPath}.log`);
 }
 
 async function isHealthy(clientUrl: string): Promise<boolean> {
@@ -148,15 +147,12 @@ async function isHealthy(clientUrl: string): Promise<boolean> {
   return ((await response.json()) as { readonly health: string }).health === 'true';
 }
 
-function clientOf(member: Member): NodeClient {
-  const base64 = (text: string): string => Buffer.from(text).toString('base64');
+async function clientOf({ clientUrl }: Member): Promise<NodeClient> {
+  const driver = await connect({ address: clientUrl, valueBytes: 8 }, CALL_DEADLINE_MS);
   return {
-    put: async (key, value) => {
-      const body = { key: base64(key), value: base64(String(value)) };
-      return await postTo(member, '/v3/kv/put', body);
-    },
-    get: async (key) => await postTo(member, '/v3/kv/range', { key: base64(key) }),
-    close: () => undefined,
+    put: (key, value) => driver.put(key, Number(value)),
+    get: (key) => driver.get(key),
+    close: () => void driver.close(),
   };
 }
 

@@ -1,44 +1,62 @@
-/**
- * etcd3 over gRPC, one connection to the leader. The address is its URL, or for mutual TLS a JSON
- * object with `hosts` and the paths of `certificate` and `key`.
- */
+/** etcd's Go client, which runs a whole load by itself and single calls through a pipe. */
 
-import { readFileSync } from 'node:fs';
-import type { Connect } from '../system.js';
-import { valueOf } from '../values.js';
-import { requirePeer } from './peer-package.js';
+import { Latencies } from '../latencies.js';
+import type { StartLoad } from '../measure.js';
+import type { Driver, DriverOptions } from '../system.js';
+import { startEtcdLoad } from './etcd-load.js';
 
-interface EtcdClient {
-  put(key: string): { value(value: Buffer): { exec(): Promise<unknown> } };
-  get(key: string): { exec(): Promise<unknown> };
-  close(): void;
+interface Samples {
+  /** The start and the end of each call, in milliseconds since the measured time began. */
+  readonly samples: readonly (readonly [number, number])[] | null;
+  readonly putCount: number;
 }
 
-interface EtcdPackage {
-  readonly Etcd3: new (options: object) => EtcdClient;
-}
+export const startLoad: StartLoad = (part, signal) => ({
+  child: startEtcdLoad('load', part.address, part, signal),
+  parse: (line) => {
+    const { samples, putCount } = JSON.parse(line) as Samples;
+    const latencies = new Latencies({ startMs: 0, durationMs: part.durationMs });
+    for (const [beganMs, answeredMs] of samples ?? []) latencies.record(beganMs, answeredMs);
+    return { latencies: latencies.encode(), putCount };
+  },
+});
 
-function optionsOf(address: string): object {
-  if (!address.startsWith('{')) return { hosts: address };
-  const { hosts, certificate, key } = JSON.parse(address) as Record<
-    'hosts' | 'certificate' | 'key',
-    string
-  >;
-  const certChain = readFileSync(certificate);
-  const credentials = { rootCertificate: certChain, certChain, privateKey: readFileSync(key) };
-  // TLS does not allow an IP address as the server name.
-  return { hosts, credentials, grpcOptions: { 'grpc.ssl_target_name_override': 'etcd' } };
-}
-
-export const connect: Connect = async ({ address, valueBytes }) => {
-  const { Etcd3 } = requirePeer('etcd3') as EtcdPackage;
-  const client = new Etcd3(optionsOf(address));
-  return await Promise.resolve({
-    put: (key, sequence) => client.put(key).value(valueOf(valueBytes, sequence)).exec(),
-    get: (key) => client.get(key).exec(),
-    close: async () => {
-      client.close();
-      await Promise.resolve();
-    },
+/** The pipe costs CPU time, so this driver suits measuring pauses and not throughput. */
+export async function connect(
+  { address, valueBytes }: Omit<DriverOptions, 'concurrency'>,
+  deadlineMs?: number,
+): Promise<Driver> {
+  const child = startEtcdLoad('calls', address, { valueBytes });
+  await child.line();
+  const pending = new Map<number, (error?: string) => void>();
+  let nextId = 0;
+  let isClosed = false;
+  const readResponses = async (): Promise<never> => {
+    for (;;) {
+      const { id, error } = JSON.parse(await child.line()) as { id: number; error?: string };
+      pending.get(id)?.(error);
+      pending.delete(id);
+    }
+  };
+  const closed = readResponses().catch(() => {
+    isClosed = true;
+    for (const settle of pending.values()) settle('the client has exited');
   });
-};
+  const call = (request: object): Promise<void> =>
+    new Promise((resolve, reject) => {
+      if (isClosed) throw new Error('etcd: the client has exited');
+      const id = nextId++;
+      pending.set(id, (error) =>
+        error === undefined ? resolve() : reject(new Error(`etcd: ${error}`)),
+      );
+      child.input.write(`${JSON.stringify({ ...request, id, deadlineMs })}\n`);
+    });
+  return {
+    put: (key, sequence) => call({ key, sequence }),
+    get: (key) => call({ key }),
+    close: async () => {
+      child.kill();
+      await closed;
+    },
+  };
+}

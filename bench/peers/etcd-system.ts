@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
 import type { RunningNode, System } from '../system.js';
-import { missingFor } from './missing.js';
+import { ETCD_SERVER, missingEtcd } from './etcd-load.js';
 
 interface Status {
   readonly header: { readonly member_id: string };
@@ -39,17 +39,14 @@ export function startEtcd(
     ...['--initial-advertise-peer-urls', member.peerUrl],
     ...['--initial-cluster', cluster, ...more],
   ];
-  return startProcess('etcd', args, `${member.dataPath}.log`);
+  return startProcess(ETCD_SERVER, args, `${member.dataPath}.log`);
 }
 
 function etcdWith(name: string, timings: readonly string[]): System {
   return {
     name,
     durability: `a majority's fdatasync; gets linearizable${timings.map((t) => ` ${t}`).join('')}`,
-    missing: async () => {
-      const needs = { program: 'etcd', debianPackage: 'etcd-server', clientPackage: 'etcd3' };
-      return await Promise.resolve(missingFor(needs));
-    },
+    missing: () => Promise.resolve(missingEtcd()),
     start: async ({ directory, nodeCount }) => {
       const ports = await freePorts(2 * nodeCount);
       const members = Array.from({ length: nodeCount }, (_, i) => ({
@@ -83,7 +80,8 @@ function etcdWith(name: string, timings: readonly string[]): System {
         address: first?.clientUrl ?? '',
         nodes,
         leader: async () => nodes[await leaderAt()],
-        stop: () => stopAll(children),
+        // The data is discarded, and a member without a quorum takes seconds to stop by itself.
+        stop: () => stopAll(children, 'SIGKILL'),
       };
     },
   };

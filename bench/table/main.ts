@@ -16,6 +16,7 @@ import { execa } from 'execa';
 import { reasonOf } from '../../src/core/errors.js';
 import { readArguments } from '../bench-options.js';
 import { runScript } from '../bench-run.js';
+import { ETCD_SERVER } from '../peers/etcd-load.js';
 import { untilInterrupted } from '../run.js';
 import { renderTargets, say, type Target } from '../targets.js';
 import { renderSection, withBlock, writeBlock } from './page.js';
@@ -43,12 +44,12 @@ async function describeCommit(): Promise<string> {
 
 async function describeMachine(): Promise<string> {
   const versions = [`Node ${process.versions.node}`];
-  for (const [name, program] of Object.entries({ etcd: 'etcd', Redis: 'redis-server' })) {
+  for (const [name, program] of Object.entries({ etcd: ETCD_SERVER, Redis: 'redis-server' })) {
     const { stdout, failed } = await execa(program, ['--version'], { reject: false });
     if (!failed) versions.push(`${name} ${/\d+(\.\d+)+/.exec(stdout)?.[0] ?? ''}`);
   }
   const cores = `${availableParallelism()} cores (${cpus()[0]?.model ?? 'unknown'})`;
-  return `${versions.join(', ')}, ${cores}.`;
+  return `${cores}, with ${versions.join(', ')}`;
 }
 
 await runScript('bench:table', async () => {
@@ -71,9 +72,8 @@ await runScript('bench:table', async () => {
     const startMs = performance.now();
     try {
       const rows = await section.measure(settings);
-      const block = renderSection(section, rows, commit);
+      const block = renderSection(section, rows, `${commit} on ${machine}`);
       process.stdout.write(`${block}\n\n`);
-      await writeBlock(path, 'setup', machine);
       await writeBlock(path, section.name, block);
       targets.push(...rows.flatMap(({ target }) => target ?? []));
     } catch (error) {

@@ -6,11 +6,12 @@ import type { Row, Section } from './sections.js';
 
 const END_MARKER = '<!-- end -->';
 
-export function renderSection({ title }: Section, rows: readonly Row[], commit: string): string {
+/** `setup` names the commit and the machine, which can differ between sections. */
+export function renderSection({ title }: Section, rows: readonly Row[], setup: string): string {
   const header = ['', 'omnikv', 'Compared with', 'Ratio'];
   const lines = [header, ...rows.map(({ cells }) => cells)].map((row) => `| ${row.join(' | ')} |`);
   lines.splice(1, 0, '|---|---|---|---|');
-  return `### ${title}\n\n${lines.join('\n')}\n\nMeasured at commit ${commit}.`;
+  return `### ${title}\n\n${lines.join('\n')}\n\nMeasured at commit ${setup}.`;
 }
 
 /** Returns the page with new content in the named block. Throws if the page has no such block. */

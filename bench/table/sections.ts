@@ -8,7 +8,7 @@ import { execaNode } from 'execa';
 
 import { format, formatRatio, targetOf, type Comparison } from '../comparison.js';
 import type { Run } from '../partitions/report.js';
-import { median, opsPerSecond, ratiosOf, type Measurement } from '../report.js';
+import { median, opsPerSecond, type Measurement } from '../report.js';
 import type { Target } from '../targets.js';
 
 export interface Row {
@@ -41,13 +41,15 @@ interface StartTimes {
 }
 
 /** A benchmark that runs for longer is interrupted, and then has `CLEANUP_MS` to stop its nodes. */
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 600_000;
 const CLEANUP_MS = 20_000;
-const CUT_SECONDS = 10;
-const PARTITIONS = {
-  'quorum-loss': 'Only one follower of five nodes reaches a majority: next write',
-  constrained: 'The same, and its log is behind: next write',
+const CUT_SECONDS = 8;
+const FAILURES = {
+  SIGKILL: 'The leader is killed, and its sockets close: next write',
+  SIGSTOP: 'The leader goes silent: next write',
 };
+/** etcd draws its election timeout at random, so each repetition times several failures. */
+const FAILURES_PER_REPETITION = 3;
 const SKELETON_LOADS = [
   { what: 'Puts of 8 bytes, 256 callers', valueBytes: 8, atLeast: 0.85 },
   { what: 'Puts of 1 KiB, 256 callers', valueBytes: 1_024, atLeast: 0.7 },
@@ -59,17 +61,27 @@ export const SECTIONS: readonly Section[] = [
   { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('table/throughput.js') },
   {
     name: 'coordination',
-    title: 'Transactions, locks, watches and TTLs',
-    measure: comparisonsOf('coordination/main.js'),
+    title: 'Transactions, locks and watches',
+    measure: comparisonsOf('coordination/main.js', () => '--vs etcd'),
   },
+  { name: 'tls', title: 'TLS', measure: comparisonsOf('hosts/main.js', () => '--vs etcd --cut 0') },
   { name: 'failover', title: 'Failover', measure: failoverRows },
   { name: 'partitions', title: 'Partial partitions', measure: partitionRows },
+  {
+    name: 'overhead',
+    title: 'The cost of TTLs and idle watches',
+    measure: comparisonsOf('coordination/main.js', () => '--vs puts'),
+  },
   {
     name: 'redis',
     title: 'The Redis gateway',
     measure: comparisonsOf('redis/main.js', ({ repetitions }) => `--kills ${repetitions}`),
   },
-  { name: 'hosts', title: 'Several hosts', measure: comparisonsOf('hosts/main.js') },
+  {
+    name: 'hosts',
+    title: 'Several hosts',
+    measure: comparisonsOf('hosts/main.js', () => '--vs unix'),
+  },
   { name: 'skeleton', title: 'The cost of consensus', measure: skeletonRows },
   { name: 'machine', title: 'Your own state machine', measure: comparisonsOf('machine/main.js') },
   { name: 'core', title: 'The log library', measure: coreRows },
@@ -96,11 +108,16 @@ async function figuresOf<T>(script: string, args: string): Promise<T> {
 }
 
 function rowOf(comparison: Comparison): Row {
-  const { what, unit, against, own, other, ratio, goal } = comparison;
+  const { what, unit, against, own, other, goal } = comparison;
   // Capitalise a first word, but not the name of a program such as redis-benchmark.
   const title = what.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
   return {
-    cells: [title, format(own, unit), `${against}: ${format(other, unit)}`, formatRatio(ratio)],
+    cells: [
+      title,
+      format(own, unit),
+      `${against}: ${format(other, unit)}`,
+      formatRatio(own, other),
+    ],
     target: goal && targetOf(comparison),
   };
 }
@@ -118,31 +135,59 @@ function comparisonsOf(
 }
 
 async function failoverRows({ repetitions }: Settings): Promise<Row[]> {
-  const gaps = await figuresOf<Gap[]>('failover.js', `--repetitions ${repetitions} --pauses 1`);
-  const medianOf = (name: string): string => {
-    const kills = gaps.filter(({ system, signal }) => system === name && signal === 'SIGKILL');
-    if (kills.length === 0) throw new Error(`${name} was not measured`);
-    return format(median(kills.map(({ gapMs }) => gapMs)), 'ms');
-  };
-  const other = `etcd: ${medianOf('etcd')}; tuned: ${medianOf('etcd-tuned')}`;
-  return [{ cells: ['The leader is killed: next write', medianOf('omnikv'), other, ''] }];
+  const count = FAILURES_PER_REPETITION * repetitions;
+  const gaps = await figuresOf<Gap[]>('failover.js', `--repetitions ${count} --pauses ${count}`);
+  return Object.entries(FAILURES).map(([failure, what]) => {
+    const medianOf = (name: string): string => {
+      const own = gaps.filter(({ system, signal }) => system === name && signal === failure);
+      if (own.length === 0) throw new Error(`${name} was not measured`);
+      return format(median(own.map(({ gapMs }) => gapMs)), 'ms');
+    };
+    const other = `etcd: ${medianOf('etcd')}; tuned: ${medianOf('etcd-tuned')}`;
+    return { cells: [what, medianOf('omnikv'), other, ''] };
+  });
 }
 
-async function partitionRows(): Promise<Row[]> {
-  const scenarios = Object.keys(PARTITIONS).join(',');
-  const args = `--vs etcd --scenario ${scenarios} --cut ${CUT_SECONDS} --after 1`;
+async function partitionRows({ repetitions }: Settings): Promise<Row[]> {
+  const args = `--vs etcd --repetitions ${repetitions} --cut ${CUT_SECONDS} --after 1`;
   const runs = await figuresOf<Run[]>('partitions/main.js', args);
-  return Object.entries(PARTITIONS).map(([scenario, what]) => {
-    const firstWriteOf = (system: string): string => {
-      const run = runs.find((each) => each.scenario === scenario && each.system === system);
-      if (run === undefined) throw new Error(`${system} was not measured`);
-      const { firstNewWriteMs } = run;
-      return firstNewWriteMs === undefined
-        ? `none in ${CUT_SECONDS} s`
-        : format(firstNewWriteMs, 'ms');
+  const row = (scenario: string, what: string, describe: (own: readonly Run[]) => string): Row => {
+    const cellOf = (system: string): string => {
+      const own = runs.filter((run) => run.scenario === scenario && run.system === system);
+      if (own.length === 0) throw new Error(`${system} was not measured`);
+      return describe(own);
     };
-    return { cells: [what, firstWriteOf('omnikv'), `etcd: ${firstWriteOf('etcd')}`, ''] };
-  });
+    return { cells: [what, cellOf('omnikv'), `etcd: ${cellOf('etcd')}`, ''] };
+  };
+  return [
+    row(
+      'quorum-loss',
+      'Quorum loss: only one follower of five nodes reaches a majority; next write',
+      nextWriteOf,
+    ),
+    row(
+      'constrained',
+      "Constrained: the same, and that follower's log is behind; next write",
+      nextWriteOf,
+    ),
+    row(
+      'chained',
+      'Chained: one follower of three nodes loses its link to the leader; time in which it serves writes',
+      availabilityOf,
+    ),
+  ];
+}
+
+function nextWriteOf(runs: readonly Run[]): string {
+  const delayMs = median(runs.map(({ firstNewWriteMs }) => firstNewWriteMs ?? Infinity));
+  if (delayMs === Infinity) return `none in ${CUT_SECONDS} s`;
+  const timeouts = delayMs / runs[0]!.electionTimeoutMs;
+  return `${format(delayMs, 'ms')} (${timeouts.toFixed(1)} election timeouts)`;
+}
+
+function availabilityOf(runs: readonly Run[]): string {
+  const share = median(runs.map(({ availability, roles }) => availability[roles.far] ?? 0));
+  return `${(100 * share).toFixed(0)} %`;
 }
 
 async function skeletonRows({ repetitions, durationSeconds }: Settings): Promise<Row[]> {
@@ -152,7 +197,6 @@ async function skeletonRows({ repetitions, durationSeconds }: Settings): Promise
     const { measurements } = await outputOf<{ measurements: Measurement[] }>('main.js', args);
     const rateOf = (name: string): number =>
       median(measurements.filter(({ system }) => system === name).map(opsPerSecond));
-    const sides = { base: 'omnikv', other: 'skeleton', figure: opsPerSecond };
     rows.push(
       rowOf({
         what,
@@ -160,7 +204,6 @@ async function skeletonRows({ repetitions, durationSeconds }: Settings): Promise
         against: 'skeleton',
         own: rateOf('omnikv'),
         other: rateOf('skeleton'),
-        ratio: median(ratiosOf(measurements, sides)),
         goal: { atLeast },
       }),
     );
@@ -182,7 +225,6 @@ async function startRows({ repetitions }: Settings): Promise<Row[]> {
       against: '`node -e 0`',
       own: median(commands.get),
       other: median(node),
-      ratio: median(commands.get.map((getMs, round) => getMs / node[round]!)),
       goal: { atMost: 1.8 },
     }),
   ];

@@ -1,5 +1,5 @@
 /**
- * Ratios are taken within a repetition, so that a machine that drifts does not decide.
+ * A ratio is that of the printed medians, and its spread is taken within repetitions.
  */
 
 import { expect, it } from 'vitest';
@@ -28,6 +28,19 @@ it('compares each repetition with itself, in throughput and in p50', () => {
   expect(renderRatios(DRIFTING, 'omnikv').split('\n')[1]).toMatch(
     /^omnikv \/ skeleton +0\.50 +0\.50 +0\.75 +1\.00 +1\.00 +1\.00$/,
   );
+});
+
+it('prints the ratio of the medians, also if the median of the ratios differs', () => {
+  const rates = [
+    [100, 400],
+    [200, 100],
+    [300, 200],
+  ] as const;
+  const measurements = rates.flatMap(([own, other], at) => [
+    measured('omnikv', at + 1, own),
+    measured('skeleton', at + 1, other),
+  ]);
+  expect(renderRatios(measurements, 'omnikv')).toMatch(/skeleton +1\.00 +0\.25 +2\.00 /);
 });
 
 it('leaves out a repetition that has no pair', () => {
