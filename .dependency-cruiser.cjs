@@ -20,6 +20,7 @@ const MODULES = {
   codec:     { node: ['buffer', 'zlib'] },
   omnipaxos: {},
   kv:        { types: ['omnipaxos'] },
+  lua:       {},
   keyspace:  { imports: ['kv', 'lua'] },
   machine:   { imports: ['kv/operations'], types: ['kv'] },
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers'] },

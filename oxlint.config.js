@@ -12,6 +12,7 @@ const pureModules = [
   'omnipaxos',
   'kv',
   'keyspace',
+  'lua',
   'storage',
   'replica',
   'simulator',

@@ -504,3 +504,11 @@ export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
 
 /** The log lines that a server process keeps in memory, for `why` and `top` on other hosts. */
 export const MAX_RECENT_EVENTS = 200;
+/** A node keeps this many compiled scripts, and asks the gateway for the body of any other. */
+export const MAX_COMPILED_SCRIPTS = 4_096;
+/** The memory that compiling may allocate: for one script, and for all that a node keeps. */
+export const MAX_COMPILED_SCRIPT_BYTES = 64 * MiB;
+/** The units of work for compiling one script, which bound the pause of a gateway at SCRIPT LOAD. */
+export const MAX_SCRIPT_COMPILATION_WORK = 20_000_000;
+/** Tables in a script's reply may nest this deep. A deeper one becomes an error, as in Redis. */
+export const MAX_SCRIPT_REPLY_DEPTH = 1_000;

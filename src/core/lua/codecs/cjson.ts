@@ -1,0 +1,112 @@
+/** The `cjson` library. A change of its settings lasts until the script ends. */
+
+import { type Members, tableOf } from '../library/define.js';
+import {
+  failOnArgument,
+  intArgument,
+  optionArgument,
+  stringArgument,
+} from '../runtime/arguments.js';
+import { allocate, charge } from '../runtime/meter.js';
+import { perRun } from '../runtime/run-state.js';
+import { type Native, NULL_POINTER, type Result, type Value } from '../runtime/values.js';
+import { decodeJson, type DecoderSettings } from './json-decoder.js';
+import { encodeJson, type EncoderSettings } from './json-encoder.js';
+
+interface Settings {
+  readonly encoder: EncoderSettings;
+  readonly decoder: DecoderSettings;
+  /** Scripts can read and write this setting, but the encoder has no buffer to keep. */
+  keepBuffer: string;
+}
+
+const MAX_INT = 2 ** 31 - 1;
+const SWITCH = ['off', 'on'];
+
+export const CJSON = cjsonLibrary(perRun(defaultSettings));
+
+function defaultSettings(): Settings {
+  return {
+    encoder: {
+      maxDepth: 1_000,
+      precision: 14,
+      invalidNumbers: 'off',
+      convertSparse: 'off',
+      sparseRatio: 2,
+      sparseSafe: 10,
+    },
+    decoder: { maxDepth: 1_000, invalidNumbers: 'on' },
+    keepBuffer: 'on',
+  };
+}
+
+function cjsonLibrary(current: () => Settings): Members {
+  const accessor =
+    (maxCount: number, update: (args: Value[], settings: Settings) => Result): Native =>
+    (args) => {
+      if (args.length > maxCount) failOnArgument(maxCount, 'found too many arguments');
+      return update(args, current());
+    };
+  return {
+    _NAME: 'cjson',
+    _VERSION: '2.1.0',
+    null: NULL_POINTER,
+    encode: (args) => encodeJson(onlyArgument(args)[0], current().encoder),
+    decode: (args) => decodeJson(stringArgument(onlyArgument(args), 0), current().decoder),
+    new: () => {
+      charge(200);
+      allocate(2_048);
+      const settings = defaultSettings();
+      return tableOf(cjsonLibrary(() => settings));
+    },
+    encode_max_depth: accessor(1, (args, { encoder }) => {
+      return (encoder.maxDepth = integerSetting(args, 0, encoder.maxDepth, 1, MAX_INT));
+    }),
+    decode_max_depth: accessor(1, (args, { decoder }) => {
+      return (decoder.maxDepth = integerSetting(args, 0, decoder.maxDepth, 1, MAX_INT));
+    }),
+    encode_number_precision: accessor(1, (args, { encoder }) => {
+      return (encoder.precision = integerSetting(args, 0, encoder.precision, 1, 14));
+    }),
+    encode_keep_buffer: accessor(1, (args, settings) =>
+      shown((settings.keepBuffer = choice(args, settings.keepBuffer, SWITCH))),
+    ),
+    encode_invalid_numbers: accessor(1, (args, { encoder }) =>
+      shown((encoder.invalidNumbers = choice(args, encoder.invalidNumbers, [...SWITCH, 'null']))),
+    ),
+    decode_invalid_numbers: accessor(1, (args, { decoder }) =>
+      shown((decoder.invalidNumbers = choice(args, decoder.invalidNumbers, SWITCH))),
+    ),
+    encode_sparse_array: accessor(3, (args, { encoder }) => [
+      shown((encoder.convertSparse = choice(args, encoder.convertSparse, SWITCH))),
+      (encoder.sparseRatio = integerSetting(args, 1, encoder.sparseRatio, 0, MAX_INT)),
+      (encoder.sparseSafe = integerSetting(args, 2, encoder.sparseSafe, 0, MAX_INT)),
+    ]),
+  };
+}
+
+function onlyArgument(args: Value[]): Value[] {
+  charge(6);
+  return args.length === 1 ? args : failOnArgument(0, 'expected 1 argument');
+}
+
+function integerSetting(
+  args: Value[],
+  at: number,
+  current: number,
+  min: number,
+  max: number,
+): number {
+  const value = intArgument(args, at, current);
+  if (value < min || value > max) failOnArgument(0, `expected integer between ${min} and ${max}`);
+  return value;
+}
+
+function choice(args: Value[], current: string, options: readonly string[]): string {
+  if (typeof args[0] === 'boolean') return args[0] ? 'on' : 'off';
+  return optionArgument(args, 0, options, current);
+}
+
+function shown(option: string): Value {
+  return SWITCH.includes(option) ? option === 'on' : option;
+}

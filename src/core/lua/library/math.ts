@@ -1,0 +1,167 @@
+/** The `math` and `bit` libraries. */
+
+import { failOnArgument, intArgument, numberArgument } from '../runtime/arguments.js';
+import { allocateString, charge } from '../runtime/meter.js';
+import { scale } from '../runtime/numbers.js';
+import { power } from '../runtime/operators.js';
+import { perRun } from '../runtime/run-state.js';
+import { fail } from '../runtime/stack.js';
+import { type Native, NO_VALUES, type Result, type Value } from '../runtime/values.js';
+import type { Members } from './define.js';
+
+const RADIANS_PER_DEGREE = Math.PI / 180;
+
+function unary(compute: (x: number) => number, units = 0): Native {
+  return (args) => {
+    charge(units);
+    return compute(numberArgument(args, 0));
+  };
+}
+
+function binary(compute: (x: number, y: number) => number): Native {
+  return (args) => {
+    charge(4);
+    return compute(numberArgument(args, 0), numberArgument(args, 1));
+  };
+}
+
+function fold(
+  read: (args: Value[], at: number) => number,
+  combine: (a: number, b: number) => number,
+): Native {
+  return (args) => {
+    charge(args.length);
+    let result = read(args, 0);
+    for (let at = 1; at < args.length; at++) result = combine(result, read(args, at));
+    return result;
+  };
+}
+
+const fmod = binary((x, y) => {
+  // The division proceeds bit by bit.
+  if (Math.abs(x / y) > 2 ** 53) charge(150);
+  return x % y;
+});
+
+/** `seed` gives the seed of `math.random` in a run that does not call `math.randomseed` first. */
+export function mathLibrary(seed: () => number): Members {
+  const generator = perRun(() => new Rand48(seed));
+  return {
+    abs: unary(Math.abs),
+    acos: unary(Math.acos, 3),
+    asin: unary(Math.asin, 3),
+    atan: unary(Math.atan, 3),
+    atan2: binary(Math.atan2),
+    ceil: unary(Math.ceil),
+    cos: unary(Math.cos, 12),
+    cosh: unary(Math.cosh, 3),
+    deg: unary((x) => x / RADIANS_PER_DEGREE),
+    exp: unary(Math.exp, 3),
+    floor: unary(Math.floor),
+    fmod,
+    frexp: (args) => frexp(numberArgument(args, 0)),
+    huge: Infinity,
+    ldexp: (args) => {
+      charge(16);
+      return scale(numberArgument(args, 0), intArgument(args, 1));
+    },
+    log: unary(Math.log, 3),
+    log10: unary(Math.log10, 3),
+    max: fold(numberArgument, (a, b) => (b > a ? b : a)),
+    min: fold(numberArgument, (a, b) => (b < a ? b : a)),
+    mod: fmod,
+    modf: (args) => {
+      const x = numberArgument(args, 0);
+      return [Math.trunc(x), Math.abs(x) === Infinity ? 1 / x : x % 1];
+    },
+    pi: Math.PI,
+    pow: binary(power),
+    rad: unary((x) => x * RADIANS_PER_DEGREE),
+    random: (args) => random(generator().fraction(), args),
+    randomseed: (args) => {
+      generator().reseed(intArgument(args, 0));
+      return NO_VALUES;
+    },
+    sin: unary(Math.sin, 12),
+    sinh: unary(Math.sinh, 3),
+    sqrt: unary(Math.sqrt),
+    tan: unary(Math.tan, 12),
+    tanh: unary(Math.tanh, 3),
+  };
+}
+
+function frexp(x: number): Result {
+  if (x === 0 || !Number.isFinite(x)) return [x, 0];
+  charge(24);
+  const exponent = Math.floor(Math.log2(Math.abs(x))) + 1;
+  const fraction = scale(x, -exponent);
+  // The logarithm may have been rounded across an integer.
+  if (Math.abs(fraction) < 0.5) return [fraction * 2, exponent - 1];
+  return Math.abs(fraction) >= 1 ? [fraction / 2, exponent + 1] : [fraction, exponent];
+}
+
+function random(fraction: number, args: Value[]): number {
+  if (args.length === 0) return fraction;
+  if (args.length > 2) fail('wrong number of arguments');
+  const low = args.length === 1 ? 1 : intArgument(args, 0);
+  const high = intArgument(args, args.length - 1);
+  if (low > high) failOnArgument(args.length - 1, 'interval is empty');
+  return Math.floor(fraction * (high - low + 1)) + low;
+}
+
+/** POSIX's `lrand48`, which Redis uses, so that a seed gives the same numbers there and here. */
+class Rand48 {
+  private state: bigint | undefined;
+
+  constructor(private readonly defaultSeed: () => number) {}
+
+  reseed(seed: number): bigint {
+    charge(12);
+    return (this.state = (BigInt(seed >>> 0) << 16n) | 0x330en);
+  }
+
+  fraction(): number {
+    charge(12);
+    const state = this.state ?? this.reseed(this.defaultSeed());
+    this.state = BigInt.asUintN(48, state * 0x5deece66dn + 11n);
+    const max = 2 ** 31 - 1;
+    return (Number(this.state >> 17n) % max) / max;
+  }
+}
+
+const DOUBLE = new DataView(new ArrayBuffer(8));
+
+/** Rounds to the nearest integer and keeps its low 32 bits, by pushing them to the mantissa's end. */
+function bitsArgument(args: Value[], at: number): number {
+  DOUBLE.setFloat64(0, numberArgument(args, at) + (2 ** 52 + 2 ** 51));
+  return DOUBLE.getInt32(4);
+}
+
+function shift(compute: (bits: number, count: number) => number): Native {
+  return (args) => compute(bitsArgument(args, 0), bitsArgument(args, 1) & 31) | 0;
+}
+
+export const BIT: Members = {
+  arshift: shift((bits, count) => bits >> count),
+  band: fold(bitsArgument, (a, b) => a & b),
+  bnot: (args) => ~bitsArgument(args, 0),
+  bor: fold(bitsArgument, (a, b) => a | b),
+  bswap: (args) => {
+    DOUBLE.setInt32(0, bitsArgument(args, 0));
+    return DOUBLE.getInt32(0, true);
+  },
+  bxor: fold(bitsArgument, (a, b) => a ^ b),
+  lshift: shift((bits, count) => bits << count),
+  rol: shift((bits, count) => (bits << count) | (bits >>> (32 - count))),
+  ror: shift((bits, count) => (bits >>> count) | (bits << (32 - count))),
+  rshift: shift((bits, count) => bits >>> count),
+  tobit: (args) => bitsArgument(args, 0),
+  tohex: (args) => {
+    charge(30);
+    allocateString(8);
+    const digits = (bitsArgument(args, 0) >>> 0).toString(16).padStart(8, '0');
+    const count = args.length < 2 ? 8 : bitsArgument(args, 1);
+    const text = digits.slice(8 - Math.min(Math.abs(count), 8));
+    return count < 0 ? text.toUpperCase() : text;
+  },
+};

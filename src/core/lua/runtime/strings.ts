@@ -1,0 +1,47 @@
+/** Builds and cuts byte strings, and charges for it. */
+
+import { allocate, charge, allocateString, chargeComparison, STRING_BYTES } from './meter.js';
+
+export class StringBuilder {
+  text = '';
+
+  add(piece: string): void {
+    allocateString(piece.length);
+    this.text += piece;
+  }
+}
+
+/** The engine shares the bytes of a long substring with the original. */
+export function substring(text: string, start: number, end: number): string {
+  allocateString(0);
+  return text.slice(start, end);
+}
+
+export function repeat(text: string, count: number): string {
+  if (count <= 0 || text === '') return '';
+  // The engine links one node for each doubling.
+  allocate(2 * STRING_BYTES * (32 - Math.clz32(count)));
+  allocateString(text.length * count);
+  return text.repeat(count);
+}
+
+const BYTES_PER_PIECE = 4_096;
+
+export function stringOfBytes(length: number, byteAt: (index: number) => number): string {
+  charge(4 + length);
+  allocateString(length);
+  let text = '';
+  for (let start = 0; start < length; start += BYTES_PER_PIECE) {
+    const codes = new Array<number>(Math.min(BYTES_PER_PIECE, length - start));
+    for (let i = 0; i < codes.length; i++) codes[i] = byteAt(start + i);
+    text += String.fromCharCode(...codes);
+  }
+  return text;
+}
+
+/** Returns the part before the first zero byte, which is all that a C function would see. */
+export function beforeZero(text: string): string {
+  const end = text.indexOf('\0');
+  chargeComparison(end < 0 ? text.length : end);
+  return end < 0 ? text : text.slice(0, end);
+}

@@ -1,0 +1,109 @@
+/** Compiles scripts, and runs them among read-only globals. */
+
+import { assert } from '../assert.js';
+import { CJSON } from './codecs/cjson.js';
+import { CMSGPACK } from './codecs/cmsgpack.js';
+import { STRUCT } from './codecs/struct.js';
+import { compileChunk } from './compiler/compile.js';
+import { BASE, COROUTINE } from './library/base.js';
+import { type Members, readOnlyTableOf } from './library/define.js';
+import { BIT, mathLibrary } from './library/math.js';
+import { STRING } from './library/string.js';
+import { TABLE } from './library/table.js';
+import { call, protect } from './runtime/calls.js';
+import { type Meter, withMeter } from './runtime/meter.js';
+import { toText } from './runtime/numbers.js';
+import { environment } from './runtime/operators.js';
+import { clearRunState } from './runtime/run-state.js';
+import { fail, LuaError, NATIVE_SITE, stack } from './runtime/stack.js';
+import { beforeZero } from './runtime/strings.js';
+import { firstOf, type LuaFunction, type LuaTable, type Value } from './runtime/values.js';
+
+export type Outcome<Success> =
+  | { readonly kind: 'done'; readonly value: Success }
+  /** A syntax error, or an error that the script did not catch. */
+  | { readonly kind: 'error'; readonly error: LuaError }
+  /**
+   * The engine ran out of stack or of string length before the interpreter's own limits applied.
+   * That may have interrupted a function of the host, so the caller must discard what the script did.
+   */
+  | { readonly kind: 'exhausted'; readonly reason: string };
+
+export interface RunOptions {
+  readonly meter: Meter;
+  /** Globals for this run only. The sandbox must have been created with a value for each name. */
+  readonly globals: Readonly<Record<string, Value>>;
+  /** Gives the 32-bit seed of `math.random`. It is called at most once, and only if it is needed. */
+  readonly seed: () => number;
+}
+
+/** Compiles a script, which any sandbox can then run any number of times. */
+export function compile(source: string, name: string, meter: Meter): Outcome<LuaFunction> {
+  return guarded(meter, () => compileChunk(source, name));
+}
+
+export class Sandbox {
+  private readonly globals: LuaTable;
+  private readonly stringMetatable: LuaTable;
+  private options: RunOptions | undefined;
+
+  /** `hostGlobals` adds to the standard globals, or replaces them. Its tables must be read-only. */
+  constructor(hostGlobals: Members) {
+    const string = readOnlyTableOf(STRING);
+    this.stringMetatable = readOnlyTableOf({ __index: string });
+    this.globals = readOnlyTableOf({
+      ...BASE,
+      string,
+      table: readOnlyTableOf(TABLE),
+      math: readOnlyTableOf(mathLibrary(() => this.options!.seed())),
+      coroutine: readOnlyTableOf(COROUTINE),
+      bit: readOnlyTableOf(BIT),
+      struct: readOnlyTableOf(STRUCT),
+      cjson: readOnlyTableOf(CJSON),
+      cmsgpack: readOnlyTableOf(CMSGPACK),
+      ...hostGlobals,
+    });
+    this.globals.set('_G', this.globals);
+    this.globals.metatable = readOnlyTableOf({ __index: failOnUnknownGlobal });
+  }
+
+  /** Returns the script's first result. Exceptions of the meter and of the host pass through. */
+  run(script: LuaFunction, options: RunOptions): Outcome<Value> {
+    assert(stack.depth === 0, 'a script cannot start while another one runs');
+    environment.globals = this.globals;
+    environment.stringMetatable = this.stringMetatable;
+    this.options = options;
+    for (const name in options.globals) this.globals.set(name, options.globals[name]);
+    try {
+      return guarded(options.meter, () => firstOf(call(script, [], NATIVE_SITE)));
+    } finally {
+      for (const name in options.globals) this.globals.set(name, false);
+      this.options = undefined;
+      clearRunState();
+    }
+  }
+}
+
+function failOnUnknownGlobal(args: Value[]): never {
+  const name = toText(args[1]);
+  if (name === undefined) {
+    fail('Second argument to luaProtectedTableError must be a string or number');
+  }
+  fail(`Script attempted to access nonexistent global variable '${beforeZero(name)}'`);
+}
+
+const ENGINE_LIMIT = /^(Maximum call stack size exceeded|Invalid (string|array) length)/;
+
+function guarded<Success>(meter: Meter, action: () => Success): Outcome<Success> {
+  const { depth, height } = stack;
+  try {
+    const value = withMeter(meter, () => protect(action));
+    return value instanceof LuaError ? { kind: 'error', error: value } : { kind: 'done', value };
+  } catch (error) {
+    if (!(error instanceof RangeError && ENGINE_LIMIT.test(error.message))) throw error;
+    return { kind: 'exhausted', reason: error.message };
+  } finally {
+    stack.depth = depth;
+    stack.height = height;
+  }
+}
