@@ -1,0 +1,104 @@
+/** EVAL, EVALSHA and their read-only forms. SCRIPT belongs to the gateway, which keeps the bodies. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { LuaTable, Sandbox, withMeter } from '../../lua/index.js';
+import { integerOf } from '../model/arguments.js';
+import { NO_KEYS, type Arguments, type Command, type Context } from '../model/command.js';
+import { CommandError, DiscardError, MissingScript } from '../model/errors.js';
+import type { Reply } from '../model/reply.js';
+import { redisGlobals, type Invocation } from './redis-library.js';
+import { compileScript, type Script } from './script.js';
+import { ScriptCache } from './script-cache.js';
+import { sha1Hex } from './sha1.js';
+import { replyOfFailure, replyOfValue } from './to-reply.js';
+
+const SHA1_LENGTH = 40;
+const FIRST_KEY = 3;
+
+export const SCRIPT_COMMANDS: readonly Command[] = [
+  scriptCommand('eval', 'body', 'script'),
+  scriptCommand('evalsha', 'sha1', 'script'),
+  scriptCommand('eval_ro', 'body', 'read'),
+  scriptCommand('evalsha_ro', 'sha1', 'read'),
+];
+
+const caches = new WeakMap<object, ScriptCache>();
+
+// Scripts run one at a time and cannot change the sandbox, so all nodes of a process share one.
+let sandbox: Sandbox | undefined;
+let invocation: Invocation | undefined;
+
+function scriptCommand(name: string, takes: 'body' | 'sha1', access: 'script' | 'read'): Command {
+  const run = (args: Arguments, context: Context): Reply => {
+    const given = args[1]!;
+    if (takes === 'sha1' && given.length !== SHA1_LENGTH) {
+      throw new CommandError('NOSCRIPT No matching script. Please use EVAL.');
+    }
+    const keyCount = keyCountOf(args);
+    const sha1 = takes === 'sha1' ? given.toLowerCase() : sha1Hex(given, context);
+    const script = scriptOf(sha1, takes === 'body' ? given : undefined, context);
+    if (access === 'read' && script.intent === 'writes') {
+      throw new CommandError('ERR Can not execute a script with write flag using *_ro command.');
+    }
+    const isReadOnly = access === 'read' || script.intent === 'reads';
+    return execute(script, sha1, args, keyCount, { context, isReadOnly });
+  };
+  return { name, arity: -3, access, keys: NO_KEYS, isBannedInScripts: true, run };
+}
+
+function keyCountOf(args: Arguments): number {
+  const count = integerOf(args[2]!);
+  if (count > args.length - FIRST_KEY) {
+    throw new CommandError("ERR Number of keys can't be greater than number of args");
+  }
+  if (count < 0) throw new CommandError("ERR Number of keys can't be negative");
+  return count;
+}
+
+function scriptOf(sha1: ByteString, body: ByteString | undefined, context: Context): Script {
+  let cache = caches.get(context.node);
+  if (cache === undefined) caches.set(context.node, (cache = new ScriptCache()));
+  let script = cache.get(sha1);
+  if (script === undefined) {
+    if (body === undefined) throw new MissingScript();
+    script = compileScript(body, context);
+    cache.add(sha1, script);
+  }
+  return script;
+}
+
+function execute(
+  script: Script,
+  sha1: ByteString,
+  args: Arguments,
+  keyCount: number,
+  current: Invocation,
+): Reply {
+  const lua = (sandbox ??= new Sandbox(redisGlobals(() => invocation!)));
+  const { context } = current;
+  // SELECT and `redis.setresp` in a script do not affect its caller.
+  const { db, protocol } = context;
+  context.protocol = 2;
+  invocation = current;
+  try {
+    return withMeter(context, () => {
+      const outcome = lua.run(script.code, {
+        meter: context,
+        globals: {
+          KEYS: new LuaTable(args.slice(FIRST_KEY, FIRST_KEY + keyCount)),
+          ARGV: new LuaTable(args.slice(FIRST_KEY + keyCount)),
+        },
+        seed: () => Math.floor(context.random() * 2 ** 32),
+      });
+      if (outcome.kind === 'done') return replyOfValue(outcome.value, context);
+      if (outcome.kind === 'error') return replyOfFailure(outcome.error, sha1, context);
+      throw new DiscardError(
+        `ERR the script reached a limit, and was discarded: ${outcome.reason}`,
+      );
+    });
+  } finally {
+    invocation = undefined;
+    context.db = db;
+    context.protocol = protocol;
+  }
+}
