@@ -5,6 +5,7 @@ import {
   findGateway,
   gatewayDirectoryOf,
   isGatewayConfigured,
+  requireRedisLevel,
   startGateway,
   stopGateway,
   type Cluster,
@@ -62,6 +63,7 @@ export async function restartChosenGateway(
   timeoutMs: number,
 ): Promise<StartedGateway | undefined> {
   const running = choice.gateway === 'no' ? undefined : await findGateway(cluster);
+  if (choice.gateway === 'named' || running?.isManaged === true) await requireRedisLevel(cluster);
   if (running === undefined) return await startChosenGateway(cluster, choice, { timeoutMs });
   if (running.isManaged) {
     // Read the settings first, so that a mistake in them leaves the gateway running.

@@ -457,13 +457,13 @@ export const REDIS_CHANGE_RECORDS = 512 * 1024;
 export const REDIS_MESSAGE_HISTORY_BYTES = 32 * MiB;
 export const REDIS_KEY_HISTORY_BYTES = 2 * MiB;
 
-/** The limits on one command to the Redis gateway. The bytes are those of all its arguments (G2). */
-export const MAX_REDIS_ARGUMENTS = 65_536;
-export const MAX_REDIS_COMMAND_BYTES = 2 * MiB;
+/** The limits on one Redis command or transaction. The bytes are those of all arguments (G2). */
+export const MAX_REDIS_ARGUMENTS = 1_048_576;
+export const MAX_REDIS_COMMAND_BYTES = 6 * MiB;
 export const MAX_REDIS_INLINE_BYTES = 64 * KiB;
 /** The longest name that a Redis client may give itself or its library. */
 export const MAX_REDIS_NAME_BYTES = 1 * KiB;
-export const MAX_REDIS_CONNECTIONS = 10_000;
+export const MAX_REDIS_CONNECTIONS = 32_768;
 /**
  * A Redis connection with this many bytes of unread replies executes no further command. The limit
  * is high because some clients write a whole pipeline before they read.
@@ -482,16 +482,19 @@ export const MAX_REDIS_INCOMPLETE_BYTES = 256 * MiB;
 export const MAX_REDIS_TOTAL_UNREAD_BYTES = 512 * MiB;
 /** A Redis connection with this many bytes of commands that have not started is not read from. */
 export const MAX_REDIS_WAITING_BYTES = 4 * MiB;
-/** The commands that one MULTI may queue. */
-export const MAX_REDIS_MULTI_BYTES = 2 * MiB;
-/** The values or keys in the reply to one MGET or KEYS. */
-export const MAX_REDIS_REPLY_BYTES = 64 * MiB;
+/** The encoded reply to one Redis read. */
+export const MAX_REDIS_REPLY_BYTES = 256 * MiB;
+/** While a gateway holds more of the replies that are still arriving, only the oldest continues. */
+export const REDIS_PARTIAL_REPLY_BYTES = 64 * MiB;
 /** Commands share a request to the cluster up to about this size. */
 export const REDIS_BATCH_BYTES = 256 * KiB;
-/**
- * The gateway remembers the SHA-1 of at most this many scripts, and forgets all when it is full.
- */
-export const MAX_REDIS_SCRIPTS = 1_024;
+/** The scripts that a gateway remembers. Beyond a limit, it forgets those that were not used lately. */
+export const MAX_REDIS_SCRIPTS = 10_000;
+export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
+/** The memory of one gateway's subscriptions. */
+export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
+/** The subscribers of a gateway that has died or lost the cluster still count for this long. */
+export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
 
 /** A client on another host downloads a snapshot in pieces of this size. */
 export const SNAPSHOT_PIECE_BYTES = 256 * 1024;

@@ -3,13 +3,8 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
-import { keysOf } from '../../src/core/kv/operations/index.js';
-import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
-import { Glob } from '../../src/core/keyspace/model/glob.js';
-import { fingerprintOf } from '../../src/core/redis/commands/scripts.js';
-import { errorReply } from '../../src/core/keyspace/model/reply.js';
+import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import {
-  plain,
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
@@ -33,8 +28,7 @@ beforeEach(async () => {
 
 const range = (count: number) => Array.from({ length: count }, (_, at) => at);
 const error = (start: string): unknown => expect.stringMatching(new RegExp(`^-${start}`));
-const all = async (...sent: Promise<Parameters<typeof plain>[0][]>[]) =>
-  (await cluster.until(Promise.all(sent))).map((replies) => replies.map(plain));
+const all = (...sent: Promise<unknown[]>[]) => cluster.until(Promise.all(sent));
 
 describe('batching', () => {
   test('makes one request of the writes of a turn, and one of its reads', async () => {
@@ -48,7 +42,7 @@ describe('batching', () => {
       ...range(20).map(() => ['+OK', 1, 'v']),
       ...range(20).map(() => [null, -2]),
     ]);
-    expect(gateway.requests.map(({ kind }) => kind)).toEqual(['transaction', 'getMany']);
+    expect(gateway.requests.map(({ kind }) => kind)).toEqual(['redis', 'redisRead']);
   });
 
   test('keeps the order of a long pipeline with every kind of command (G3)', async () => {
@@ -73,7 +67,7 @@ describe('batching', () => {
 
   test('rejects only the commands that exceed the quota', async () => {
     await redis.run('SET old 1');
-    await cluster.until(gateway.client.send({ kind: 'setQuota', quotaBytes: 500 }));
+    await cluster.until(gateway.client.send({ kind: 'setQuota', quotaBytes: 900 }));
     const replies = await all(
       redis.send('DEL old', ['SET', 'big', 'x'.repeat(1_000)], 'INCR n'),
       gateway.connect().send('SET small 1'),
@@ -81,56 +75,67 @@ describe('batching', () => {
     expect(replies).toEqual([[1, error('OOM command not allowed'), 1], ['+OK']]);
   });
 
-  test('rejects only the commands outside the prefix of the credential', async () => {
-    await redis.run('SET bank/secret 1');
-    gateway.intercept = (request) => {
-      const names =
-        request.kind === 'transaction'
-          ? keysOf(request)
-          : request.kind === 'getMany'
-            ? request.keys
-            : ['prefix' in request ? request.prefix : ''];
-      return names.every((name) => name.startsWith('shop/'))
-        ? undefined
-        : new OmnikvError('OMNIKV_NOT_ALLOWED', 'only shop/');
-    };
-    const denied = '-NOPERM only shop/';
-    expect(
-      await redis.run(
-        'INCR shop/n',
-        'GET bank/secret',
-        'COPY bank/secret shop/x',
-        'INCR shop/n',
-        'KEYS *',
-        'DBSIZE',
-        'FLUSHALL',
-        'KEYS shop/*',
-        'SCAN 0 MATCH shop/?',
-      ),
-    ).toEqual([1, denied, denied, 2, denied, denied, denied, ['shop/n'], ['0', ['shop/n']]]);
-  });
-});
-
-describe('a connection', () => {
-  test('runs nothing before AUTH, and everything that is pipelined after it', async () => {
-    redis.isAuthenticated = false;
-    expect(await redis.run('INCR n', 'MULTI', 'AUTH secret', 'INCR n')).toEqual([
-      error('NOAUTH'),
-      error('NOAUTH'),
-      '+OK',
-      1,
+  test('answers the reads among writes that the credential may not send', async () => {
+    await redis.run('SET k 1');
+    gateway.intercept = ({ kind }) =>
+      kind === 'redis' ? new OmnikvError('OMNIKV_NOT_ALLOWED', 'only reads') : undefined;
+    const denied = '-NOPERM only reads';
+    expect(await redis.run('GET k', 'INCR k', 'GET k', 'DEL k')).toEqual([
+      '1',
+      denied,
+      '1',
+      denied,
     ]);
   });
 
-  test('starts nothing while it is congested, and says when it holds too much', async () => {
-    redis.isCongested = true;
-    const replies = redis.send(...range(50).map(() => ['SET', 'k', 'x'.repeat(100_000)]));
-    await cluster.pass(50);
-    expect([gateway.requests.length, redis.pipeline.isFull]).toEqual([0, true]);
-    redis.isCongested = false;
-    redis.pipeline.run();
-    await cluster.until(replies);
-    expect([redis.pipeline.isFull, redis.pipeline.isIdle]).toEqual([false, true]);
+  test('continues a batch that fills more than one round', async () => {
+    const count = 12;
+    const commands = range(count).flatMap((at) => [
+      `SETRANGE k${at} 0 x`,
+      `COPY big k${at} REPLACE`,
+    ]);
+    await redis.run(['SET', 'big', 'x'.repeat(400_000)]);
+    expect(await all(redis.send(...commands), gateway.connect().send('INCR n'))).toEqual([
+      commands.map(() => 1),
+      [1],
+    ]);
+  });
+
+  test('sends a large reply in parts, and answers the reads around it', async () => {
+    const items = range(3_000).map((at) => String(at).padEnd(1_000, 'x'));
+    await redis.run(['RPUSH', 'list', ...items], 'SET k v');
+    const replies = await all(
+      gateway.connect().send('GET k'),
+      redis.send('GET k', 'LRANGE list 0 -1', 'GET k'),
+      gateway.connect().send('GET k'),
+      gateway.connect().send('INCR n', 'LRANGE list 0 -1', 'INCR n'),
+    );
+    expect(replies).toEqual([['v'], ['v', items, 'v'], ['v'], [1, items, 2]]);
+    expect(gateway.requests.map(({ kind }) => kind)).toContain('redisMore');
+  });
+});
+
+describe('databases', () => {
+  test('are separate, and take any bytes as keys', async () => {
+    const key = '\xff\0';
+    expect(
+      await redis.run(['SET', key, '0'], 'SELECT 15', ['GET', key], 'SET k 15', 'FLUSHDB'),
+    ).toEqual(['+OK', '+OK', null, '+OK', '+OK']);
+    expect(await redis.run('SELECT 0', 'KEYS *')).toEqual(['+OK', [key]]);
+  });
+
+  test('stay selected after EXEC, but only if it ran', async () => {
+    const select = ['MULTI', 'SELECT 1', 'ECHO e', 'INCR n', 'EXEC', 'GET n'];
+    const aborted = await redis.run('WATCH n', 'SET n 7', ...select);
+    expect(aborted.slice(-2)).toEqual(['*-1', '7']);
+    expect((await redis.run(...select)).slice(-2)).toEqual([['+OK', 'e', 1], '1']);
+  });
+
+  test('appear in INFO with the memory of the cluster', async () => {
+    const replies = await redis.run('SET a 1', 'SELECT 3', 'SET a 1 EX 99', 'SADD s 1', 'INFO');
+    expect(replies.at(-1)).toMatch(
+      /used_memory:[1-9].*db0:keys=1,expires=0.*db3:keys=2,expires=1/s,
+    );
   });
 });
 
@@ -165,8 +170,10 @@ describe('a transaction', () => {
   });
 
   test('does not run after a WATCH that failed', async () => {
-    expect(await redis.run(['WATCH', ''], 'MULTI', 'SET k 1', 'EXEC')).toEqual([
-      error('ERR a key in omnikv'),
+    gateway.intercept = ({ kind }) =>
+      kind === 'redisRead' ? new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum') : undefined;
+    expect(await redis.run('WATCH k', 'MULTI', 'SET k 1', 'EXEC')).toEqual([
+      error('MASTERDOWN'),
       '+OK',
       '+QUEUED',
       '*-1',
@@ -174,66 +181,16 @@ describe('a transaction', () => {
   });
 
   test.each([
-    ['a key that omnikv cannot store', [['SET', '\xff', '1']], 'EXECABORT .* valid UTF-8'],
-    ['a command on all keys', ['KEYS *'], "EXECABORT .* cannot run 'keys'"],
-    [
-      'a value that would grow too large',
-      [`SETRANGE k ${MAX_VALUE_BYTES} x`],
-      'EXECABORT .* at most 1048576 bytes',
-    ],
-    ['too many commands', range(1_024).map(() => 'INCR m'), 'EXECABORT'],
-    ['too many keys', [['DEL', ...range(1_024).map(String)]], 'ERR OMNIKV_TRANSACTION_TOO_LARGE'],
-    [
-      'too large replies',
-      [['SET', 'k', 'x'.repeat(600_000)], 'GET k', 'GET k'],
-      'ERR OMNIKV_TRANSACTION_TOO_LARGE',
-    ],
-  ])('changes nothing if it has %s', async (_, commands, start) => {
+    ['a value that would grow too large', [`SETRANGE k ${MAX_VALUE_BYTES} x`]],
+    ['too many bytes', range(7).map(() => ['SET', 'k', 'x'.repeat(1_000_000)])],
+  ])('changes nothing if it has %s', async (_, commands) => {
     const replies = await redis.run('MULTI', 'INCR n', ...commands, 'EXEC', 'DBSIZE');
-    expect(replies.slice(-2)).toEqual([error(start), 0]);
+    expect(replies.slice(-2)).toEqual([error('EXECABORT'), 0]);
   });
 
-  test('fails if one of its commands could not be read', () => {
-    const replies: unknown[] = [];
-    const pipeline = gateway.engine.open(
-      Object.assign(gateway.connect(), { reply: (reply: never) => replies.push(plain(reply)) }),
-    );
-    pipeline.push(['MULTI']);
-    pipeline.pushError(errorReply('ERR too large'));
-    pipeline.push(['EXEC']);
-    pipeline.run();
-    expect(replies).toEqual(['+OK', '-ERR too large', error('EXECABORT')]);
-  });
-
-  test('computes an update anew if the TTL that it depended on has changed', async () => {
-    await redis.run('SET k old EX 100');
-    const other = cluster.startGateway().connect();
-    await other.run('INCR warm');
-    // The write waits in the gateway until the other connection has removed the TTL.
-    const { sender } = gateway.client;
-    const send = sender.send.bind(sender);
-    sender.send = (request, options, settle) => {
-      if (request.kind === 'transaction')
-        void other.send('PERSIST k').then(() => send(request, options, settle));
-      else send(request, options, settle);
-    };
-    expect(
-      (await redis.run('MULTI', 'EXPIRE k 0 XX', 'APPEND k new', 'EXEC', 'GET k')).slice(3),
-    ).toEqual([[0, 6], 'oldnew']);
-  });
-});
-
-describe('updates of one key', () => {
-  test('from many connections share their requests, and none is lost', async () => {
-    const other = cluster.startGateway();
-    const replies = await all(
-      ...range(60).map((at) =>
-        (at % 2 === 0 ? gateway : other).connect().send('INCRBYFLOAT f 0.1'),
-      ),
-    );
-    expect(new Set(replies.flat()).size).toBe(60);
-    expect(await redis.run('GET f')).toEqual(['6']);
-    expect(gateway.requests.length).toBeLessThan(15);
+  test('can have 50,000 commands', async () => {
+    const replies = await redis.run('MULTI', ...range(50_000).map(() => 'INCR n'), 'EXEC');
+    expect((replies.at(-1) as number[]).at(-1)).toBe(50_000);
   });
 });
 
@@ -255,37 +212,40 @@ describe('many keys', () => {
     let pageCount = 0;
     const leader = cluster.leader!;
     do {
-      const [[next, page]] = (await redis.run(`SCAN ${cursor} MATCH k*`)) as [[string, string[]]];
+      const [[next, page]] = (await redis.run(`SCAN ${cursor} MATCH k* COUNT 1000`)) as [
+        [string, string[]],
+      ];
       for (const key of page) seen.add(key);
       cursor = next;
-      await redis.run(`DEL ${page[0]}`, `SET new${++pageCount} 1`, 'SET k2499 changed');
+      await redis.run(`DEL ${page[0] ?? 'none'}`, `SET new${++pageCount} 1`, 'SET k2499 changed');
       if (pageCount === 1) cluster.world.kill(leader);
     } while (cursor !== '0');
     cluster.world.start(leader);
-    expect([pageCount, seen]).toEqual([3, new Set(keys)]);
+    expect([pageCount > 1, seen]).toEqual([true, new Set(keys)]);
   });
 
-  test('are reported as partly deleted if a DEL stops halfway', async () => {
-    await fill();
+  test('are reported as partly deleted if a flush stops halfway', async () => {
+    await redis.run([
+      'MSET',
+      ...range(MAX_FLUSHED_NATIVE_KEYS + 1).flatMap((at) => [`k${at}`, '']),
+    ]);
     let count = 0;
     gateway.intercept = ({ kind }) =>
       kind === 'delete' && ++count === 2
         ? new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum')
         : undefined;
-    expect(await redis.run(['DEL', ...keys])).toEqual([
+    expect(await redis.run('FLUSHDB')).toEqual([
       '-ERR omnikv deleted 1024 keys and then stopped: no quorum',
     ]);
+    expect(await redis.run('FLUSHDB', 'DBSIZE')).toEqual(['+OK', 0]);
   });
 });
 
 describe("omnikv's own limits", () => {
   test.each([
-    [['GET', ''], '1 to 1024 bytes, not 0'],
-    [['SET', 'k'.repeat(1_025), 'v'], '1 to 1024 bytes, not 1025'],
-    [['SET', 'k', 'v'.repeat(MAX_VALUE_BYTES + 1)], 'at most 1048576 bytes'],
-    [['SET', 'k', 'v', 'EX', '315360001'], 'at most 3650 days'],
-    [['MSET', ...range(2_050).map(String)], 'at most 1024 keys'],
-    [['LPUSH', 'k', 'v'], "unknown command 'LPUSH'"],
+    [['SET', 'k'.repeat(65_537), 'v'], '65536 bytes'],
+    [['SET', 'k', 'v'.repeat(MAX_VALUE_BYTES + 1)], '1048576 bytes'],
+    [['SET', 'k', 'v', 'EX', '315360001'], '3650 days'],
   ])('are named in the error (%#)', async (command, words) => {
     expect(await redis.run(command, 'DBSIZE')).toEqual([error(`ERR .*${words}`), 0]);
   });
@@ -303,38 +263,4 @@ describe("omnikv's own limits", () => {
     );
     expect(found.map((each) => each?.value.value)).toEqual([5n, 'é', '007', Uint8Array.of(255)]);
   });
-});
-
-describe('a script', () => {
-  test('that is unknown is rejected, and logged once', async () => {
-    const rejected = error('ERR omnikv does not run Lua');
-    expect(await redis.run(['EVAL', 'return 1', '0'], ['SCRIPT', 'LOAD', 'return 1'])).toEqual([
-      rejected,
-      rejected,
-    ]);
-    expect(gateway.warnings).toEqual([
-      {
-        event: 'unknown script',
-        sha1: 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db',
-        fingerprint: fingerprintOf('return 1'),
-      },
-    ]);
-  });
-
-  test('is recognised whatever its layout, but not with another meaning', () => {
-    const fingerprint = fingerprintOf('return f("a b", 1)');
-    expect(fingerprintOf("-- a comment\n\treturn f( 'a b',1 )\r\n")).toBe(fingerprint);
-    for (const other of [
-      'return f("ab", 1)',
-      'returnf("a b", 1)',
-      '--[[ x ]] g()\nreturn f("a b", 1)',
-    ]) {
-      expect(fingerprintOf(other)).not.toBe(fingerprint);
-    }
-  });
-});
-
-test('a pattern with many stars is matched without exponential backtracking', () => {
-  expect(new Glob(`${'a*'.repeat(500)}b`).matches('a'.repeat(1_024))).toBe(false);
-  expect(new Glob('?'.repeat(1_000_000)).matches('a'.repeat(1_024))).toBe(false);
 });

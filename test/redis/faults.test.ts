@@ -1,12 +1,14 @@
 /** No write is lost or doubled, and no error is reported for a write that may have happened (G5). */
 
+import { setImmediate } from 'node:timers/promises';
+
 import { expect, test } from 'vitest';
 
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { sweep } from '../support/sweep.js';
-import { plain, SimulatedCluster, type TestConnection } from './simulated-gateway.js';
+import { SimulatedCluster, type TestConnection } from './simulated-gateway.js';
 
-const NO_QUORUM = /^-(?:NOREPLICAS|MASTERDOWN|TRYAGAIN) /;
+const NO_QUORUM = /^-(?:NOREPLICAS|MASTERDOWN) /;
 
 /** What the clients were told. */
 class Ledger {
@@ -27,8 +29,8 @@ class Ledger {
         ['MULTI', 'DECR from', 'INCR to', 'EXEC'],
         ['MULTI', 'DECR from', 'INCRBYFLOAT to 1', 'EXEC'],
       ]);
-      const replies = (await connection.send(...commands)).map(plain);
-      expect(connection.abortReason).toBeUndefined();
+      const replies = await connection.send(...commands);
+      expect(connection.isClosed).toBe(false);
       for (const [at, reply] of replies.entries()) {
         if (typeof reply === 'string' && reply.startsWith('-')) expect(reply).toMatch(NO_QUORUM);
         else if (commands[at] === 'INCR n') {
@@ -100,6 +102,7 @@ async function loseReply(cluster: SimulatedCluster, connection: TestConnection) 
   const { world } = cluster;
   await connection.run('INCR n');
   const replies = connection.send('INCR n', 'ECHO after');
+  await setImmediate();
   const follower = world.node(world.pids.find((pid) => pid !== cluster.leader)!);
   const before = follower.consensus.getAcceptedIdx();
   world.run(Infinity, () => follower.consensus.getAcceptedIdx() > before);
@@ -122,7 +125,7 @@ test('a write in doubt waits for the quorum, while a new command fails after 5 s
   expect(await gateway.connect().run('GET n')).toEqual([expect.stringMatching(/^-MASTERDOWN /)]);
   await cluster.pass(30_000);
   for (const pid of cluster.world.pids) cluster.world.start(pid);
-  expect((await cluster.until(replies)).map(plain)).toEqual([2, 'after']);
+  expect(await cluster.until(replies)).toEqual([2, 'after']);
   expect(await gateway.connect().run('GET n')).toEqual(['2']);
 });
 
@@ -135,5 +138,64 @@ test('a write whose session was evicted gets no reply, and its connection is clo
   await cluster.startGateway().connect().run('SET other 1');
   gateway.life.resume();
   expect(await cluster.until(replies)).toEqual([undefined, undefined]);
-  expect(connection.abortReason).toMatch(/not known/);
+  expect(JSON.stringify(gateway.warnings)).toMatch(/not known/);
 });
+
+test('a write that a client gave up on is not resent when the cluster is back', async () => {
+  const cluster = new SimulatedCluster('gave up');
+  const gateway = cluster.startGateway();
+  const [patient, impatient] = [gateway.connect(), gateway.connect()];
+  await patient.run('SET n 0');
+  for (const pid of cluster.world.pids) cluster.world.kill(pid);
+  const replies = Promise.all([impatient.send('INCRBY n 10'), patient.send('INCR n')]);
+  await cluster.pass(100);
+  impatient.end();
+  await cluster.pass(1);
+  for (const pid of cluster.world.pids) cluster.world.start(pid);
+  expect(await cluster.until(replies)).toEqual([[undefined], [1]]);
+  expect(await patient.run('GET n')).toEqual(['1']);
+});
+
+test.each(SEEDS)(
+  'across failovers, each job is popped once and each message arrives once, in order (seed %i)',
+  async (seed) => {
+    const prng = new Prng(`queue ${seed}`);
+    const cluster = new SimulatedCluster(prng.seed, { breakProbability: 0.02 });
+    const gateways = [cluster.startGateway(), cluster.startGateway()];
+    const subscribers = gateways.map((gateway) => gateway.connect());
+    await subscribers[0]!.run('SUBSCRIBE news');
+    await subscribers[1]!.run('PSUBSCRIBE n*');
+    const [pushed, popped]: [string[], string[]] = [[], []];
+    const work = async (worker: TestConnection, timeout: string): Promise<void> => {
+      while (!worker.isClosed) {
+        const [reply] = await worker.send(`BLPOP other jobs ${timeout}`);
+        if (Array.isArray(reply)) popped.push(reply[1] as string);
+      }
+    };
+    // The short timeouts race with the pops.
+    for (const [at, timeout] of ['0', '0', '0.02', '0.5'].entries()) {
+      void work(gateways[at % 2]!.connect(), timeout);
+    }
+    const producer = gateways[0]!.connect();
+    for (let round = 0; round < 4; round++) {
+      const leader = cluster.leader ?? 1;
+      for (let at = 0; at < WRITES_PER_ROUND; at++) {
+        const job = `${round}.${at}`;
+        const sent = producer.send('MULTI', `RPUSH jobs ${job}`, `PUBLISH news ${job}`, 'EXEC');
+        await cluster.pass(prng.int(0, 4));
+        if (at === 2) cluster.world.kill(leader);
+        if (Array.isArray((await cluster.until(sent))[3])) pushed.push(job);
+      }
+      cluster.world.start(leader);
+      await cluster.pass(prng.int(1, 150));
+    }
+    cluster.world.clientNetwork.mend();
+    await cluster.pass(5_000);
+    expect(pushed.length).toBeGreaterThan(WRITES_PER_ROUND);
+    expect(popped.toSorted()).toEqual(pushed.toSorted());
+    for (const { messages } of subscribers) {
+      expect(messages.map((message) => message.at(-1))).toEqual(pushed);
+    }
+    expect(await producer.run('PUBLISH news end')).toEqual([2]);
+  },
+);

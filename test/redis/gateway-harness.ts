@@ -3,9 +3,10 @@
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 
-import { Client, type Sender } from '../../src/core/client/client.js';
+import { Client, type Request, type Sender } from '../../src/core/client/client.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import { silentLogger } from '../../src/core/platform/node/file-logger.js';
+import { nodeRandom } from '../../src/core/platform/node/node-random.js';
 import { Gateway, type GatewayOptions } from '../../src/core/redis/gateway/gateway.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 
@@ -17,13 +18,14 @@ export class TestSocket {
   #isReading = true;
   #blocked: (() => void) | undefined;
 
-  constructor() {
+  constructor(onReceived: () => void = () => undefined) {
     this.stream = new Duplex({
       highWaterMark: 16 * 1024,
       read: () => undefined,
       write: (chunk: Buffer, _encoding, done) => {
         this.#blocked = () => {
           this.received += chunk.toString('latin1');
+          onReceived();
           done();
         };
         if (this.#isReading) this.readOnce();
@@ -61,11 +63,14 @@ export class GatewayHarness {
   readonly warnings: string[] = [];
   /** While this is true, requests to the cluster wait. Otherwise they fail for lack of a quorum. */
   isClusterSilent = false;
+  /** Every request to the cluster. */
+  readonly requests: Request[] = [];
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: Partial<GatewayOptions> = {}) {
     const sender: Sender = {
-      send: (_request, _options, settle) => {
+      send: (request, _options, settle) => {
+        this.requests.push(request);
         this.#waiting.push(() => settle.reject(new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum')));
       },
       close: () => undefined,
@@ -74,6 +79,7 @@ export class GatewayHarness {
       client: new Client(sender),
       scheduler: this.scheduler,
       clock: this.scheduler,
+      random: nodeRandom,
       logger: { ...silentLogger, warn: (event) => this.warnings.push(event) },
       version: '1.2.3',
       password: undefined,

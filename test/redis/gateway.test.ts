@@ -26,16 +26,30 @@ function withLimits(limits: Partial<typeof DEFAULT_MEMORY_LIMITS>): GatewayHarne
 describe('connection commands', () => {
   it.each<[string, string | RegExp]>([
     ['CLIENT SETNAME a\nCLIENT GETNAME\nCLIENT ID', '+OK\r\n$1\r\na\r\n:1\r\n'],
-    ['CLIENT SETINFO lib-name x\nCLIENT LIST', /id=1 addr=test:0 name= .* lib-name=x lib-ver=\n/],
+    [
+      'CLIENT SETINFO lib-name x\nCLIENT LIST',
+      /id=1 addr=test:0 laddr=test:0 name= .* lib-name=x lib-ver=\n/,
+    ],
     [`CLIENT SETNAME ${'a'.repeat(1_025)}`, /^-ERR Client names cannot be longer than 1024 bytes/],
-    ['CLIENT HELP', /^\*8\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
+    ['CLIENT HELP', /^\*15\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
     ['CLIENT constructor', "-ERR unknown subcommand 'constructor'. Try CLIENT HELP.\r\n"],
     ['HELLO 3\nCLIENT GETNAME', /^%7\r\n.*\$5\r\nproto\r\n:3\r\n.*_\r\n$/s],
     ['HELLO 3 SETNAME a\nMULTI\nRESET\nCLIENT GETNAME', /\+OK\r\n\+RESET\r\n\$-1\r\n$/],
-    ['SELECT 1', '-ERR DB index is out of range\r\n'],
+    ['SELECT 16', '-ERR DB index is out of range\r\n'],
+    ['SELECT 15\nCLIENT INFO', / flags=N db=15 .* cmd=client\|info /],
+    ['CLIENT REPLY SKIP\nECHO a\nECHO b', '$1\r\nb\r\n'],
+    ['CLIENT REPLY OFF\nECHO a\nCLIENT REPLY SKIP\nCLIENT REPLY ON', '+OK\r\n'],
+    ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
+    ['CLIENT TRACKING ON', '-ERR omnikv does not support client tracking\r\n'],
+    ['PFADD a b', "-ERR unknown command 'PFADD': omnikv does not support HyperLogLog\r\n"],
+    ['omnikv.usage', /^-ERR unknown command/],
+    ['CONFIG SET save "" hash-max-ziplist-value 1kb\nCONFIG GET hash-max-l*-value', /OK.*1024/s],
+    ['CONFIG SET notify-keyspace-events KEA', /^-ERR CONFIG SET failed .* only the value ''/],
+    ['COMMAND GETKEYS ZUNIONSTORE a 1 b WEIGHTS 2', '*2\r\n$1\r\na\r\n$1\r\nb\r\n'],
+    ['MULTI\nSUBSCRIBE a\nEXEC', /not allowed inside a transaction\r\n-EXECABORT/],
     ['INFO', /omnikv_version:1\.2\.3\r\n.*\r\n\r\n# Persistence\r\nloading:0\r\n/s],
     ['INFO CLUSTER', '$30\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n'],
-    ['CONFIG GET DATA* none', '*2\r\n$9\r\ndatabases\r\n$1\r\n1\r\n'],
+    ['CONFIG GET DATA* none', '*2\r\n$9\r\ndatabases\r\n$2\r\n16\r\n'],
     [
       'COMMAND INFO MSET none',
       /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*1\r\n\+write\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
@@ -113,7 +127,7 @@ describe('bad input', () => {
     const harness = new GatewayHarness();
     const socket = harness.connect();
     const command = encodeCommand('SET', 'a', 'v'.repeat(MAX_REDIS_COMMAND_BYTES));
-    expect(await harness.ask(socket, `MULTI\n${command.slice(0, 40)}`)).toMatch(/-ERR .*2097152/);
+    expect(await harness.ask(socket, `MULTI\n${command.slice(0, 40)}`)).toMatch(/-ERR .*6291456/);
     expect(await harness.ask(socket, `${command.slice(40)}EXEC\n`)).toMatch(/^-EXECABORT/);
   });
 

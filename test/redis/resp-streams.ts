@@ -7,8 +7,12 @@ import {
 } from '../../src/core/redis/resp/request-parser.js';
 import { mutate } from '../wire/mutation.js';
 
+export function encodeArguments(args: readonly string[]): string {
+  return `*${args.length}\r\n${args.map((bytes) => `$${bytes.length}\r\n${bytes}\r\n`).join('')}`;
+}
+
 export function encodeCommand(...args: readonly string[]): string {
-  return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`;
+  return encodeArguments(args);
 }
 
 export function parseChunks(

@@ -10,7 +10,13 @@ import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
 import { RequestParser } from '../../src/core/redis/resp/request-parser.js';
 import { sweep } from '../support/sweep.js';
 import { prng } from '../wire/mutation.js';
-import { encodeCommand, mutatedStream, parseChunks, randomChunks } from './resp-streams.js';
+import {
+  encodeArguments,
+  encodeCommand,
+  mutatedStream,
+  parseChunks,
+  randomChunks,
+} from './resp-streams.js';
 
 const failure = (reason: string) => ({
   kind: 'protocol',
@@ -58,18 +64,18 @@ describe('the request parser', () => {
     const largest = ['a', 'b'.repeat(MAX_REDIS_COMMAND_BYTES - 1)];
     const longest = new Array<string>(MAX_REDIS_ARGUMENTS).fill('a');
     const line = 'a'.repeat(MAX_REDIS_INLINE_BYTES);
-    const chunks = [encodeCommand(...largest), encodeCommand(...longest), `${line}\n`];
+    const chunks = [encodeCommand(...largest), encodeArguments(longest), `${line}\n`];
     expect(parseChunks(chunks)).toEqual([largest, longest, [line]]);
   });
 
   it('rejects a large command at its header, holds none of it, and continues after it', () => {
     const parser = new RequestParser();
     const header = `*3\r\n$1\r\na\r\n$${MAX_REDIS_COMMAND_BYTES}\r\n`;
-    expect(parseChunks([header], parser)).toEqual([skipped('2097152 bytes')]);
+    expect(parseChunks([header], parser)).toEqual([skipped('6291456 bytes')]);
     expect(parseChunks(['x'.repeat(MAX_REDIS_COMMAND_BYTES), '\r\n$1\r\nb'], parser)).toEqual([]);
     expect(parser.heldBytes).toBe(0);
     const count = MAX_REDIS_ARGUMENTS + 1;
-    expect(parseChunks([`\r\n*${count}\r\n`], parser)).toEqual([skipped('65536 arguments')]);
+    expect(parseChunks([`\r\n*${count}\r\n`], parser)).toEqual([skipped('1048576 arguments')]);
     expect(parseChunks(['$1\r\na\r\n'.repeat(count), 'PING\r\n'], parser)).toEqual([['PING']]);
   });
 

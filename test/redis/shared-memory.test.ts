@@ -1,9 +1,8 @@
-/** Transactions and updates of all connections together stay within the gateway's memory. */
+/** Transactions of all connections together stay within the gateway's memory. */
 
-import { afterEach, expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/gateway/memory-budget.js';
-import { Cluster } from '../../src/core/redis/pipeline/cluster.js';
 import { GatewayHarness } from './gateway-harness.js';
 import { encodeCommand } from './resp-streams.js';
 
@@ -12,8 +11,6 @@ const VALUE = 'v'.repeat(200 * KiB);
 const OPEN = encodeCommand('MULTI') + encodeCommand('SET', 'a', VALUE);
 const KEYS = Array.from({ length: 400 }, (_, at) => String(at).padEnd(500, 'k'));
 const ABANDONED = /-EXECABORT .*OMNIKV_OVERLOADED.*\r\n\+PONG\r\n$/;
-
-afterEach(() => vi.restoreAllMocks());
 
 function withLimits(limits: Partial<typeof DEFAULT_MEMORY_LIMITS>): GatewayHarness {
   return new GatewayHarness({ memoryLimits: { ...DEFAULT_MEMORY_LIMITS, ...limits } });
@@ -31,9 +28,7 @@ it('fails the oldest of too many open transactions, and keeps its connection', a
 it('never runs a transaction whose watched keys were dropped', async () => {
   const harness = withLimits({ incompleteBytes: 200 * KiB });
   const [older, newer] = [harness.connect(), harness.connect()];
-  const send = vi.spyOn(Cluster.prototype, 'send');
-  send.mockResolvedValueOnce({ found: [] } as never);
-  expect(await harness.ask(older, encodeCommand('WATCH', ...KEYS))).toBe('+OK\r\n');
+  await harness.ask(older, encodeCommand('WATCH', ...KEYS));
   await harness.ask(newer, OPEN);
   expect(await harness.ask(older, 'MULTI\nSET b 1\nEXEC\nPING\n')).toMatch(ABANDONED);
 });
@@ -50,16 +45,15 @@ it('counts a transaction that waits for the cluster as unanswered', async () => 
   expect(socket.stream.isPaused()).toBe(false);
 });
 
-it('drops the queued APPEND of a connection that is gone', async () => {
+it('drops the queued write of a connection that is gone', async () => {
   const harness = withLimits({});
-  const send = vi.spyOn(Cluster.prototype, 'send');
   harness.isClusterSilent = true;
-  await harness.ask(harness.connect(), 'APPEND a 1\n');
+  for (const key of ['a', 'b']) await harness.ask(harness.connect(), `INCR ${key}\n`);
   const gone = harness.connect();
-  await harness.ask(gone, 'APPEND a 2\n');
+  await harness.ask(gone, 'INCR c\n');
   gone.stream.destroy();
   await harness.settle();
   harness.isClusterSilent = false;
   await harness.settle();
-  expect(send).toHaveBeenCalledTimes(1);
+  expect(harness.requests).toHaveLength(2);
 });

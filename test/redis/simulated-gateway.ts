@@ -1,5 +1,5 @@
 /**
- * The gateway's command engine and the real client on a simulated cluster of three nodes, in virtual
+ * The gateway and the real client on a simulated cluster of three nodes, in virtual
  * time. The simulator checks its invariants on everything that the commands put into the log.
  */
 
@@ -8,19 +8,15 @@ import { setImmediate } from 'node:timers/promises';
 import { CallbackClient } from '../../src/core/client/callback-client.js';
 import { Client, type Request, type Sender } from '../../src/core/client/client.js';
 import type { OmnikvError } from '../../src/core/errors.js';
-import { OK, type Reply } from '../../src/core/keyspace/model/reply.js';
-import type {
-  Arguments,
-  Connection,
-  ConnectionCommand,
-} from '../../src/core/redis/model/connection.js';
-import type { ClusterPorts } from '../../src/core/redis/pipeline/cluster.js';
-import { Engine } from '../../src/core/redis/pipeline/engine.js';
-import type { Pipeline } from '../../src/core/redis/pipeline/pipeline.js';
+import type { Arguments } from '../../src/core/keyspace/model/command.js';
+import { Gateway } from '../../src/core/redis/gateway/gateway.js';
+import type { ClusterPorts } from '../../src/core/redis/requests/cluster.js';
 import { Life } from '../../src/core/simulator/base/life.js';
 import { Prng, seededRandom } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
 import { calmPlan } from '../simulator/calm-cluster.js';
+import { TestSocket } from './gateway-harness.js';
+import { encodeArguments } from './resp-streams.js';
 
 export interface SimulatedOptions {
   /** The probability that a frame breaks its connection between the gateway and a node. */
@@ -30,20 +26,6 @@ export interface SimulatedOptions {
 
 /** A string is split at its spaces. */
 export type CommandLine = string | Arguments;
-
-const CONNECTION_COMMANDS: readonly ConnectionCommand<TestConnection>[] = [
-  { kind: 'connection', name: 'echo', arity: 2, run: (args) => args[1]! },
-  {
-    kind: 'connection',
-    name: 'auth',
-    arity: 2,
-    isAllowedBeforeAuth: true,
-    run: (_, connection) => {
-      connection.isAuthenticated = true;
-      return OK;
-    },
-  },
-];
 
 export class SimulatedCluster {
   readonly world: World;
@@ -122,14 +104,14 @@ export class SimulatedCluster {
       if (isReached()) return true;
       this.#hasWoken = false;
     } while (this.world.run(untilUs, () => this.#hasWoken));
-    if (this.world.violation !== undefined) throw new Error(JSON.stringify(this.world.violation));
+    if (this.world.violation !== undefined) throw new Error(this.world.violation.message);
     return false;
   }
 }
 
 export class SimulatedGateway {
   readonly client: Client;
-  readonly engine: Engine<TestConnection>;
+  readonly gateway: Gateway;
   /** Every request to the cluster, without its retries. */
   readonly requests: Request[] = [];
   readonly warnings: unknown[] = [];
@@ -154,11 +136,13 @@ export class SimulatedGateway {
     });
     const log = (event: string, fields?: object) => void this.warnings.push({ event, ...fields });
     const logger = { info: log, warn: log, error: log };
-    this.engine = new Engine({
+    this.gateway = new Gateway({
+      ...ports,
       client: this.client,
-      connectionCommands: CONNECTION_COMMANDS,
       logger,
-      ports,
+      version: '1.2.3',
+      password: undefined,
+      maxConnections: 20_000,
     });
   }
 
@@ -167,54 +151,75 @@ export class SimulatedGateway {
   }
 }
 
-export class TestConnection implements Connection {
-  isAuthenticated = true;
-  isCongested = false;
-  /** Why the gateway closed the connection, if it did. */
-  abortReason: string | undefined;
-  readonly pipeline: Pipeline<TestConnection>;
+/**
+ * A Redis client. In its replies, a status is `+OK`, an error `-ERR …`, an integer a number, the null
+ * array `*-1`, and every aggregate an array.
+ */
+export class TestConnection {
+  /** The messages of subscriptions, as arrays. */
+  readonly messages: unknown[][] = [];
+  readonly socket = new TestSocket(() => this.#parse());
+  isClosed = false;
   readonly #cluster: SimulatedCluster;
-  readonly #waiting: ((reply: Reply | undefined) => void)[] = [];
+  readonly #waiting: ((reply: unknown) => void)[] = [];
+  #answeredCount = 0;
+  /** The aggregates that have begun, and how many items each still lacks. */
+  readonly #open: { readonly items: unknown[]; left: number }[] = [];
 
-  constructor(gateway: SimulatedGateway) {
-    this.#cluster = gateway.cluster;
-    this.pipeline = gateway.engine.open(this);
+  constructor({ cluster, gateway }: SimulatedGateway) {
+    this.#cluster = cluster;
+    gateway.accept(this.socket.stream, { address: 'test:0', needsPassword: false });
+    const onClosed = (): void => {
+      this.isClosed = true;
+      for (const resolve of this.#waiting.splice(this.#answeredCount)) resolve(undefined);
+    };
+    this.socket.stream.on('finish', onClosed).on('close', onClosed);
   }
 
   /** Pipelines the commands without letting time pass. A command that gets no reply gives undefined. */
-  send(...commands: readonly CommandLine[]): Promise<(Reply | undefined)[]> {
-    const replies = commands.map((command) => {
-      this.pipeline.push(typeof command === 'string' ? command.split(' ') : command);
-      return new Promise<Reply | undefined>((resolve) => this.#waiting.push(resolve));
-    });
-    this.pipeline.run();
+  send(...commands: readonly CommandLine[]): Promise<unknown[]> {
+    const lines = commands.map((line) => (typeof line === 'string' ? line.split(' ') : line));
+    const replies = lines.map(() => new Promise((resolve) => this.#waiting.push(resolve)));
+    this.socket.send(lines.map((args) => encodeArguments(args)).join(''));
     return Promise.all(replies);
   }
 
-  /** Pipelines the commands, waits for them, and returns their replies as `plain` values. */
-  async run(...commands: readonly CommandLine[]): Promise<unknown[]> {
-    return (await this.#cluster.until(this.send(...commands))).map(plain);
+  /** Pipelines the commands, and waits for their replies. */
+  run(...commands: readonly CommandLine[]): Promise<unknown[]> {
+    return this.#cluster.until(this.send(...commands));
   }
 
-  reply(reply: Reply): void {
-    this.#waiting.shift()!(reply);
+  /** Closes the client's side, as a client does that exits or gives up. */
+  end(): void {
+    this.socket.stream.push(null);
   }
 
-  flush(): void {
-    // Replies are not buffered.
+  #parse(): void {
+    const text = this.socket.received;
+    let at = 0;
+    for (let end; (end = text.indexOf('\r\n', at)) >= 0;) {
+      const [type, line] = [text[at]!, text.slice(at + 1, end)];
+      const length = Number(line);
+      const isBulk = '$='.includes(type) && length >= 0;
+      if (isBulk && text.length < end + length + 4) break;
+      at = isBulk ? end + length + 4 : end + 2;
+      if (isBulk) this.#add(text.slice(end + 2, at - 2));
+      else if (type === ':') this.#add(length);
+      else if (type === '$' || type === '_') this.#add(null);
+      else if (!'*>~%'.includes(type) || length < 0) this.#add(type + line);
+      else if (length === 0) this.#add([]);
+      else this.#open.push({ items: [], left: type === '%' ? 2 * length : length });
+    }
+    this.socket.received = text.slice(at);
   }
 
-  abort(reason: string): void {
-    this.abortReason = reason;
-    for (const resolve of this.#waiting.splice(0)) resolve(undefined);
+  #add(value: unknown): void {
+    const parent = this.#open.at(-1);
+    if (parent !== undefined) {
+      parent.items.push(value);
+      if (--parent.left === 0) this.#add(this.#open.pop()!.items);
+    } else if (Array.isArray(value) && /^[ps]?message$/.test(String(value[0]))) {
+      this.messages.push(value);
+    } else this.#waiting[this.#answeredCount++]!(value);
   }
-}
-
-/** A status becomes `+OK`, an error `-ERR …`, an integer a number, and the null array `*-1`. */
-export function plain(reply: Reply | undefined): unknown {
-  if (typeof reply === 'bigint') return Number(reply);
-  if (typeof reply !== 'object' || reply === null) return reply;
-  if (!('kind' in reply)) return reply.map(plain);
-  if (reply.kind === 'status') return `+${reply.text}`;
-  return reply.kind === 'error' ? `-${reply.text}` : '*-1';
 }

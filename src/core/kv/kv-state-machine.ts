@@ -131,7 +131,7 @@ export class KvStateMachine {
   findReply(command: Command): CommandReply | undefined {
     // While loading, a stored reply must not be given before its effect is in the state (P8).
     if (this.#isLoading) return undefined;
-    if (command.kind === 'request') {
+    if (command.kind === 'request' || command.kind === 'effects') {
       return this.#tables?.sessions.findReply(command.sessionId, command.sequence);
     }
     return command.kind === 'oneShot'

@@ -4,8 +4,15 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Command } from '../model/command.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { DATA_COMMANDS } from './data-commands.js';
+import { FIGURE_COMMANDS } from './figures.js';
+import { PUBSUB_COMMANDS } from './pubsub.js';
 
-export const COMMANDS: readonly Command[] = [...DATA_COMMANDS, ...CONNECTION_COMMANDS];
+export const COMMANDS: readonly Command[] = [
+  ...DATA_COMMANDS,
+  ...CONNECTION_COMMANDS,
+  ...PUBSUB_COMMANDS,
+  ...FIGURE_COMMANDS,
+];
 
 /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
 const BY_NAME = new Map<string, Command>();

@@ -5,20 +5,21 @@ import type { Duplex } from 'node:stream';
 
 import type { Client } from '../../client/index.js';
 import { CLOSE_TIMEOUT_MS } from '../../limits.js';
-import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
+import type { Clock, Logger, Random, Scheduler } from '../../platform/ports/index.js';
 import { LogThrottle } from '../../transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
+import type { GatewayState } from '../commands/client-state.js';
+import { Settings } from '../commands/settings.js';
+import { GATEWAY_COMMANDS } from '../commands/table.js';
 import { Engine } from '../pipeline/engine.js';
-import type { GatewayState } from './client-state.js';
-import { CONNECTION_COMMANDS } from './connection-commands.js';
 import { DEFAULT_MEMORY_LIMITS, MemoryBudget, type MemoryLimits } from './memory-budget.js';
 import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
-import { SERVER_COMMANDS } from './server-commands.js';
 
 export interface GatewayOptions {
   readonly client: Client;
   readonly scheduler: Scheduler;
   readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
   readonly version: string;
   readonly password: string | undefined;
@@ -31,8 +32,13 @@ export class Gateway implements GatewayState {
   readonly maxConnections: number;
   readonly isPassword: GatewayState['isPassword'];
   readonly clients = new Set<RedisConnection>();
-  readonly totals = { connections: 0, rejectedConnections: 0, commands: 0 };
+  readonly totals = { connections: 0, rejectedConnections: 0, commands: 0, errorReplies: 0 };
+  readonly settings = new Settings();
+  readonly cluster: GatewayState['cluster'];
+  readonly scripts: GatewayState['scripts'];
+  readonly subscriptions: GatewayState['subscriptions'];
   port = 0;
+  peakUsedBytes = 0;
 
   readonly #engine: Engine<RedisConnection>;
   readonly #context: ConnectionContext;
@@ -41,14 +47,17 @@ export class Gateway implements GatewayState {
   #onEmpty: (() => void) | undefined;
 
   constructor(options: GatewayOptions) {
-    const { client, scheduler, clock, logger, password } = options;
+    const { client, scheduler, clock, random, logger, password } = options;
     this.version = options.version;
     this.maxConnections = options.maxConnections;
     this.isPassword = password === undefined ? undefined : passwordCheck(password);
     this.#clock = clock;
     this.#startedAtMs = clock.nowMs();
-    const connectionCommands = [...CONNECTION_COMMANDS, ...SERVER_COMMANDS];
-    this.#engine = new Engine<RedisConnection>({ client, logger, connectionCommands });
+    const ports = { scheduler, clock, random };
+    this.#engine = new Engine<RedisConnection>(client, ports, GATEWAY_COMMANDS);
+    this.cluster = this.#engine.cluster;
+    this.scripts = this.#engine.scripts;
+    this.subscriptions = this.#engine.subscriptions;
     const throttle = new LogThrottle(logger, clock);
     this.#context = {
       gateway: this,
@@ -68,7 +77,15 @@ export class Gateway implements GatewayState {
   }
 
   get commands(): GatewayState['commands'] {
-    return this.#engine.commands;
+    return this.#engine.table.commands;
+  }
+
+  get batcher(): GatewayState['batcher'] {
+    return this.#engine.batcher;
+  }
+
+  get blockedCount(): number {
+    return this.#engine.waiters.count;
   }
 
   /** The socket must allow half-open connections, so that a client can end its input early. */
@@ -83,13 +100,15 @@ export class Gateway implements GatewayState {
    * Resolves to the number of connections that had to be cut off after `graceMs`.
    */
   async close(graceMs: number): Promise<number> {
-    if (this.clients.size === 0) return 0;
     await new Promise<void>((resolve) => {
       const timer = this.#context.scheduler.after(graceMs, resolve);
       this.#onEmpty = () => {
-        timer.cancel();
-        resolve();
+        void this.#engine.close().then(() => {
+          timer.cancel();
+          resolve();
+        });
       };
+      if (this.clients.size === 0) this.#onEmpty();
       for (const connection of this.clients) connection.finish();
     });
     const leftCount = this.clients.size;

@@ -5,21 +5,22 @@
  *
  * Some clients send their unanswered commands again after a reconnect (G6). A connection therefore
  * answers every command that it has started before it closes. The exceptions are a client that is
- * gone or does not read, a write whose outcome can never be known, and a call of `destroy`.
+ * gone or does not read, a blocked command, a write whose outcome can never be known, and a call of
+ * `destroy`.
  */
 
 import type { Duplex } from 'node:stream';
 
-import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS } from '../../limits.js';
+import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS, MAX_REDIS_UNREAD_BYTES } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
+import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
+import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
 import type { Connection } from '../model/connection.js';
-import { errorReply, type Reply } from '../../keyspace/model/reply.js';
+import { encodeReply } from '../model/encode-reply.js';
+import { memoryOf } from '../model/units.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
-import { memoryOf } from '../pipeline/planner.js';
-import { ReplyWriter, type ProtocolVersion } from '../../keyspace/model/reply-writer.js';
 import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
-import type { ClientState, GatewayState } from './client-state.js';
 import type { MemoryBudget, MemoryUser } from './memory-budget.js';
 import { ReplyQueue } from './reply-queue.js';
 
@@ -34,6 +35,8 @@ export interface ConnectionContext {
 
 export interface Peer {
   readonly address: ByteString;
+  /** The gateway's end of the connection. Default: `address`. */
+  readonly localAddress?: ByteString;
   readonly needsPassword: boolean;
 }
 
@@ -43,12 +46,28 @@ export interface Peer {
  */
 type Phase = 'open' | 'finishing' | 'flushing' | 'ending' | 'closed';
 
+/** Output is passed on at about this size, so that congestion shows within a series of replies. */
+const PIECE_BYTES = 64 * 1024;
+
 export class RedisConnection implements Connection, ClientState, MemoryUser {
   readonly gateway: GatewayState;
   readonly id: number;
   readonly address: ByteString;
+  readonly localAddress: ByteString;
   readonly connectedAtMs: number;
+  readonly topics: ClientState['topics'] = {
+    channel: new Set(),
+    pattern: new Set(),
+    shard: new Set(),
+  };
+  activeAtMs: number;
   isAuthenticated: boolean;
+  user = 0;
+  protocol: ProtocolVersion = 2;
+  db = 0;
+  replyMode: ReplyMode = 'on';
+  isNoEvict = false;
+  lastCommand = 'NULL';
   name = '';
   libraryName = '';
   libraryVersion = '';
@@ -57,9 +76,10 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   readonly #context: ConnectionContext;
   readonly #needsPassword: boolean;
   readonly #parser = new RequestParser();
-  readonly #writer = new ReplyWriter((bytes) => this.#send(bytes));
   readonly #queue: ReplyQueue;
   readonly #pipeline: Pipeline<RedisConnection>;
+  /** The replies that `flush` has not sent yet. */
+  #output: ByteString = '';
   #phase: Phase = 'open';
   #hasUnparsedInput = false;
   #hasInputEnded = false;
@@ -76,7 +96,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.gateway = context.gateway;
     this.id = ++context.gateway.totals.connections;
     this.address = peer.address;
-    this.connectedAtMs = context.gateway.uptimeMs;
+    this.localAddress = peer.localAddress ?? peer.address;
+    this.connectedAtMs = this.activeAtMs = context.gateway.uptimeMs;
     this.isAuthenticated = !peer.needsPassword;
     this.#needsPassword = peer.needsPassword;
     this.#socket = socket;
@@ -87,18 +108,37 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     socket.on('drain', () => this.#onDrain());
     socket.on('end', () => {
       this.#hasInputEnded = true;
+      this.#pipeline.endInput();
       this.#advance();
     });
     socket.on('error', () => this.destroy());
     socket.on('close', () => this.destroy());
   }
 
-  get protocol(): ProtocolVersion {
-    return this.#writer.protocol;
+  get waiter(): ClientState['waiter'] {
+    return this.#pipeline.waiter;
   }
 
-  set protocol(version: ProtocolVersion) {
-    this.#writer.protocol = version;
+  get queuedCount(): number | undefined {
+    return this.#pipeline.queuedCount;
+  }
+
+  get isSubscribed(): boolean {
+    const { channel, pattern, shard } = this.topics;
+    return channel.size + pattern.size + shard.size > 0;
+  }
+
+  /** RESP2 cannot tell a message from a reply, so a subscriber may send only a few commands. */
+  get isInSubscriberMode(): boolean {
+    return this.protocol === 2 && this.isSubscribed;
+  }
+
+  get isClosing(): boolean {
+    return this.#phase !== 'open' && this.#phase !== 'finishing';
+  }
+
+  get inputBytes(): number {
+    return this.#parser.heldBytes + this.#unansweredBytes;
   }
 
   get unreadBytes(): number {
@@ -114,27 +154,40 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     return this.unreadBytes > this.#context.budget.unreadLimit(this.isAuthenticated);
   }
 
-  reply(reply: Reply): void {
-    if (this.#phase !== 'open' && this.#phase !== 'finishing') return;
-    this.gateway.totals.commands++;
+  reply(bytes: ByteString): void {
+    if (this.isClosing) return;
+    const { totals } = this.gateway;
+    totals.commands++;
+    if (bytes.startsWith('-')) totals.errorReplies++;
     this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
-    this.#writer.write(reply);
+    if (this.replyMode === 'on') this.#write(bytes);
+    else if (this.replyMode !== 'off') this.replyMode = this.replyMode === 'skip' ? 'on' : 'skip';
     if (this.#isQuitting) this.#stopExecuting();
   }
 
+  /** Messages cannot wait as commands do, so a subscriber that reads too slowly is disconnected. */
+  push(items: readonly Reply[]): void {
+    if (this.isClosing) return;
+    if (this.unreadBytes > MAX_REDIS_UNREAD_BYTES) this.evict();
+    else this.#write(encodeReply({ kind: 'push', items }, this.protocol));
+  }
+
   flush(): void {
-    this.#writer.flush();
+    this.#sendOutput();
     this.#advance();
   }
 
-  abort(reason: string): void {
-    this.#context.warn('connection-aborted', { client: this.id, reason });
+  abort(reason?: string): void {
+    if (reason !== undefined) this.#context.warn('connection-aborted', { client: this.id, reason });
     this.#stopExecuting();
   }
 
   reset(): void {
     this.#pipeline.reset();
     this.protocol = 2;
+    this.db = this.user = 0;
+    this.replyMode = 'on';
+    this.isNoEvict = false;
     this.name = '';
     this.isAuthenticated = !this.#needsPassword;
   }
@@ -146,6 +199,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   /** Accepts no more commands, and closes once the accepted ones are answered. */
   finish(): void {
     if (this.#phase === 'open') this.#phase = 'finishing';
+    this.#pipeline.stopBlocking();
     this.#advance();
   }
 
@@ -171,6 +225,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
     this.#pipeline.close();
+    void this.gateway.subscriptions.remove(this);
     this.#cancelTimer();
     this.#queue.clear();
     this.#socket.destroy();
@@ -182,6 +237,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     // A closing connection reads and discards its input. Unread input would reset a TCP connection,
     // and the client could lose the last replies.
     if (this.#phase !== 'open') return;
+    this.activeAtMs = this.gateway.uptimeMs;
     this.#parser.feed(chunk.toString('latin1'));
     this.#hasUnparsedInput = true;
     this.#advance();
@@ -195,8 +251,15 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#advance();
   }
 
-  #send(bytes: ByteString): void {
-    if (this.#phase === 'closed') return;
+  #write(bytes: ByteString): void {
+    this.#output += bytes;
+    if (this.#output.length >= PIECE_BYTES) this.#sendOutput();
+  }
+
+  #sendOutput(): void {
+    const bytes = this.#output;
+    this.#output = '';
+    if (this.#phase === 'closed' || bytes === '') return;
     this.#queue.push(bytes);
     this.#context.budget.setUnread(this, this.unreadBytes);
   }
@@ -245,7 +308,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     if (this.#phase !== 'open') return;
     this.#context.warn('bad-request', { client: this.id, message });
     this.#commandSizes.push(0);
-    this.#pipeline.pushError(errorReply(message));
+    this.#pipeline.push(message);
     if (kind === 'protocol') this.#phase = 'finishing';
   }
 
@@ -287,10 +350,11 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   }
 
   #stopExecuting(): void {
-    if (this.#phase !== 'open' && this.#phase !== 'finishing') return;
+    if (this.isClosing) return;
     this.#phase = 'flushing';
     this.#pipeline.close();
-    this.#writer.flush();
+    void this.gateway.subscriptions.remove(this);
+    this.#sendOutput();
     this.wake();
   }
 

@@ -1,46 +1,60 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Reply } from '../../keyspace/model/reply.js';
+import type { Arguments, CommandSignature } from '../../keyspace/model/command.js';
+import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
-/** A command's name, followed by its arguments. */
-export type Arguments = readonly ByteString[];
+export type { Arguments };
 
-export interface Connection {
+/** The state of a connection that decides how the leader executes its commands. */
+export interface Caller {
+  readonly protocol: ProtocolVersion;
+  readonly db: number;
+  /** The serial number of the user's credential, or 0 for the gateway's own. */
+  readonly user: number;
+}
+
+export interface Connection extends Caller {
+  db: number;
+  /** The name of the latest command, for CLIENT LIST. */
+  lastCommand: string;
   /** While this is false, only commands with `isAllowedBeforeAuth` run. */
   readonly isAuthenticated: boolean;
+  /** While this is true, only commands with `isAllowedWhileSubscribed` run. */
+  readonly isInSubscriberMode: boolean;
   /** While this is true, no further command starts. Call `Pipeline.run` when it becomes false. */
   readonly isCongested: boolean;
-  /** Receives one reply for each command, in the order of the commands. */
-  reply(reply: Reply): void;
+  /**
+   * Receives the RESP bytes of one reply for each command, in the order of the commands. They are
+   * empty for a command that answers with push messages.
+   */
+  reply(bytes: ByteString): void;
   /** Follows each series of replies. `Pipeline.isFull` and `isIdle` may have changed. */
   flush(): void;
   /**
-   * The outcome of a write can never be known. The connection must send the replies that it has and
-   * then close, because an error would tell the client that the write did not happen.
+   * The next command will never get a reply, so the connection must send the replies that it has and
+   * then close. `reason` is logged if it is given.
    */
-  abort(reason: string): void;
+  abort(reason?: string): void;
 }
 
-export interface CommandSignature {
-  /** The name in lower case. */
-  readonly name: string;
-  /** The number of arguments including the name, or the negated minimum, as in Redis. */
-  readonly arity: number;
-  /** The arity of each subcommand, by its name in lower case. Other subcommands are rejected. */
-  readonly subcommands?: Readonly<Record<string, number>>;
-}
+/** The result of a command that has answered with push messages. */
+export const NO_REPLY = Symbol('no reply');
+export type Answer = Reply | typeof NO_REPLY;
 
 /**
- * A command that does not need the cluster. It runs when all earlier commands of its connection
- * have been answered, and before any later one starts. Inside MULTI it is queued instead, and runs
- * when the reply to EXEC is built.
+ * A command that the gateway executes. It runs when all earlier commands of its connection have been
+ * answered, and before any later one starts.
  */
 export interface ConnectionCommand<C> extends CommandSignature {
   readonly kind: 'connection';
   readonly isAllowedBeforeAuth?: boolean;
-  /** Inside MULTI, the command runs at once instead of at EXEC, as QUIT and RESET do. */
-  readonly isNeverQueued?: boolean;
-  /** The arity has been checked. */
-  run(args: Arguments, connection: C): Reply;
+  readonly isAllowedWhileSubscribed?: boolean;
+  /**
+   * By default, MULTI queues the command, and it runs when the reply to EXEC is built. `atLeader`
+   * queues the leader's command of the same name instead.
+   */
+  readonly inMulti?: 'atOnce' | 'atLeader' | 'rejected';
+  /** The arity has been checked. It may throw a `CommandError`, or the error of a failed read. */
+  run(args: Arguments, connection: C): Answer | Promise<Answer>;
 }

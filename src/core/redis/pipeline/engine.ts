@@ -1,48 +1,42 @@
 /** Executes Redis commands on an omnikv cluster, for all connections of one gateway. */
 
 import type { Client } from '../../client/index.js';
-import { realPorts } from '../../client/real-ports.js';
-import type { Logger } from '../../platform/ports/index.js';
-import { countKeys } from '../commands/key-space.js';
-import { CommandTable, type Command } from '../commands/table.js';
+import { Subscriptions } from '../events/subscriptions.js';
+import { Waiters } from '../events/waiters.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
-import { Batcher } from './batcher.js';
-import { Cluster, type ClusterPorts } from './cluster.js';
+import { Batcher } from '../requests/batcher.js';
+import { Cluster, type ClusterPorts } from '../requests/cluster.js';
+import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
-import { Updater } from './updater.js';
+import { ScriptCache } from './script-cache.js';
 
-export interface EngineOptions<C> {
-  readonly client: Client;
-  readonly connectionCommands: readonly ConnectionCommand<C>[];
-  readonly logger: Logger;
-  /** Replaces the real clock, scheduler and randomness, for tests. */
-  readonly ports?: ClusterPorts;
-}
+export class Engine<C extends Connection> implements PipelineContext<C> {
+  readonly table: CommandTable<C>;
+  readonly cluster: Cluster;
+  readonly batcher: Batcher;
+  readonly waiters: Waiters;
+  readonly subscriptions: Subscriptions;
+  readonly scripts = new ScriptCache();
 
-export class Engine<C extends Connection> {
-  readonly #context: PipelineContext<C>;
-
-  constructor({ client, connectionCommands, logger, ports = realPorts }: EngineOptions<C>) {
-    const cluster = new Cluster(client, ports);
-    this.#context = {
-      table: new CommandTable(connectionCommands, logger),
-      cluster,
-      batcher: new Batcher(cluster),
-      updater: new Updater(cluster),
-    };
-  }
-
-  /** Every command, including the connection commands. */
-  get commands(): readonly Command<C>[] {
-    return this.#context.table.commands;
-  }
-
-  /** The number of keys in the cluster. */
-  keyCount(): Promise<number> {
-    return countKeys(this.#context.cluster);
+  constructor(
+    client: Client,
+    ports: ClusterPorts,
+    connectionCommands: readonly ConnectionCommand<C>[],
+  ) {
+    this.table = new CommandTable(connectionCommands);
+    this.cluster = new Cluster(client, ports);
+    this.batcher = new Batcher(this.cluster);
+    this.waiters = new Waiters(this.cluster, this.batcher);
+    this.subscriptions = new Subscriptions(this.cluster, this.batcher);
   }
 
   open(connection: C): Pipeline<C> {
-    return new Pipeline(this.#context, connection);
+    return new Pipeline(this, connection);
+  }
+
+  /** Stops following the log. The connections must have closed. */
+  close(): Promise<void> {
+    this.waiters.close();
+    return this.subscriptions.close();
   }
 }

@@ -1,77 +1,98 @@
 /**
  * Executes the commands of one connection, and delivers their replies in order.
  *
- * Most commands become steps: statements that can share a transaction. A run is a series of
- * consecutive steps that is sent in one request. A task is a command that sends its own requests.
- *
  * Invariant: the commands take effect in the order in which they arrived (G3). A connection has one
- * run or task in progress at a time, and what arrives meanwhile forms its next run. A run that
- * mixes reads and writes is one transaction, so a pipelining client pays one round trip for all of
- * it.
+ * run, task or blocked command in progress at a time, and what arrives meanwhile forms its next run.
+ * A run that mixes reads and writes travels in one batch, so a pipelining client pays one round trip
+ * for all of it.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { MAX_TRANSACTION_KEYS } from '../../kv/model/format-constants.js';
-import type { StatementReply } from '../../kv/operations/replies.js';
-import { MAX_REDIS_WAITING_BYTES } from '../../limits.js';
-import { isTooLarge } from '../commands/in-parts.js';
-import type { Plan, Step, Task, Update } from '../commands/plan.js';
-import type { CommandTable } from '../commands/table.js';
-import type { Arguments, Connection } from '../model/connection.js';
-import type { ErrorReply, Reply } from '../../keyspace/model/reply.js';
-import { Run, type Batcher, type RunOwner } from './batcher.js';
-import type { Cluster } from './cluster.js';
-import { dependsOnContent, isUnknownOutcome, replyOfFailure } from './failures.js';
-import { memoryOf, Planner, type LocalPlan } from './planner.js';
-import type { Updater } from './updater.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import type { OmnikvError } from '../../errors.js';
+import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
+import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
+import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../limits.js';
+import type { Waiter } from '../events/waiter.js';
+import type { Waiters } from '../events/waiters.js';
+import type { Connection } from '../model/connection.js';
+import { encodeError } from '../model/encode-reply.js';
+import { MAX_UNIT_BYTES } from '../model/units.js';
+import { isNoOp, type Run } from '../requests/batcher.js';
+import type { Cluster } from '../requests/cluster.js';
+import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
+import { deleteNativeKeys } from '../requests/native-flush.js';
+import { Inbox, type Incoming } from './inbox.js';
+import { encodeDiscarded, type Outcome, type Plan, type Step } from './plan.js';
+import { Planner, type PlannerContext } from './planner.js';
+import { withBodies } from './script-cache.js';
 
 /** What the pipelines of one gateway share. */
-export interface PipelineContext<C> {
-  readonly table: CommandTable<C>;
+export interface PipelineContext<C> extends PlannerContext<C> {
   readonly cluster: Cluster;
-  readonly batcher: Batcher;
-  readonly updater: Updater;
+  readonly waiters: Waiters;
 }
 
-const MAX_RUN_STEPS = MAX_TRANSACTION_KEYS;
-/** The bytes that a rejected command adds to `#waitingBytes`. */
-const REJECTED_BYTES = 256;
+const MAX_RUN_PLANS = 1_024;
+const UNIT_TOO_LARGE =
+  `ERR omnikv allows at most ${MAX_UNIT_BYTES} bytes in a command or transaction, with its ` +
+  'scripts and the lengths of its arguments; split it into several';
+/**
+ * The end of the input can mean that the client is gone, or that it still reads. A client that ends it
+ * after waiting this long for a reply has probably timed out, and will send its commands again.
+ */
+const GIVE_UP_MS = 25;
+/** A resend after this long is dropped once the input has ended, whenever that was. */
+const STALE_RESEND_MS = 1_000;
 
-export class Pipeline<C extends Connection> implements RunOwner {
+export class Pipeline<C extends Connection> implements Run {
+  /** The run in progress. */
+  units: Unit[] = [];
+  isRead = true;
+  sizeBytes = 0;
+
   readonly #context: PipelineContext<C>;
   readonly #connection: C;
   readonly #planner: Planner<C>;
-  /** The commands from `#next` on have not been planned yet. */
-  #waiting: (Arguments | ErrorReply)[] = [];
-  #next = 0;
-  #waitingBytes = 0;
-  /** Plans that come before the waiting commands. The next one to start is the last element. */
-  #planned: (Plan | LocalPlan)[] = [];
-  /**
-   * The most steps in one run. A run that is rejected for its content is retried in halves, until
-   * the command at fault is alone. The limit grows again as full runs succeed.
-   */
-  #maxSteps = MAX_RUN_STEPS;
-  /** The update that the updater is running or queueing for this connection. */
-  #update: Update | undefined;
+  readonly #inbox = new Inbox();
+  /** The plans of the run in progress, and when it began. */
+  #running: (ByteString | Step)[] = [];
+  #startedAtMs = 0;
+  /** Plans that come before the inbox. The next one to start is the last element. */
+  #planned: Plan[] = [];
+  #waiter: Waiter | undefined;
+  /** Whether the next run has only reads, because they cannot share a batch with writes. */
+  #isReadNext = false;
   #isBusy = false;
   #isStarting = false;
   #isClosed = false;
+  #mayBlock = true;
+  /** An attempt that is this much later than the first one drops the run. */
+  #dropAfterMs = Infinity;
 
   constructor(context: PipelineContext<C>, connection: C) {
     this.#context = context;
     this.#connection = connection;
-    this.#planner = new Planner(context.table, context.cluster, connection);
+    this.#planner = new Planner(context, connection);
   }
 
   /** Whether the caller should stop reading commands, until `Connection.flush` finds it false. */
   get isFull(): boolean {
-    return this.#waitingBytes >= MAX_REDIS_WAITING_BYTES;
+    return this.#inbox.sizeBytes >= MAX_REDIS_WAITING_BYTES;
   }
 
   /** Whether every command has been answered. */
   get isIdle(): boolean {
-    return !this.#isBusy && this.#planned.length === 0 && this.#next === this.#waiting.length;
+    return !this.#isBusy && this.#planned.length === 0 && this.#inbox.isEmpty;
+  }
+
+  /** The command that is blocked, if there is one. */
+  get waiter(): Waiter | undefined {
+    return this.#waiter;
+  }
+
+  /** The number of commands in the open MULTI, or undefined if there is none. */
+  get queuedCount(): number | undefined {
+    return this.#planner.queuedCount;
   }
 
   /** The memory of the transaction that waits for its EXEC. */
@@ -89,18 +110,9 @@ export class Pipeline<C extends Connection> implements RunOwner {
     this.#planner.abandon();
   }
 
-  /** Queues a command, which has at least a name. `run` starts it. */
-  push(args: Arguments): void {
-    if (this.#isClosed) return;
-    this.#waiting.push(args);
-    this.#waitingBytes += memoryOf(args);
-  }
-
-  /** Queues the error for a command that could not be read. It fails an open MULTI. */
-  pushError(error: ErrorReply): void {
-    if (this.#isClosed) return;
-    this.#waiting.push(error);
-    this.#waitingBytes += REJECTED_BYTES;
+  /** Queues a command with at least a name, or an error that fails an open MULTI. `run` starts it. */
+  push(item: Incoming): void {
+    if (!this.#isClosed) this.#inbox.push(item);
   }
 
   /** Starts what can start. Call it after a series of `push`, and when congestion ends. */
@@ -120,135 +132,235 @@ export class Pipeline<C extends Connection> implements RunOwner {
     this.#planner.reset();
   }
 
+  /** From now on, a command that is or would be blocked closes the connection instead. */
+  stopBlocking(): void {
+    this.#mayBlock = false;
+    this.#waiter?.cancel();
+  }
+
+  /** The client sends nothing more, and may be gone. Nothing is popped or resent late for it (G6). */
+  endInput(): void {
+    const waitedMs = this.#context.cluster.ports.clock.nowMs() - this.#startedAtMs;
+    const hasGivenUp = this.#running.length > 0 && waitedMs >= GIVE_UP_MS;
+    this.#dropAfterMs = hasGivenUp ? GIVE_UP_MS : STALE_RESEND_MS;
+    this.stopBlocking();
+  }
+
   /**
-   * Drops the commands that have not started, and the replies of those in progress. If a connection
+   * Drops the commands that have not been proposed, and the replies of the others. If a connection
    * command calls this, its own reply is still delivered.
    */
   close(): void {
     this.#isClosed = true;
-    this.#waiting = [];
+    this.#inbox.clear();
     this.#planned = [];
-    this.#next = this.#waitingBytes = 0;
     this.#planner.reset();
-    if (this.#update !== undefined) this.#context.updater.cancel(this.#update);
+    this.stopBlocking();
   }
 
-  runSucceeded(run: Run, replies: readonly StatementReply[], at: number): void {
-    if (this.#isClosed) return;
-    if (run.steps.length >= this.#maxSteps) {
-      this.#maxSteps = Math.min(Math.ceil(this.#maxSteps * 1.1), MAX_RUN_STEPS);
-    }
-    this.#reply(run.steps, replies, at);
-    this.#continue();
+  isDropped(delayMs: number): boolean {
+    if (this.#isClosed || delayMs > this.#dropAfterMs) return true;
+    if (this.#mayBlock || this.units.length > 1) return false;
+    const last = this.#running.at(-1);
+    return typeof last === 'object' && last.mayBlock && !last.isRead;
   }
 
-  runFailed(run: Run, error: OmnikvError): void {
-    if (this.#isClosed) return;
-    const { steps } = run;
-    if (!run.isRead && isUnknownOutcome(error)) {
-      this.#abort(error);
-      return;
-    }
-    const sent = steps.filter(({ statements }) => statements.length > 0);
-    const { inParts, isRead } = sent[0]!;
-    if (sent.length > 1 && dependsOnContent(error)) {
-      this.#maxSteps = Math.ceil(steps.length / 2);
-      this.#planned.push(...steps.toReversed());
-    } else if (inParts !== undefined && isTooLarge(error)) {
-      const task: Task = { kind: 'task', isRead, run: inParts };
-      this.#planned.push(...steps.map((step) => (step === sent[0] ? task : step)).reverse());
-    } else {
-      for (const step of steps) {
-        this.#connection.reply(
-          step.statements.length === 0 ? step.reply([], 0) : replyOfFailure(error, step),
-        );
+  answered({ results, stop, sinceIdx }: BatchResult): void {
+    const plans = this.#endRun();
+    let next = 0;
+    for (let at = 0; at < plans.length && !this.#isClosed; at++) {
+      const plan = plans[at]!;
+      if (typeof plan === 'string') this.#connection.reply(plan);
+      else if (next < results.length) this.#onResult(plan, results[next++]!, sinceIdx);
+      else {
+        this.#planned.push(...plans.slice(at + 1).reverse(), this.#adapt(plan, stop));
+        break;
       }
     }
-    this.#continue();
+    this.run();
+  }
+
+  failed(error: OmnikvError): void {
+    const plans = this.#endRun();
+    if (this.#isClosed) return;
+    if (!this.isRead && isUnknownOutcome(error)) {
+      this.#abort(error.message);
+      return;
+    }
+    // If writes are not allowed, the reads between them still are.
+    const mayRead = !this.isRead && !isUnavailable(error);
+    for (const plan of plans.toReversed()) {
+      const isKept = typeof plan === 'string' || (mayRead && plan.isRead);
+      this.#planned.push(isKept ? plan : encodeError(replyOfFailure(error, plan).text));
+    }
+    this.#isReadNext = mayRead;
+    this.run();
+  }
+
+  #take(): Plan | undefined {
+    if (this.#planned.length > 0) return this.#planned.pop();
+    const item = this.#inbox.shift();
+    if (item === undefined) return undefined;
+    return typeof item === 'string' ? this.#planner.reject(item) : this.#planner.plan(item);
   }
 
   #startNext(): void {
     if (this.#planned.length === 0) this.#planner.executingBytes = 0;
-    const plan = this.#take()!;
-    if (plan.kind === 'step') this.#startRun(plan);
-    else if (plan.kind === 'local') this.#connection.reply(plan.run());
-    else if (plan.kind === 'task') this.#await(plan.run(this.#context.cluster), plan.isRead);
-    else {
-      this.#update = plan;
-      this.#await(this.#context.updater.run(plan), false);
+    const first = this.#take()!;
+    if (typeof first === 'object' && first.kind === 'task') {
+      this.#settle(first.run());
+      return;
     }
-  }
-
-  #take(): Plan | LocalPlan | undefined {
-    if (this.#planned.length > 0) return this.#planned.pop();
-    const command = this.#waiting[this.#next];
-    if (command === undefined) return undefined;
-    this.#next += 1;
-    if (
-      2 * this.#next >= this.#waiting.length &&
-      (this.#next > MAX_RUN_STEPS || this.#next === this.#waiting.length)
-    ) {
-      this.#waiting = this.#waiting.slice(this.#next);
-      this.#next = 0;
-    }
-    const isRejected = !Array.isArray(command);
-    this.#waitingBytes -= isRejected ? REJECTED_BYTES : memoryOf(command as Arguments);
-    return isRejected
-      ? this.#planner.reject(command as ErrorReply)
-      : this.#planner.plan(command as Arguments);
-  }
-
-  #startRun(first: Step): void {
-    const run = new Run(this);
-    run.add(first);
-    while (run.steps.length < this.#maxSteps) {
-      const plan = this.#take();
-      if (plan === undefined) break;
-      if (plan.kind === 'step' && run.add(plan)) continue;
-      this.#planned.push(plan);
-      break;
-    }
-    if (run.keyCount === 0) {
-      this.#reply(run.steps, [], 0);
+    this.#collectRun(first);
+    if (this.units.length === 0) {
+      for (const reply of this.#running.splice(0)) this.#connection.reply(reply as ByteString);
       return;
     }
     this.#isBusy = true;
-    if (run.keyCount <= MAX_TRANSACTION_KEYS) this.#context.batcher.submit(run);
-    else {
-      const message = `one command or transaction names at most ${MAX_TRANSACTION_KEYS} keys`;
-      this.runFailed(run, new OmnikvError('OMNIKV_TRANSACTION_TOO_LARGE', message));
+    this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
+    const step = this.#running.find((plan) => typeof plan === 'object')!;
+    const submit = (): void => this.#context.batcher.submit(this);
+    const { waiters } = this.#context;
+    const yields = waiters.hasWaiters && (step.isRead || step.mayBlock);
+    if (!yields || !waiters.hold(step.unit, submit)) submit();
+  }
+
+  #collectRun(first: Plan): void {
+    const { waiters } = this.#context;
+    const isReadOnly = this.#isReadNext;
+    /** The first command of the run that may wake a blocked client. */
+    let waker: ByteString | undefined;
+    this.#isReadNext = false;
+    this.isRead = true;
+    this.sizeBytes = 0;
+    for (let plan: Plan | undefined = first; plan !== undefined; plan = this.#take()) {
+      if (typeof plan === 'string') this.#running.push(plan);
+      else if (plan.kind === 'step' && plan.sizeBytes > MAX_UNIT_BYTES) {
+        this.#running.push(encodeDiscarded(plan.unit, UNIT_TOO_LARGE));
+      } else if (plan.kind === 'step' && this.#fits(plan, isReadOnly, waker)) {
+        this.#running.push(plan);
+        this.units.push(plan.unit);
+        this.isRead &&= plan.isRead;
+        this.sizeBytes += plan.sizeBytes;
+        if (plan.isLast) return;
+        if (waiters.hasWaiters && !plan.isRead && waiters.isAwaited(plan.unit)) {
+          waker ??= plan.unit.commands[0]![0];
+        }
+      } else {
+        this.#planned.push(plan);
+        return;
+      }
+      if (this.#running.length >= MAX_RUN_PLANS) return;
     }
   }
 
-  #reply(steps: readonly Step[], replies: readonly StatementReply[], from: number): void {
-    let at = from;
-    for (const step of steps) {
-      this.#connection.reply(step.reply(replies, at));
-      at += step.statements.length;
-    }
+  #fits(step: Step, isReadOnly: boolean, waker: ByteString | undefined): boolean {
+    if (this.units.length === 0) return true;
+    if (this.sizeBytes + step.sizeBytes > REDIS_BATCH_BYTES) return false;
+    // A blocking pop is a run of its own, so that it alone is dropped when the input ends.
+    if (step.mayBlock || (isReadOnly && !step.isRead)) return false;
+    // Blocked clients are served before the writer looks at their key again. A series of equal
+    // pushes stays together, or it would take a round trip for each.
+    if (waker === undefined || waker === step.unit.commands[0]![0]) return true;
+    return !this.#context.waiters.isAwaited(step.unit);
   }
 
-  #await(result: Promise<Reply>, isRead: boolean): void {
-    this.#isBusy = true;
-    const finish = (reply: Reply): void => {
-      if (this.#isClosed) return;
-      this.#connection.reply(reply);
-      this.#continue();
-    };
-    void result.then(finish, (error: unknown) => {
-      if (isRead || !isUnknownOutcome(error)) finish(replyOfFailure(error, { isRead }));
-      else if (!this.#isClosed) this.#abort(error);
-    });
-  }
-
-  #continue(): void {
-    this.#update = undefined;
+  #endRun(): readonly (ByteString | Step)[] {
+    const plans = this.#running;
+    this.#running = [];
+    this.units = [];
     this.#isBusy = false;
+    return plans;
+  }
+
+  /** Prepares the step at which the leader stopped for being sent again. */
+  #adapt(step: Step, stop: BatchResult['stop']): Plan {
+    if (stop === 'largeRead') this.#isReadNext = step.isRead = true;
+    else if (stop === 'needsScripts') {
+      const before = step.unit.commands;
+      const commands = withBodies(before, step.bodies ?? new Map());
+      if (commands.every((args, at) => args === before[at])) {
+        return encodeError('NOSCRIPT No matching script. Please use EVAL.');
+      }
+      step.unit = { ...step.unit, commands };
+      step.sizeBytes = unitBytes(step.unit);
+    }
+    return step;
+  }
+
+  /** Only the last step of a run can make the pipeline busy again. */
+  #onResult(step: Step, result: UnitResult, sinceIdx: number): void {
+    const { waiters, scripts } = this.#context;
+    if (result.kind === 'blocked') this.#block(step, result, sinceIdx);
+    else if (result.kind === 'discarded') this.#onDiscarded(step, result.error);
+    else if (isNoOp(result)) this.#abort();
+    else {
+      if (waiters.hasWaiters && !step.isRead) waiters.noteWrite(step.unit, sinceIdx);
+      if (result.kind === 'transaction') {
+        const { replies } = result;
+        this.#settle(step.finish?.(replies) ?? `*${replies.length}\r\n${replies.join('')}`);
+        return;
+      }
+      if (step.bodies !== undefined && result.reply.startsWith('-ERR Error compiling script')) {
+        for (const sha1 of step.bodies.keys()) scripts.delete(sha1);
+      }
+      this.#connection.reply(result.reply);
+    }
+  }
+
+  #onDiscarded(step: Step, error: ByteString): void {
+    if (!error.startsWith('ERR too many native keys') || step.nativeFlushesLeft-- <= 0) {
+      this.#connection.reply(encodeDiscarded(step.unit, error));
+      return;
+    }
+    this.#isBusy = true;
+    deleteNativeKeys(this.#context.cluster).then(
+      () => this.#resume(step),
+      (failure: unknown) => {
+        if (isUnknownOutcome(failure)) this.#abort(failure.message);
+        else this.#resume(encodeError(replyOfFailure(failure, step).text));
+      },
+    );
+  }
+
+  #block(step: Step, result: Extract<UnitResult, { kind: 'blocked' }>, sinceIdx: number): void {
+    if (!this.#mayBlock) {
+      this.#abort();
+      return;
+    }
+    this.#isBusy = true;
+    const onEnd = (reply: ByteString | undefined, reason?: string): void => {
+      this.#waiter = undefined;
+      if (reply === undefined) this.#abort(reason);
+      else this.#resume(reply);
+    };
+    const { unit, isRead } = step;
+    this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, onEnd });
+  }
+
+  #settle(outcome: Outcome): void {
+    if (typeof outcome === 'string') {
+      this.#connection.reply(outcome);
+      return;
+    }
+    this.#isBusy = true;
+    outcome.then(
+      (reply) => this.#resume(reply),
+      (error: unknown) => this.#abort(String(error)),
+    );
+  }
+
+  #resume(next: ByteString | Step): void {
+    this.#isBusy = false;
+    if (this.#isClosed) return;
+    if (typeof next === 'string') this.#connection.reply(next);
+    else this.#planned.push(next);
     this.run();
   }
 
-  #abort(error: OmnikvError): void {
+  #abort(reason?: string): void {
+    if (this.#isClosed) return;
     this.close();
-    this.#connection.abort(error.message);
+    this.#connection.abort(reason);
   }
 }

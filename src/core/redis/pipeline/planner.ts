@@ -1,265 +1,260 @@
-/**
- * Turns the commands of one connection into plans, in order. It makes the checks that precede every
- * command, and holds the state of MULTI and WATCH.
- */
+/** Turns the commands of one connection into plans, in order, after the checks that Redis makes. */
 
-import { Buffer } from 'node:buffer';
-
-import { MAX_TRANSACTION_KEYS } from '../../kv/model/format-constants.js';
-import type { Check } from '../../kv/operations/index.js';
-import { MAX_KEYS_PER_READ, MAX_REDIS_MULTI_BYTES } from '../../limits.js';
-import { keyOf } from '../commands/arguments.js';
-import { LimitError, replyOfError } from '../../keyspace/model/errors.js';
-import { constant, readStep, type Plan, type Step, type Update } from '../commands/plan.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import { integerOf } from '../../keyspace/model/arguments.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { NULL_ARRAY } from '../../keyspace/model/reply.js';
+import { checkSignature } from '../../keyspace/model/signature.js';
+import type { Connection } from '../model/connection.js';
+import { encodeError, encodeReply, OK_BYTES } from '../model/encode-reply.js';
+import { commandUnit, transactionUnit } from '../model/units.js';
+import type { Batcher } from '../requests/batcher.js';
 import {
-  checkSignature,
-  unknownCommand,
+  describeUnknown,
   type Command,
   type CommandTable,
+  type DataCommand,
   type TransactionCommand,
-} from '../commands/table.js';
-import type { Arguments, Connection } from '../model/connection.js';
-import {
-  errorReply,
-  NULL_ARRAY,
-  OK,
-  type ErrorReply,
-  type Reply,
-} from '../../keyspace/model/reply.js';
-import type { Cluster } from './cluster.js';
-import { combine, runAtomically, unchanged } from './optimistic.js';
+} from './command-table.js';
+import { encodeAborted, encodeFailedRead, runLocally, Step, type Plan } from './plan.js';
+import { sha1Of, type Bodies, type ScriptCache } from './script-cache.js';
+import { TOO_LARGE, Transaction, type Queued } from './transaction.js';
 
-/** A command that runs in the gateway alone, while no other command of its connection runs. */
-export interface LocalPlan {
-  readonly kind: 'local';
-  readonly run: () => Reply;
+export interface PlannerContext<C> {
+  readonly table: CommandTable<C>;
+  readonly batcher: Batcher;
+  readonly scripts: ScriptCache;
 }
 
-interface Multi<C> {
-  readonly queued: { readonly command: Command<C>; readonly args: Arguments }[];
-  sizeBytes: number;
-  /** A command was rejected instead of queued, so EXEC must fail. */
-  hasFailed: boolean;
-}
-
-const OK_STEP = constant(OK);
-const QUEUED = constant({ kind: 'status', text: 'QUEUED' });
+const QUEUED = '+QUEUED\r\n';
 const OVERLOADED = 'OMNIKV_OVERLOADED too many large transactions are open at once';
 const NO_AUTH = 'NOAUTH Authentication required.';
-/** What an argument occupies in memory, besides its bytes. */
-const ARGUMENT_OVERHEAD_BYTES = 48;
+const NO_SCRIPT = encodeError('NOSCRIPT No matching script. Please use EVAL.');
+const SUBSCRIBER_COMMANDS = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
+const SHA1_LENGTH = 40;
+/** Other clients can add native keys while a flush deletes them. */
+const MAX_NATIVE_FLUSHES = 10;
 
 export class Planner<C extends Connection> {
-  readonly #table: CommandTable<C>;
-  readonly #cluster: Cluster;
+  readonly #context: PlannerContext<C>;
   readonly #connection: C;
-  #multi: Multi<C> | undefined;
-  readonly #watched = new Map<string, Check>();
-  /** A WATCH has failed. EXEC must then not run, because the client may have ignored the error. */
-  #isWatchBroken = false;
-  #watchedBytes = 0;
-  /** The queued commands and the watched keys were dropped, so EXEC must fail. */
-  #isAbandoned = false;
+  #transaction: Transaction<C> | undefined;
   /** Each EXEC adds what its transaction held. The caller clears this when its plans have ended. */
   executingBytes = 0;
 
-  constructor(table: CommandTable<C>, cluster: Cluster, connection: C) {
-    this.#table = table;
-    this.#cluster = cluster;
+  constructor(context: PlannerContext<C>, connection: C) {
+    this.#context = context;
     this.#connection = connection;
   }
 
   /** The memory of the queued commands and the watched keys. */
   get heldBytes(): number {
-    return (this.#multi?.sizeBytes ?? 0) + this.#watchedBytes;
+    return this.#transaction?.heldBytes ?? 0;
   }
 
-  /**
-   * A step is a list of statements that can share a transaction with other steps. Any other plan
-   * must have finished before the next command is planned.
-   */
-  plan(args: Arguments): Plan | LocalPlan {
-    const command = this.#table.find(args[0]!);
-    if (command === undefined) return this.reject(errorReply(`ERR ${unknownCommand(args)}`));
+  /** The number of commands in the open MULTI, or undefined if there is none. */
+  get queuedCount(): number | undefined {
+    return this.#transaction?.queued?.length;
+  }
+
+  /** A task, or a step with `isLast`, must have finished before the next command is planned. */
+  plan(args: Arguments): Plan {
+    const connection = this.#connection;
+    const command = this.#context.table.find(args[0]!);
+    if (command === undefined) return this.reject(`ERR ${describeUnknown(args)}`);
     const problem = checkSignature(command, args);
     if (problem !== undefined) return this.#rejectCommand(command, problem, 'ERR ');
-    if (
-      !this.#connection.isAuthenticated &&
-      !(command.kind === 'connection' && command.isAllowedBeforeAuth === true)
-    ) {
+    const local = command.kind === 'connection' ? command : undefined;
+    if (!connection.isAuthenticated && local?.isAllowedBeforeAuth !== true) {
       return this.#rejectCommand(command, NO_AUTH, '');
     }
-    if (this.#multi !== undefined && isQueued(command))
-      return this.#enqueue(this.#multi, command, args);
-    if (command.kind === 'transaction') return this.#control(command, args);
-    if (command.kind === 'connection')
-      return { kind: 'local', run: () => command.run(args, this.#connection) };
-    try {
-      return command.plan(args);
-    } catch (error) {
-      return constant(replyOfError(error));
+    const name = command.subcommands && args[1] ? fullName(command, args[1]) : command.name;
+    connection.lastCommand = name;
+    if (connection.isInSubscriberMode && local?.isAllowedWhileSubscribed !== true) {
+      const message = `Can't execute '${name}': only ${SUBSCRIBER_COMMANDS} are allowed in this context`;
+      return this.#rejectCommand(command, message, 'ERR ');
     }
+    if (this.#transaction?.queued !== undefined && isQueued(command)) {
+      if (local?.inMulti === 'rejected') {
+        return this.reject('ERR Command not allowed inside a transaction');
+      }
+      return this.#transaction.enqueue(command, args) ? QUEUED : this.reject(`ERR ${TOO_LARGE}`);
+    }
+    if (command.kind === 'data') return this.#planData(command, args);
+    if (command.kind === 'transaction') return this.#control(command, args);
+    return { kind: 'task', run: () => runLocally(command, args, connection) };
   }
 
   /** Answers a command with an error before it runs or is queued, which fails an open MULTI. */
-  reject(error: ErrorReply): Step {
-    this.#failMulti();
-    return constant(error);
+  reject(error: ByteString): ByteString {
+    this.#transaction?.fail();
+    return encodeError(error);
   }
 
   /** Frees `heldBytes`, and makes the EXEC of this transaction fail. */
   abandon(): void {
-    this.#failMulti();
-    this.#watched.clear();
-    this.#watchedBytes = 0;
-    this.#isAbandoned = true;
+    this.#transaction?.abandon();
   }
 
   /** Discards an open MULTI, and forgets the watched keys. */
   reset(): void {
-    this.#multi = undefined;
-    this.#watched.clear();
-    this.#watchedBytes = 0;
-    this.#isWatchBroken = false;
-    this.#isAbandoned = false;
+    this.#transaction = undefined;
   }
 
-  #failMulti(): void {
-    if (this.#multi !== undefined) this.#multi = { queued: [], sizeBytes: 0, hasFailed: true };
-  }
-
-  #rejectCommand(command: Command<C>, message: string, code: string): Step {
-    if (command.name !== 'exec') return this.reject(errorReply(code + message));
+  #rejectCommand(command: Command<C>, message: string, code: string): ByteString {
+    if (command.name !== 'exec') return this.reject(code + message);
     this.reset();
-    return constant(discarded(message));
+    return encodeAborted(message);
   }
 
-  #enqueue(multi: Multi<C>, command: Command<C>, args: Arguments): Step {
-    if (multi.hasFailed) return QUEUED;
-    multi.sizeBytes += memoryOf(args);
-    if (multi.queued.length >= MAX_TRANSACTION_KEYS || multi.sizeBytes > MAX_REDIS_MULTI_BYTES) {
-      const limits = `${MAX_TRANSACTION_KEYS} commands and ${MAX_REDIS_MULTI_BYTES} bytes`;
-      return this.reject(errorReply(`ERR omnikv queues at most ${limits} in one MULTI`));
-    }
-    multi.queued.push({ command, args });
-    return QUEUED;
+  #planData(command: DataCommand, args: Arguments): Plan {
+    const bodies: Bodies | undefined = isScript(command) ? new Map() : undefined;
+    const sent = bodies ? this.#context.scripts.prepare(command.name, args, bodies) : args;
+    if (sent === undefined) return replyToUnknownScript(args);
+    const step = new Step(commandUnit(sent, this.#connection), command.access === 'read');
+    step.bodies = bodies;
+    step.isLast = step.mayBlock = command.mayBlock === true;
+    if (isFlush(command)) allowNativeFlush(step);
+    return step;
   }
 
   #control({ name }: TransactionCommand, args: Arguments): Plan {
-    const multi = this.#multi;
+    const transaction = (this.#transaction ??= new Transaction());
+    const isOpen = transaction.queued !== undefined;
     switch (name) {
       case 'multi':
-        if (multi !== undefined) return constant(errorReply('ERR MULTI calls can not be nested'));
-        this.#multi = { queued: [], sizeBytes: 0, hasFailed: false };
-        return OK_STEP;
-      case 'watch':
-        if (multi !== undefined)
-          return constant(errorReply('ERR WATCH inside MULTI is not allowed'));
-        return { kind: 'task', isRead: true, run: () => this.#watch(args) };
-      case 'exec': {
-        if (multi === undefined) return constant(errorReply('ERR EXEC without MULTI'));
-        const plan = this.#exec(multi);
-        this.executingBytes += this.heldBytes;
-        this.reset();
-        return plan;
+        if (isOpen) return encodeError('ERR MULTI calls can not be nested');
+        transaction.queued = [];
+        return OK_BYTES;
+      case 'watch': {
+        if (isOpen) return encodeError('ERR WATCH inside MULTI is not allowed');
+        const watch = (): Promise<void> =>
+          transaction.watch(args.slice(1), this.#connection, this.#context.batcher);
+        return { kind: 'task', run: () => watch().then(() => OK_BYTES, encodeFailedRead) };
       }
-      case 'discard':
-        if (multi === undefined) return constant(errorReply('ERR DISCARD without MULTI'));
+      case 'exec':
+        if (!isOpen) return encodeError('ERR EXEC without MULTI');
+        this.executingBytes += transaction.heldBytes;
         this.reset();
-        return OK_STEP;
+        return this.#exec(transaction);
+      case 'discard':
+        if (!isOpen) return encodeError('ERR DISCARD without MULTI');
+        this.reset();
+        return OK_BYTES;
       case 'unwatch':
         this.reset();
-        return OK_STEP;
+        return OK_BYTES;
     }
   }
 
-  async #watch(args: Arguments): Promise<Reply> {
-    const wasBroken = this.#isWatchBroken;
-    this.#isWatchBroken = true;
-    // A copy of each key is kept, because a slice would keep the whole input chunk alive.
-    const named = args.slice(1).map((bytes) => Buffer.from(keyOf(bytes)).toString());
-    const keys = [...new Set(named)].filter((key) => !this.#watched.has(key));
-    if (this.#watched.size + keys.length > MAX_KEYS_PER_READ) {
-      throw new LimitError(`a connection to omnikv watches at most ${MAX_KEYS_PER_READ} keys`);
+  #exec(transaction: Transaction<C>): Plan {
+    const connection = this.#connection;
+    if (transaction.isAbandoned) return encodeAborted(OVERLOADED);
+    if (transaction.hasFailed) {
+      return encodeError('EXECABORT Transaction discarded because of previous errors.');
     }
-    const { found } = await this.#cluster.send({
-      kind: 'getMany',
-      keys,
-      consistency: 'linearizable',
-      omitsValues: true,
-    });
-    keys.forEach((key, at) => this.#watched.set(key, unchanged(key, found[at])));
-    this.#watchedBytes += memoryOf(keys);
-    this.#isWatchBroken = wasBroken;
-    return OK;
-  }
-
-  #exec({ queued, hasFailed }: Multi<C>): Plan {
-    if (this.#isAbandoned) return constant(discarded(OVERLOADED));
-    if (hasFailed)
-      return constant(errorReply('EXECABORT Transaction discarded because of previous errors.'));
-    if (this.#isWatchBroken) return constant(NULL_ARRAY);
-    const watched = [...this.#watched.values()];
-    let parts: (Step | Update)[];
-    try {
-      parts = queued.map(({ command, args }) => this.#partOf(command, args));
-    } catch (error) {
-      return constant(replyOfLimit(error));
+    if (transaction.isWatchBroken) return encodeReply(NULL_ARRAY, connection.protocol);
+    const queued = transaction.queued!;
+    const watches = [...transaction.watches.values()];
+    const bodies: Bodies = new Map();
+    const parts = queued.map((each) => this.#partOf(each, bodies));
+    const commands = parts.filter((part) => typeof part === 'object');
+    if (commands.length === 0 && watches.length === 0) {
+      return { kind: 'task', run: () => this.#splice(queued, parts, []) };
     }
-    // A connection command may change the state that later commands are planned with.
-    const isPlain =
-      watched.length === 0 && queued.every(({ command }) => command.kind !== 'connection');
-    if (isPlain && parts.every((part) => part.kind === 'step')) return combine(parts);
+    // The leader takes a unit without commands for one that was dropped.
+    const unit = transactionUnit(commands.length > 0 ? commands : [['ping']], connection, watches);
+    // Watches are checked among the writes, so that they notice a pop for a client that was woken.
+    const isRead = watches.length === 0 && queued.every(({ command }) => !mayWrite(command));
+    const step = new Step(unit, isRead);
+    if (bodies.size > 0) step.bodies = bodies;
     if (
-      watched.length === 0 &&
-      parts.every((part) => part.kind === 'step' && part.statements.length === 0)
+      queued.some(({ command }, at) => command.kind !== 'data' || typeof parts[at] !== 'object')
     ) {
-      return {
-        kind: 'task',
-        isRead: true,
-        run: () => Promise.resolve(combine(parts as Step[]).reply([], 0)),
-      };
+      step.isLast = true;
+      step.finish = (replies) => this.#splice(queued, parts, replies);
     }
-    return {
-      kind: 'task',
-      isRead: false,
-      run: () => runAtomically(this.#cluster, parts, watched).catch(replyOfLimit),
-    };
+    if (queued.length === 1 && watches.length === 0 && isFlush(queued[0]!.command)) {
+      allowNativeFlush(step);
+    }
+    return step;
   }
 
-  #partOf(command: Command<C>, args: Arguments): Step | Update {
+  /** Returns the command for the leader, or its reply, or undefined if the gateway executes it. */
+  #partOf({ command, args }: Queued<C>, bodies: Bodies): Arguments | ByteString | undefined {
+    const { scripts } = this.#context;
     // UNWATCH is the only transaction command that is queued, and EXEC forgets the keys anyway.
-    if (command.kind === 'transaction') return OK_STEP;
-    if (command.kind === 'connection')
-      return readStep([], () => command.run(args, this.#connection));
-    let plan: Plan;
-    try {
-      plan = command.plan(args);
-    } catch (error) {
-      if (error instanceof LimitError) throw error;
-      return constant(replyOfError(error));
+    if (command.kind === 'transaction') return OK_BYTES;
+    if (command.kind === 'data') {
+      if (!isScript(command)) return args;
+      return scripts.prepare(command.name, args, bodies) ?? replyToUnknownScript(args);
     }
-    if (plan.kind !== 'task') return plan;
-    throw new LimitError(`omnikv cannot run '${command.name}' inside MULTI`);
+    // A later command of the transaction may call the script, before SCRIPT LOAD itself has run.
+    if (command.name === 'script' && args[1]!.toLowerCase() === 'load') {
+      scripts.add(sha1Of(args[2]!), args[2]!);
+    }
+    return command.inMulti === 'atLeader' ? args : undefined;
+  }
+
+  /** Builds the reply to EXEC, and executes the gateway's commands in their order. */
+  async #splice(
+    queued: readonly Queued<C>[],
+    parts: readonly (Arguments | ByteString | undefined)[],
+    replies: readonly ByteString[],
+  ): Promise<ByteString> {
+    let bytes = `*${queued.length}\r\n`;
+    let next = 0;
+    for (const [at, { command, args }] of queued.entries()) {
+      const part = parts[at];
+      if (typeof part === 'string') bytes += part;
+      else if (part !== undefined) {
+        const reply = replies[next++]!;
+        if (command.name === 'select' && reply === OK_BYTES) this.#connection.db = Number(args[1]);
+        bytes += reply;
+      } else if (command.kind === 'connection') {
+        // Every command needs an element in the array, also CLIENT REPLY OFF.
+        bytes += (await runLocally(command, args, this.#connection)) || OK_BYTES;
+      }
+    }
+    return bytes;
   }
 }
 
-export function memoryOf(args: Arguments): number {
-  let sizeBytes = 0;
-  for (const bytes of args) sizeBytes += bytes.length + ARGUMENT_OVERHEAD_BYTES;
-  return sizeBytes;
+function fullName({ name }: { readonly name: string }, subcommand: ByteString): string {
+  return `${name}|${subcommand.toLowerCase()}`;
 }
 
 function isQueued<C>(command: Command<C>): boolean {
-  if (command.kind === 'connection') return command.isNeverQueued !== true;
-  return command.kind !== 'transaction' || command.name === 'unwatch';
+  if (command.kind === 'connection') return command.inMulti !== 'atOnce';
+  return command.kind === 'data' || command.name === 'unwatch';
 }
 
-function discarded(reason: string): ErrorReply {
-  return errorReply(`EXECABORT Transaction discarded because of: ${reason}`);
+function mayWrite<C>(command: Command<C>): boolean {
+  return command.kind === 'data' && command.access !== 'read';
 }
 
-function replyOfLimit(error: unknown): ErrorReply {
-  if (error instanceof LimitError) return discarded(error.reason);
-  throw error;
+function isScript({ name }: DataCommand): boolean {
+  return name.startsWith('eval');
+}
+
+function isFlush({ name }: { readonly name: string }): boolean {
+  return name === 'flushdb' || name === 'flushall';
+}
+
+function allowNativeFlush(step: Step): void {
+  step.isLast = true;
+  step.nativeFlushesLeft = MAX_NATIVE_FLUSHES;
+}
+
+/** Redis checks the number of keys before it looks for the script. */
+function replyToUnknownScript(args: Arguments): ByteString {
+  if (args[1]!.length !== SHA1_LENGTH) return NO_SCRIPT;
+  try {
+    const keyCount = integerOf(args[2]!);
+    if (keyCount < 0) return encodeError("ERR Number of keys can't be negative");
+    if (keyCount <= args.length - 3) return NO_SCRIPT;
+    return encodeError("ERR Number of keys can't be greater than number of args");
+  } catch (error) {
+    return encodeFailedRead(error);
+  }
 }

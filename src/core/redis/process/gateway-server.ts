@@ -7,6 +7,7 @@ import type { GatewaySettings } from '../../cluster/redis/gateway-settings.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../limits.js';
 import { readVersion } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
+import { nodeRandom } from '../../platform/node/node-random.js';
 import { realClock, realScheduler } from '../../platform/node/real-time.js';
 import { nodeSocketFiles } from '../../platform/node/socket-file.js';
 import type { Logger } from '../../platform/ports/index.js';
@@ -31,6 +32,7 @@ export class GatewayServer {
       client: options.client,
       scheduler: realScheduler,
       clock: realClock,
+      random: nodeRandom,
       logger: options.logger,
       version: readVersion(),
       password: options.password,

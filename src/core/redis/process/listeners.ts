@@ -34,7 +34,8 @@ export async function listenOnPort(
 ): Promise<Server> {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     const address = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
-    gateway.accept(socket, { address, needsPassword: true });
+    const localAddress = `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}`;
+    gateway.accept(socket, { address, localAddress, needsPassword: true });
   });
   try {
     await once(server.listen(port, '127.0.0.1'), 'listening');

@@ -194,7 +194,7 @@ export class RequestParser {
     this.#state = length <= 0 ? 'start' : 'dollar';
     this.#missingArguments = length;
     if (length <= MAX_REDIS_ARGUMENTS) return undefined;
-    return this.#skip(`ERR omnikv allows at most ${MAX_REDIS_ARGUMENTS} arguments in a command`);
+    return this.#skip(tooLarge(`${MAX_REDIS_ARGUMENTS} arguments`));
   }
 
   #readDollar(): RequestError | undefined {
@@ -215,7 +215,7 @@ export class RequestParser {
     this.#missingBytes = length;
     if (this.#commandBytes + length <= MAX_REDIS_COMMAND_BYTES || this.#isSkipping)
       return undefined;
-    return this.#skip(`ERR omnikv allows at most ${MAX_REDIS_COMMAND_BYTES} bytes in a command`);
+    return this.#skip(tooLarge(`${MAX_REDIS_COMMAND_BYTES} bytes`));
   }
 
   /** Reads a decimal number without leading zeros, and the CRLF after it. */
@@ -317,6 +317,10 @@ export class RequestParser {
     this.#partial = '';
     this.#pieceCount = 0;
   }
+}
+
+function tooLarge(limit: string): string {
+  return `ERR omnikv allows at most ${limit} in a command; split it into several`;
 }
 
 function isLineEnd(chunk: ByteString, at: number, end: number): boolean {

@@ -20,6 +20,8 @@ import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 
+const REDIS_BATCH = { kind: 'redis', batch: new Uint8Array() } as const;
+
 /** The number of entries between two digest comparisons. */
 const DIGEST_INTERVAL = 256;
 /** Only one command in this many is compared in full. The rest are compared by request identity. */
@@ -224,12 +226,14 @@ export class Application {
 
   /** Returns undefined unless this entry is the one that executed its request. */
   #rememberOutcome(command: Command, outcome: Outcome): Execution | undefined {
-    if (outcome.reply.kind !== 'executed' || !('operation' in command)) return undefined;
-    const key = requestKey(command)!;
-    if (this.#outcomes.has(key)) return undefined;
+    if (outcome.reply.kind !== 'executed') return undefined;
+    const key = requestKey(command);
+    if (key === undefined || this.#outcomes.has(key)) return undefined;
     this.#outcomes.set(key, outcome);
+    // The log holds the effects of a Redis batch instead of the batch.
+    const operation = 'operation' in command ? command.operation : REDIS_BATCH;
     const arrivedUs = this.#arrivalsUs.get(key) ?? 0;
-    return { operation: command.operation, reply: outcome.reply.reply, arrivedUs };
+    return { operation, reply: outcome.reply.reply, arrivedUs };
   }
 
   #isDecided(index: number, applied: Command): boolean {

@@ -13,6 +13,8 @@ import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import type { Value } from '../../kv/model/value.js';
 import type { Command, OperationReply } from '../../kv/operations/command.js';
 import { levelOf, type Operation, type Statement } from '../../kv/operations/index.js';
+import type { Effect } from '../../kv/redis/effect.js';
+import { nativeKeyOf } from '../../kv/redis/native-keys.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import type { AnswerTo, RequestOf } from '../../wire/requests.js';
 import { MAX_CLOCK_DRIFT } from '../base/plan.js';
@@ -65,8 +67,11 @@ export class CoordinationCheck {
   readonly #keyBytes = new Map<string, number>();
   /** What the state machine has reported and `onFolded` has not examined yet. */
   readonly #changedTickets = new Set<number>();
+  readonly #effects: Effect[] = [];
   #examinedCount = 0;
+  /** The usage of native keys and tickets, and the whole usage after the previous entry. */
   #usedBytes = 0;
+  #checkedBytes = 0;
   #quotaBytes = Infinity;
   #level = 1;
 
@@ -79,6 +84,7 @@ export class CoordinationCheck {
       onDelete: (index, key, isExpired) =>
         this.changes.push({ kind: 'delete', index, key, isExpired }),
       onTicket: (ticket) => this.#changedTickets.add(ticket),
+      onEffect: (_index, effect) => this.#effects.push(effect),
       onLoaded: () => undefined,
     });
   }
@@ -97,14 +103,14 @@ export class CoordinationCheck {
   }
 
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
-    const usedBefore = this.#usedBytes;
     this.#checkLevel(index, command);
     for (; this.#examinedCount < this.changes.length; this.#examinedCount++) {
       this.#onChange(this.changes[this.#examinedCount]!);
     }
     if (execution !== undefined) this.#onExecuted(index, execution);
     if (this.#changedTickets.size > 0) this.#onTickets(index, execution?.operation);
-    this.#checkUsage(index, usedBefore);
+    this.#effects.length = 0;
+    this.#checkUsage(index);
   }
 
   /** Checks for overdue expiries, given that a leader has served since `healthySinceUs`. */
@@ -210,7 +216,9 @@ export class CoordinationCheck {
       case 'access':
       case 'apply':
       case 'enroll':
+        return;
       case 'redis':
+        for (const effect of this.#effects) this.#onEffect(effect, leaseOf);
         return;
       case 'transaction':
         if (reply.kind === 'aborted') this.#options.mark('transaction aborted');
@@ -223,6 +231,16 @@ export class CoordinationCheck {
       default:
         this.#onStatement(operation, reply, leaseOf);
     }
+  }
+
+  /** Follows the TTLs that Redis commands give to native keys. */
+  #onEffect(effect: Effect, leaseOf: (ttlMs: number) => Lease): void {
+    const key = 'key' in effect ? nativeKeyOf(effect.db, effect.key) : undefined;
+    const keepsTtl = effect.kind === 'patch' || (effect.kind === 'set' && effect.keepsTtl);
+    if (key === undefined || keepsTtl) return;
+    const ttlMs = effect.kind === 'expire' ? effect.ttlMs : undefined;
+    if (ttlMs === undefined || this.#machine.store.get(key) === undefined) this.#leases.delete(key);
+    else this.#leases.set(key, leaseOf(ttlMs));
   }
 
   #onStatement(
@@ -312,8 +330,10 @@ export class CoordinationCheck {
     throw new InvariantViolation(21, `${name} ${what}`);
   }
 
-  #checkUsage(index: number, usedBefore: number): void {
-    const used = this.#usedBytes;
+  #checkUsage(index: number): void {
+    const usedBefore = this.#checkedBytes;
+    const used = this.#usedBytes + this.#machine.store.redis.usedBytes;
+    this.#checkedBytes = used;
     if (used !== this.#machine.store.usedBytes) {
       const what = `counts ${this.#machine.store.usedBytes} bytes, its changes add up to ${used}`;
       throw new InvariantViolation(25, `the state after entry ${index} ${what}`);

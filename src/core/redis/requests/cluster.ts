@@ -4,7 +4,6 @@ import type { Client, Request, ResponseTo, SendOptions } from '../../client/inde
 import type { Settle } from '../../client/exchanges/exchange.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Random, Scheduler } from '../../platform/ports/index.js';
-import type { Backend } from '../commands/plan.js';
 
 /**
  * A request that certainly had no effect fails at the deadline. A write that may have had one is
@@ -24,7 +23,7 @@ export interface ClusterPorts {
   readonly random: Random;
 }
 
-export class Cluster implements Backend {
+export class Cluster {
   readonly #client: Client;
 
   constructor(
@@ -34,16 +33,16 @@ export class Cluster implements Backend {
     this.#client = client;
   }
 
-  send<R extends Request>(request: R): Promise<ResponseTo<R>> {
-    return this.#client.send(request, SEND_OPTIONS);
+  send<R extends Request>(request: R, options = SEND_OPTIONS): Promise<ResponseTo<R>> {
+    return this.#client.send(request, options);
   }
 
   /** Like `send`, with callbacks. One of them may be called before this returns. */
-  submit<R extends Request>(request: R, settle: Settle<ResponseTo<R>>): void {
-    this.#client.sender.send(request, SEND_OPTIONS, settle);
-  }
-
-  random(): number {
-    return this.ports.random.fraction();
+  submit<R extends Request>(
+    request: R,
+    settle: Settle<ResponseTo<R>>,
+    options = SEND_OPTIONS,
+  ): void {
+    this.#client.sender.send(request, options, settle);
   }
 }

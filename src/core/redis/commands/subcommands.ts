@@ -1,13 +1,16 @@
-import type { Arguments, ConnectionCommand } from '../model/connection.js';
-import type { Reply } from '../../keyspace/model/reply.js';
-import type { ClientState } from './client-state.js';
+import { errorReply, type Reply } from '../../keyspace/model/reply.js';
+import type { GatewayCommand } from './client-state.js';
 
 interface Subcommand {
   /** Counts the command's name and the subcommand's name, too. */
   readonly arity: number;
   /** The arguments, as HELP shows them. */
   readonly usage?: string;
-  run(args: Arguments, client: ClientState): Reply;
+  readonly run: GatewayCommand['run'];
+}
+
+export function unsupported(feature: string): Reply {
+  return errorReply(`ERR omnikv does not support ${feature}`);
 }
 
 /** Builds a command from its subcommands, and adds HELP. `bare` runs if no subcommand is given. */
@@ -15,7 +18,7 @@ export function withSubcommands(
   name: string,
   subcommands: Readonly<Record<string, Subcommand>>,
   bare?: Subcommand['run'],
-): ConnectionCommand<ClientState> {
+): GatewayCommand {
   const help = (): Reply => {
     const lines = Object.entries(all).map(([word, { usage = '' }]) => {
       return `${word.toUpperCase()} ${usage}`.trimEnd();

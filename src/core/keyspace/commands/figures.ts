@@ -1,0 +1,24 @@
+/** The leader's figures for a gateway's INFO. Both commands return an array of integers. */
+
+import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
+import type { Reply } from '../model/reply.js';
+
+/** Returns the bytes that the store uses, and its quota or 0. */
+export const USAGE = 'omnikv.usage';
+/** Returns, for each database, the number of its keys and of those with a TTL. */
+export const KEY_COUNTS = 'omnikv.keycounts';
+
+function keyCounts(context: Context): Reply {
+  return Array.from({ length: REDIS_DATABASES }, (_, index) => {
+    const { keyCount, expiringCount } = context.database(index).counts();
+    return [keyCount, expiringCount];
+  }).flat();
+}
+
+const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
+export const FIGURE_COMMANDS: readonly Command[] = [
+  readCommand(USAGE, 1, (_args, { usage }) => [usage.usedBytes, usage.quotaBytes ?? 0], INTERNAL),
+  readCommand(KEY_COUNTS, 1, (_args, context) => keyCounts(context), INTERNAL),
+];

@@ -1,0 +1,182 @@
+/**
+ * Pub/sub at the leader. A message is an effect, which gateways read from the log and deliver. Each
+ * gateway records its numbers of subscribers in a hidden database: one hash for each kind of topic,
+ * under the key `KIND GATEWAY`, which maps names to counts.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import type { Hash } from '../../kv/redis/collection.js';
+import { integerOf } from '../model/arguments.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../model/command.js';
+import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
+import { Glob } from '../model/glob.js';
+import { OK, type Reply } from '../model/reply.js';
+
+const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
+export type TopicKind = (typeof TOPIC_KINDS)[number];
+
+/**
+ * `GATEWAY TTL_MS (update|replace) [KIND NAME COUNT]...` sets counts and renews their TTL. It returns
+ * the gateway's number of topics before and after.
+ */
+export const RECORD_SUBSCRIBERS = 'omnikv.subscribers';
+/** `KIND NAME...` fails unless the user may subscribe to all names. */
+export const CHECK_TOPICS = 'omnikv.topics';
+
+/** Sharded channels are a name space of their own. In the log, their names end with this. */
+const SHARD_SUFFIX = '\0\u00ffshard';
+const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
+const PAGE_KEYS = 1_000;
+
+/** Returns the sharded channel that a channel of the log stands for, if it stands for one. */
+export function shardChannelOf(channel: ByteString): ByteString | undefined {
+  return channel.endsWith(SHARD_SUFFIX) ? channel.slice(0, -SHARD_SUFFIX.length) : undefined;
+}
+
+/** Returns the counts of every gateway. */
+function recordsOf(context: Context, kind: TopicKind): Hash[] {
+  const db = context.database(SUBSCRIPTIONS_DATABASE);
+  const keys = new Set<ByteString>();
+  let cursor = 0;
+  do {
+    const page = db.page(cursor, PAGE_KEYS, `${kind} `);
+    for (const key of page.items) keys.add(key);
+    ({ cursor } = page);
+  } while (cursor !== 0);
+  return [...keys].flatMap((key) => db.collection(key, 'hash') ?? []);
+}
+
+function countOf(records: readonly Hash[], name: ByteString): number {
+  return records.reduce((sum, record) => sum + Number(record.get(name) ?? 0), 0);
+}
+
+function namesOf(context: Context, kind: TopicKind): Set<ByteString> {
+  const names = new Set<ByteString>();
+  for (const record of recordsOf(context, kind)) {
+    context.charge(10 * record.size);
+    for (const [name] of record.entries()) names.add(name);
+  }
+  return names;
+}
+
+function checkChannel(context: Context, channel: ByteString): void {
+  context.checkRights(channel);
+  checkLength(channel);
+}
+
+function checkLength(name: ByteString): void {
+  if (name.length <= MAX_CHANNEL_BYTES) return;
+  throw new DiscardError(`ERR a channel or pattern has at most ${MAX_CHANNEL_BYTES} bytes`);
+}
+
+function publish([, channel = '', message = '']: Arguments, context: Context): Reply {
+  checkChannel(context, channel);
+  if (shardChannelOf(channel) !== undefined) {
+    throw new DiscardError('ERR omnikv reserves the end of this name for sharded channels');
+  }
+  let count = countOf(recordsOf(context, 'channel'), channel);
+  for (const record of recordsOf(context, 'pattern')) {
+    for (const [pattern, subscribers] of record.entries()) {
+      context.charge(10);
+      if (new Glob(pattern).matches(channel, context)) count += Number(subscribers);
+    }
+  }
+  // A subscriber of a gateway that may not write is not counted, so a count of 0 proves nothing.
+  context.publish(channel, message);
+  return count;
+}
+
+function publishToShard([, channel = '', message = '']: Arguments, context: Context): Reply {
+  checkChannel(context, channel);
+  context.publish(channel + SHARD_SUFFIX, message);
+  return countOf(recordsOf(context, 'shard'), channel);
+}
+
+const HELP = [
+  'PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
+  'CHANNELS [<pattern>]',
+  'NUMPAT',
+  'NUMSUB [<channel> ...]',
+  'SHARDCHANNELS [<pattern>]',
+  'SHARDNUMSUB [<channel> ...]',
+  'HELP',
+];
+
+function describe(args: Arguments, context: Context): Reply {
+  const subcommand = args[1]!.toLowerCase();
+  if (subcommand === 'help') return HELP.map((text) => ({ kind: 'status', text }));
+  if (subcommand === 'numpat') return namesOf(context, 'pattern').size;
+  const kind = subcommand.startsWith('shard') ? 'shard' : 'channel';
+  if (subcommand.endsWith('numsub')) {
+    const records = recordsOf(context, kind);
+    return args.slice(2).flatMap((channel) => {
+      context.checkRights(channel);
+      context.charge(10 * (1 + records.length));
+      return [channel, countOf(records, channel)];
+    });
+  }
+  if (args.length > 3) {
+    const name = asCString(args[1]!);
+    throw new CommandError(
+      `ERR unknown subcommand or wrong number of arguments for '${name}'. Try PUBSUB HELP.`,
+    );
+  }
+  const glob = new Glob(args[2] ?? '*');
+  context.checkRights(glob.prefix);
+  return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
+}
+
+function checkTopics([, kind, ...names]: Arguments, context: Context): Reply {
+  for (const name of names) {
+    checkLength(name);
+    context.charge(name.length);
+    context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
+  }
+  return OK;
+}
+
+function recordSubscribers(args: Arguments, context: Context): Reply {
+  const [, gateway = '', ttl = '', mode] = args;
+  const ttlMs = integerOf(ttl);
+  if (ttlMs < 1 || args.length % 3 !== 1) throw syntaxError();
+  const db = context.database(SUBSCRIPTIONS_DATABASE);
+  const keys = TOPIC_KINDS.map((kind) => `${kind} ${gateway}`);
+  const topicCount = (): number =>
+    keys.reduce((sum, key) => sum + (db.collection(key, 'hash')?.size ?? 0), 0);
+  const before = topicCount();
+  if (mode === 'replace') for (const key of keys) db.delete(key);
+  for (let at = 4; at < args.length; at += 3) {
+    const [key, field, count] = [`${args[at]!} ${gateway}`, args[at + 1]!, args[at + 2]!];
+    if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
+    if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
+    else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
+  }
+  for (const key of keys) if (db.has(key)) db.expire(key, ttlMs);
+  return [before, topicCount()];
+}
+
+export const PUBSUB_COMMANDS: readonly Command[] = [
+  writeCommand('publish', 3, publish, { keys: NO_KEYS }),
+  writeCommand('spublish', 3, publishToShard),
+  readCommand('pubsub', -2, describe, {
+    keys: NO_KEYS,
+    subcommands: {
+      channels: -2,
+      numpat: 2,
+      numsub: -2,
+      shardchannels: -2,
+      shardnumsub: -2,
+      help: 2,
+    },
+  }),
+  readCommand(CHECK_TOPICS, -2, checkTopics, { keys: NO_KEYS, isInternal: true }),
+  writeCommand(RECORD_SUBSCRIBERS, -4, recordSubscribers, { keys: NO_KEYS, isInternal: true }),
+];

@@ -1,0 +1,208 @@
+/** CLIENT, which sees the connections of this gateway. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { integerOf } from '../../keyspace/model/arguments.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { asCString, CommandError, syntaxError } from '../../keyspace/model/errors.js';
+import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
+import { MAX_REDIS_NAME_BYTES } from '../../limits.js';
+import { NO_REPLY, type Answer } from '../model/connection.js';
+import { encodeError } from '../model/encode-reply.js';
+import { copyOf } from '../model/units.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+import { unsupported, withSubcommands } from './subcommands.js';
+
+type Filter = (client: ClientState) => boolean;
+
+/** CLIENT LIST separates its fields by spaces, and its clients by line breaks. */
+export function checkName(what: string, name: ByteString): ErrorReply | undefined {
+  if (/[^!-~]/.test(name)) {
+    return errorReply(`ERR ${what} cannot contain spaces, newlines or special characters.`);
+  }
+  if (name.length <= MAX_REDIS_NAME_BYTES) return undefined;
+  return errorReply(`ERR ${what} cannot be longer than ${MAX_REDIS_NAME_BYTES} bytes.`);
+}
+
+function setName([, , name = '']: Arguments, client: ClientState): Reply {
+  const error = checkName('Client names', name);
+  if (error === undefined) client.name = copyOf(name);
+  return error ?? OK;
+}
+
+function setInfo([, , attribute = '', value = '']: Arguments, client: ClientState): Reply {
+  const key = attribute.toLowerCase();
+  if (key !== 'lib-name' && key !== 'lib-ver') {
+    return errorReply(`ERR Unrecognized option '${attribute}'`);
+  }
+  const error = checkName(attribute, value);
+  if (error !== undefined) return error;
+  client[key === 'lib-name' ? 'libraryName' : 'libraryVersion'] = copyOf(value);
+  return OK;
+}
+
+/** Includes no connection that is already closing, such as one that was killed. */
+function clientsOf({ gateway }: ClientState): ClientState[] {
+  return [...gateway.clients].filter(({ isClosing }) => !isClosing);
+}
+
+function filterByType(word: ByteString): Filter {
+  const type = word.toLowerCase();
+  if (type === 'normal' || type === 'pubsub') {
+    return ({ isSubscribed }) => isSubscribed === (type === 'pubsub');
+  }
+  if (['master', 'replica', 'slave'].includes(type)) return () => false;
+  throw new CommandError(`ERR Unknown client type '${asCString(word)}'`);
+}
+
+function list(args: Arguments, caller: ClientState): Reply {
+  const clients = clientsOf(caller);
+  const filter = args[2]?.toLowerCase();
+  if (filter === undefined) return describe(clients);
+  if (filter === 'id' && args.length > 3) {
+    const ids = new Set(args.slice(3).map((id) => integerOf(id, 'ERR Invalid client ID')));
+    return describe(clients.filter(({ id }) => ids.has(id)));
+  }
+  if (filter !== 'type' || args.length !== 4) throw syntaxError();
+  return describe(clients.filter(filterByType(args[3]!)));
+}
+
+function flagsOf(client: ClientState): string {
+  const flags = [
+    client.isSubscribed ? 'P' : '',
+    client.queuedCount === undefined ? '' : 'x',
+    client.waiter === undefined ? '' : 'b',
+    client.isNoEvict ? 'e' : '',
+  ];
+  return flags.join('') || 'N';
+}
+
+function describe(clients: readonly ClientState[]): Reply {
+  const lines = clients.map((client) => {
+    const secondsSince = (ms: number): number => Math.floor((client.gateway.uptimeMs - ms) / 1_000);
+    const fields = {
+      id: client.id,
+      addr: client.address,
+      laddr: client.localAddress,
+      name: client.name,
+      age: secondsSince(client.connectedAtMs),
+      idle: secondsSince(client.activeAtMs),
+      flags: flagsOf(client),
+      db: client.db,
+      sub: client.topics.channel.size,
+      psub: client.topics.pattern.size,
+      ssub: client.topics.shard.size,
+      multi: client.queuedCount ?? -1,
+      qbuf: client.inputBytes,
+      omem: client.unreadBytes,
+      'tot-mem': client.inputBytes + client.unreadBytes,
+      cmd: client.lastCommand,
+      user: 'default',
+      resp: client.protocol,
+      'lib-name': client.libraryName,
+      'lib-ver': client.libraryVersion,
+    };
+    const pairs = Object.entries(fields).map(([name, value]) => `${name}=${value}`);
+    return `${pairs.join(' ')}\n`;
+  });
+  return { kind: 'verbatim', text: lines.join('') };
+}
+
+function killFilterOf(option: string, value: ByteString): Filter {
+  switch (option) {
+    case 'id': {
+      const message = 'ERR client-id should be greater than 0';
+      const wanted = integerOf(value, message);
+      if (wanted < 1) throw new CommandError(message);
+      return ({ id }) => id === wanted;
+    }
+    case 'type':
+      return filterByType(value);
+    case 'addr':
+      return ({ address }) => address === value;
+    case 'laddr':
+      return ({ localAddress }) => localAddress === value;
+    case 'user':
+      if (value !== 'default') throw new CommandError(`ERR No such user '${asCString(value)}'`);
+      return () => true;
+    default:
+      throw syntaxError();
+  }
+}
+
+function kill(args: Arguments, caller: ClientState): Reply {
+  const isOldForm = args.length === 3;
+  const options = isOldForm ? ['addr', args[2]!, 'skipme', 'no'] : args.slice(2);
+  if (options.length % 2 !== 0) throw syntaxError();
+  let victims = clientsOf(caller);
+  let skipsCaller = true;
+  for (let at = 0; at < options.length; at += 2) {
+    const [option, value] = [options[at]!.toLowerCase(), options[at + 1]!];
+    if (option === 'skipme') skipsCaller = isFirstOf(value, 'yes', 'no');
+    else victims = victims.filter(killFilterOf(option, value));
+  }
+  if (skipsCaller) victims = victims.filter((client) => client !== caller);
+  for (const victim of victims) {
+    if (victim === caller) victim.quit();
+    else victim.destroy();
+  }
+  if (!isOldForm) return victims.length;
+  return victims.length > 0 ? OK : errorReply('ERR No such client');
+}
+
+async function unblock(args: Arguments, caller: ClientState): Promise<Reply> {
+  if (args.length > 4) throw syntaxError();
+  const reason = args[3]?.toLowerCase() ?? 'timeout';
+  if (reason !== 'timeout' && reason !== 'error') {
+    return errorReply('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
+  }
+  const wanted = integerOf(args[2]!);
+  const waiter = clientsOf(caller).find(({ id }) => id === wanted)?.waiter;
+  const error = encodeError('UNBLOCKED client unblocked via CLIENT UNBLOCK');
+  return Number((await waiter?.unblock(reason === 'error' ? error : undefined)) === true);
+}
+
+function setReplyMode([, , word = '']: Arguments, client: ClientState): Answer {
+  const mode = word.toLowerCase();
+  if (mode === 'on' || mode === 'off') client.replyMode = mode;
+  else if (mode !== 'skip') throw syntaxError();
+  else if (client.replyMode !== 'off') client.replyMode = 'skipNext';
+  return mode === 'on' ? OK : NO_REPLY;
+}
+
+/** The gateway closes a connection that uses too much memory all the same, as it must (G2). */
+function setNoEvict([, , word = '']: Arguments, client: ClientState): Reply {
+  client.isNoEvict = isFirstOf(word, 'on', 'off');
+  return OK;
+}
+
+/** omnikv records no access times, so no command touches a key. */
+function setNoTouch([, , word = '']: Arguments): Reply {
+  isFirstOf(word, 'on', 'off');
+  return OK;
+}
+
+function setTracking(args: Arguments): Reply {
+  return isFirstOf(args[2]!, 'on', 'off') ? unsupported('client tracking') : OK;
+}
+
+function isFirstOf(word: ByteString, first: string, second: string): boolean {
+  const lower = word.toLowerCase();
+  if (lower !== first && lower !== second) throw syntaxError();
+  return lower === first;
+}
+
+export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
+  id: { arity: 2, run: (_args, client) => client.id },
+  getname: { arity: 2, run: (_args, { name }) => (name === '' ? null : name) },
+  setname: { arity: 3, usage: '<name>', run: setName },
+  setinfo: { arity: 4, usage: '(LIB-NAME|LIB-VER) <value>', run: setInfo },
+  info: { arity: 2, run: (_args, client) => describe([client]) },
+  list: { arity: -2, usage: '[TYPE <type>|ID <id> ...]', run: list },
+  kill: { arity: -3, usage: '(ID|TYPE|ADDR|LADDR|USER|SKIPME) <value> ...', run: kill },
+  unblock: { arity: -3, usage: '<id> [TIMEOUT|ERROR]', run: unblock },
+  reply: { arity: 3, usage: '(ON|OFF|SKIP)', run: setReplyMode },
+  'no-evict': { arity: 3, usage: '(ON|OFF)', run: setNoEvict },
+  'no-touch': { arity: 3, usage: '(ON|OFF)', run: setNoTouch },
+  tracking: { arity: -3, usage: 'OFF', run: setTracking },
+  getredir: { arity: 2, run: () => -1 },
+});

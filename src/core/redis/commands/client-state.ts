@@ -1,0 +1,81 @@
+/** What the connection commands see of a connection and of the gateway that serves it. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { ProtocolVersion } from '../../keyspace/model/reply.js';
+import type { Subscriber, Subscriptions } from '../events/subscriptions.js';
+import type { Waiter } from '../events/waiter.js';
+import type { Caller, ConnectionCommand } from '../model/connection.js';
+import type { Command } from '../pipeline/command-table.js';
+import type { ScriptCache } from '../pipeline/script-cache.js';
+import type { Batcher } from '../requests/batcher.js';
+import type { Cluster } from '../requests/cluster.js';
+import type { Settings } from './settings.js';
+
+export type GatewayCommand = ConnectionCommand<ClientState>;
+
+/** CLIENT REPLY SKIP sets `skipNext`, which becomes `skip` after that command, and then `on`. */
+export type ReplyMode = 'on' | 'off' | 'skipNext' | 'skip';
+
+export interface GatewayState {
+  /** The version of omnikv. */
+  readonly version: string;
+  /** The TCP port, or 0 if there is none. */
+  readonly port: number;
+  readonly maxConnections: number;
+  readonly uptimeMs: number;
+  readonly clients: ReadonlySet<ClientState>;
+  readonly blockedCount: number;
+  readonly totals: {
+    connections: number;
+    rejectedConnections: number;
+    commands: number;
+    errorReplies: number;
+  };
+  /** The highest `used_memory` that INFO has reported. */
+  peakUsedBytes: number;
+  readonly cluster: Cluster;
+  readonly batcher: Batcher;
+  readonly scripts: ScriptCache;
+  readonly subscriptions: Subscriptions;
+  readonly settings: Settings;
+  readonly commands: readonly Command<never>[];
+  /** Undefined if the gateway has no password. */
+  readonly isPassword: ((candidate: ByteString) => boolean) | undefined;
+}
+
+export interface ClientState extends Caller, Subscriber {
+  readonly gateway: GatewayState;
+  readonly id: number;
+  /** The client's `host:port`, or the socket's path followed by `:0`. */
+  readonly address: ByteString;
+  readonly localAddress: ByteString;
+  /** The gateway's `uptimeMs` when the client connected, and when it last sent something. */
+  readonly connectedAtMs: number;
+  readonly activeAtMs: number;
+  readonly lastCommand: string;
+  /** The command that is blocked, if there is one. */
+  readonly waiter: Waiter | undefined;
+  /** The number of commands in the open MULTI, or undefined if there is none. */
+  readonly queuedCount: number | undefined;
+  readonly isSubscribed: boolean;
+  readonly isInSubscriberMode: boolean;
+  /** Whether the connection will execute nothing more. */
+  readonly isClosing: boolean;
+  /** The memory of the commands that have no reply yet. */
+  readonly inputBytes: number;
+  readonly unreadBytes: number;
+  isAuthenticated: boolean;
+  protocol: ProtocolVersion;
+  db: number;
+  replyMode: ReplyMode;
+  isNoEvict: boolean;
+  name: ByteString;
+  libraryName: ByteString;
+  libraryVersion: ByteString;
+  /** Returns to the state of a new connection, except for its subscriptions and its library. */
+  reset(): void;
+  /** Closes the connection after the reply to the current command. */
+  quit(): void;
+  /** Closes the connection at once. */
+  destroy(): void;
+}

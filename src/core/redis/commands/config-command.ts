@@ -1,0 +1,96 @@
+/** CONFIG, which reports the Redis settings that come closest to what omnikv does. */
+
+import type { Arguments } from '../../keyspace/model/command.js';
+import { asCString, wrongArity } from '../../keyspace/model/errors.js';
+import { Glob } from '../../keyspace/model/glob.js';
+import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import { MAX_REDIS_COMMAND_BYTES } from '../../limits.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+import { readFigures } from './figures.js';
+import { withoutUnit } from './settings.js';
+import { withSubcommands } from './subcommands.js';
+
+/** Each pattern is compiled and matched on the event loop, which all clients share. */
+const MAX_PATTERNS = 64;
+
+/** `maxmemory` is the cluster's quota. It is missing unless it is wanted and the leader answers. */
+async function fixedSettings(
+  client: ClientState,
+  wantsQuota: boolean,
+): Promise<Map<string, string>> {
+  const { gateway } = client;
+  const usage = wantsQuota ? (await readFigures(client)).usage : undefined;
+  const settings = {
+    appendonly: 'yes',
+    'cluster-enabled': 'no',
+    databases: REDIS_DATABASES,
+    maxclients: gateway.maxConnections,
+    ...(usage && { maxmemory: usage.quotaBytes }),
+    'maxmemory-policy': 'noeviction',
+    'min-replicas-to-write': 0,
+    'notify-keyspace-events': '',
+    port: gateway.port,
+    'proto-max-bulk-len': MAX_REDIS_COMMAND_BYTES,
+    save: '',
+    timeout: 0,
+  };
+  return new Map(Object.entries(settings).map(([name, value]) => [name, String(value)]));
+}
+
+async function get(args: Arguments, client: ClientState): Promise<Reply> {
+  const patterns = args.slice(2);
+  if (patterns.length > MAX_PATTERNS) {
+    return errorReply(`ERR omnikv allows at most ${MAX_PATTERNS} patterns in CONFIG GET`);
+  }
+  const globs = patterns.map((pattern) => new Glob(pattern.toLowerCase()));
+  const isWanted = (name: string): boolean => globs.some((glob) => glob.matches(name));
+  const fixed = await fixedSettings(client, isWanted('maxmemory'));
+  const items = [...fixed, ...Object.entries(client.gateway.settings.all())].flatMap(
+    ([name, value]) => {
+      // Redis repeats the client's spelling of a name that is not a pattern.
+      const spelled = patterns.find((pattern) => pattern.toLowerCase() === name) ?? name;
+      return isWanted(name) ? [spelled, value] : [];
+    },
+  );
+  return { kind: 'map', items };
+}
+
+/** Sets all of the settings or none. */
+async function set(args: Arguments, client: ClientState): Promise<Reply> {
+  if (args.length % 2 !== 0) return errorReply(`ERR ${wrongArity('config|set')}`);
+  const { settings } = client.gateway;
+  const wanted = new Map<string, string>();
+  for (let at = 2; at < args.length; at += 2) {
+    const name = args[at]!.toLowerCase();
+    if (wanted.has(name)) return failure(name, 'duplicate parameter');
+    wanted.set(name, args[at + 1]!);
+  }
+  const fixed = await fixedSettings(client, wanted.has('maxmemory'));
+  for (const [name, value] of wanted) {
+    const current = fixed.get(name);
+    if (settings.has(name)) {
+      const problem = settings.check(name, value);
+      if (problem !== undefined) return failure(name, problem);
+    } else if (current === undefined) {
+      return errorReply(
+        `ERR Unknown option or number of arguments for CONFIG SET - '${asCString(name)}'`,
+      );
+    } else if (withoutUnit(value.toLowerCase()) !== current) {
+      return failure(name, `omnikv supports only the value '${current}'`);
+    }
+  }
+  for (const [name, value] of wanted) if (settings.has(name)) settings.set(name, value);
+  return OK;
+}
+
+function failure(name: string, reason: string): Reply {
+  return errorReply(
+    `ERR CONFIG SET failed (possibly related to argument '${asCString(name)}') - ${reason}`,
+  );
+}
+
+export const CONFIG_COMMAND: GatewayCommand = withSubcommands('config', {
+  get: { arity: -3, usage: '<pattern> ...', run: get },
+  set: { arity: -4, usage: '<name> <value> ...', run: set },
+});

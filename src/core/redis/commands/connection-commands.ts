@@ -1,0 +1,118 @@
+/** The commands that act on the connection itself. Their replies and errors follow Redis 7. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import { parseI64 } from '../../kv/model/signed.js';
+import { copyOf } from '../model/units.js';
+import { checkName } from './client-command.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+import { REDIS_VERSION } from './info.js';
+
+const SYNTAX_ERROR = errorReply('ERR syntax error');
+const PONG: Reply = { kind: 'status', text: 'PONG' };
+const HELLO_NEEDS_AUTH = errorReply(
+  'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH ' +
+    '<user> <pass> option can be used to authenticate the client and select the RESP protocol ' +
+    'version at the same time',
+);
+const NO_PASSWORD = errorReply(
+  'ERR AUTH <password> called without any password configured for the default user. Are you sure ' +
+    'your configuration is correct?',
+);
+
+function ping(args: Arguments, client: ClientState): Reply {
+  if (args.length > 2) return errorReply("ERR wrong number of arguments for 'ping' command");
+  return client.isInSubscriberMode ? ['pong', args[1] ?? ''] : (args[1] ?? PONG);
+}
+
+function select([, text = '']: Arguments, client: ClientState): Reply {
+  const index = parseI64(text);
+  if (index === undefined) return errorReply('ERR value is not an integer or out of range');
+  if (BigInt.asIntN(32, index) !== index) {
+    return errorReply('ERR value is out of range, value must between -2147483648 and 2147483647');
+  }
+  if (index < 0 || index >= REDIS_DATABASES) return errorReply('ERR DB index is out of range');
+  client.db = Number(index);
+  return OK;
+}
+
+function auth(args: Arguments, client: ClientState): Reply {
+  if (args.length > 3) return SYNTAX_ERROR;
+  if (args.length === 2 && client.gateway.isPassword === undefined) return NO_PASSWORD;
+  return authenticate(client, args.length === 3 ? args[1]! : 'default', args.at(-1)!) ?? OK;
+}
+
+/** If the gateway has no password, the default user accepts any. A failure changes nothing. */
+function authenticate(
+  client: ClientState,
+  user: ByteString,
+  password: ByteString,
+): ErrorReply | undefined {
+  if (user !== 'default' || client.gateway.isPassword?.(password) === false) {
+    return errorReply('WRONGPASS invalid username-password pair or user is disabled.');
+  }
+  client.isAuthenticated = true;
+  return undefined;
+}
+
+function hello(args: Arguments, client: ClientState): Reply {
+  const version = args[1] === undefined ? BigInt(client.protocol) : parseI64(args[1]);
+  if (version === undefined) {
+    return errorReply('ERR Protocol version is not an integer or out of range');
+  }
+  if (version !== 2n && version !== 3n) return errorReply('NOPROTO unsupported protocol version');
+  let credentials: readonly [ByteString, ByteString] | undefined;
+  let name = client.name;
+  for (let at = 2; at < args.length; at++) {
+    const option = args[at]!.toLowerCase();
+    if (option === 'auth' && at + 2 < args.length) credentials = [args[++at]!, args[++at]!];
+    else if (option === 'setname' && at + 1 < args.length) name = args[++at]!;
+    else return errorReply(`ERR Syntax error in HELLO option '${args[at]!}'`);
+  }
+  const error =
+    checkName('Client names', name) ?? (credentials && authenticate(client, ...credentials));
+  if (error !== undefined) return error;
+  if (!client.isAuthenticated) return HELLO_NEEDS_AUTH;
+  client.name = copyOf(name);
+  client.protocol = version === 3n ? 3 : 2;
+  const fields = {
+    server: 'redis',
+    version: REDIS_VERSION,
+    proto: client.protocol,
+    id: client.id,
+    mode: 'standalone',
+    role: 'master',
+    modules: [],
+  };
+  return { kind: 'map', items: Object.entries<Reply>(fields).flat() };
+}
+
+function quit(_args: Arguments, client: ClientState): Reply {
+  client.quit();
+  return OK;
+}
+
+async function reset(_args: Arguments, client: ClientState): Promise<Reply> {
+  client.reset();
+  await client.gateway.subscriptions.remove(client);
+  return { kind: 'status', text: 'RESET' };
+}
+
+const kind = 'connection';
+const ALWAYS = {
+  isAllowedBeforeAuth: true,
+  isAllowedWhileSubscribed: true,
+  inMulti: 'atOnce',
+} as const;
+
+export const CONNECTION_COMMANDS: readonly GatewayCommand[] = [
+  { kind, name: 'ping', arity: -1, isAllowedWhileSubscribed: true, run: ping },
+  { kind, name: 'echo', arity: 2, run: (args) => args[1]! },
+  { kind, name: 'select', arity: 2, inMulti: 'atLeader', run: select },
+  { kind, name: 'auth', arity: -2, isAllowedBeforeAuth: true, run: auth },
+  { kind, name: 'hello', arity: -1, isAllowedBeforeAuth: true, run: hello },
+  { kind, name: 'quit', arity: -1, ...ALWAYS, run: quit },
+  { kind, name: 'reset', arity: 1, ...ALWAYS, run: reset },
+];

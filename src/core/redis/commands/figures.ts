@@ -1,0 +1,38 @@
+/** Reads the leader's figures for INFO and CONFIG, which must also answer while there is no leader. */
+
+import { DecodeFailure } from '../../codec/decode-failure.js';
+import { OmnikvError } from '../../errors.js';
+import { encodeBatch } from '../../keyspace/batch/batch.js';
+import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
+import { KEY_COUNTS, USAGE } from '../../keyspace/commands/figures.js';
+import { commandUnit } from '../model/units.js';
+import type { ClientState } from './client-state.js';
+
+/** A figure is missing if the leader does not answer in time, or the user may not see it. */
+export interface Figures {
+  /** `quotaBytes` is 0 if there is no quota. */
+  readonly usage?: { readonly usedBytes: number; readonly quotaBytes: number } | undefined;
+  /** For each database, the number of its keys and of those with a TTL. */
+  readonly keyCounts?: readonly number[] | undefined;
+}
+
+/** Clients send INFO when they connect, so it waits only about as long as an election takes. */
+const DEADLINE_MS = 1_000;
+
+export async function readFigures(client: ClientState): Promise<Figures> {
+  const batch = encodeBatch([commandUnit([USAGE], client), commandUnit([KEY_COUNTS], client)]);
+  try {
+    const options = { deadlineMs: DEADLINE_MS };
+    const { bytes } = await client.gateway.cluster.send({ kind: 'redisRead', batch }, options);
+    const [usage, keyCounts] = decodeResults(bytes).results.map(integersOf);
+    return { usage: usage && { usedBytes: usage[0]!, quotaBytes: usage[1]! }, keyCounts };
+  } catch (error) {
+    if (error instanceof OmnikvError || error instanceof DecodeFailure) return {};
+    throw error;
+  }
+}
+
+function integersOf(result: UnitResult): number[] | undefined {
+  if (result.kind !== 'reply' || !result.reply.startsWith('*')) return undefined;
+  return [...result.reply.matchAll(/:(\d+)/g)].map(([, digits]) => Number(digits));
+}

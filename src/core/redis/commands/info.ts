@@ -1,0 +1,96 @@
+/** The reply to INFO. Memory and keys are those of the cluster, and the rest is the gateway's. */
+
+import type { Arguments } from '../../keyspace/model/command.js';
+import type { Reply } from '../../keyspace/model/reply.js';
+import type { ClientState, GatewayState } from './client-state.js';
+import { readFigures, type Figures } from './figures.js';
+
+/** The version whose behaviour the gateway follows. Clients choose their commands by it. */
+export const REDIS_VERSION = '7.2.0';
+
+type Fields = Readonly<Record<string, string | number>>;
+
+const SECTIONS: Readonly<Record<string, (gateway: GatewayState, figures: Figures) => Fields>> = {
+  Server: ({ version, port, uptimeMs }) => ({
+    redis_version: REDIS_VERSION,
+    omnikv_version: version,
+    redis_mode: 'standalone',
+    arch_bits: 64,
+    process_id: process.pid,
+    tcp_port: port,
+    uptime_in_seconds: Math.floor(uptimeMs / 1_000),
+    uptime_in_days: Math.floor(uptimeMs / 86_400_000),
+  }),
+  Clients: ({ clients, maxConnections, blockedCount }) => ({
+    connected_clients: clients.size,
+    maxclients: maxConnections,
+    blocked_clients: blockedCount,
+    pubsub_clients: [...clients].filter(({ isSubscribed }) => isSubscribed).length,
+    tracking_clients: 0,
+  }),
+  Memory: (gateway, { usage }) => {
+    if (usage) gateway.peakUsedBytes = Math.max(gateway.peakUsedBytes, usage.usedBytes);
+    return {
+      ...(usage && size('used_memory', usage.usedBytes)),
+      ...size('used_memory_rss', process.memoryUsage.rss()),
+      ...(usage && size('used_memory_peak', gateway.peakUsedBytes)),
+      ...size('used_memory_scripts', gateway.scripts.sizeBytes),
+      number_of_cached_scripts: gateway.scripts.count,
+      ...(usage && size('maxmemory', usage.quotaBytes)),
+      maxmemory_policy: 'noeviction',
+    };
+  },
+  Persistence: () => ({
+    loading: 0,
+    rdb_bgsave_in_progress: 0,
+    aof_enabled: 1,
+    aof_rewrite_in_progress: 0,
+    aof_rewrite_scheduled: 0,
+  }),
+  Stats: ({ totals, subscriptions: { topics } }) => ({
+    total_connections_received: totals.connections,
+    total_commands_processed: totals.commands,
+    rejected_connections: totals.rejectedConnections,
+    evicted_keys: 0,
+    pubsub_channels: topics.channel.size,
+    pubsub_patterns: topics.pattern.size,
+    pubsubshard_channels: topics.shard.size,
+    total_forks: 0,
+    total_error_replies: totals.errorReplies,
+  }),
+  Replication: () => ({ role: 'master', connected_slaves: 0 }),
+  CPU: () => {
+    const { system, user } = process.cpuUsage();
+    return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
+  },
+  Cluster: () => ({ cluster_enabled: 0 }),
+  Keyspace: (_gateway, { keyCounts = [] }) => {
+    const fields: Record<string, string> = {};
+    for (let db = 0; 2 * db < keyCounts.length; db++) {
+      const [keys, expires] = [keyCounts[2 * db]!, keyCounts[2 * db + 1]!];
+      // Parsers expect `avg_ttl`, which is 0 in Redis, too, until it has an estimate.
+      if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=${expires},avg_ttl=0`;
+    }
+    return fields;
+  },
+};
+
+function size(name: string, bytes: number): Fields {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
+  const human = power === 0 ? `${bytes}B` : (bytes / 1_024 ** power).toFixed(2) + 'BKMGT'[power]!;
+  return { [name]: bytes, [`${name}_human`]: human };
+}
+
+export async function info(args: Arguments, client: ClientState): Promise<Reply> {
+  const wanted = new Set(args.slice(1).map((word) => word.toLowerCase()));
+  const isAll = wanted.size === 0 || ['all', 'default', 'everything'].some((w) => wanted.has(w));
+  const needsLeader = isAll || wanted.has('memory') || wanted.has('keyspace');
+  const figures = needsLeader ? await readFigures(client) : {};
+  const sections = Object.entries(SECTIONS)
+    .filter(([title]) => isAll || wanted.has(title.toLowerCase()))
+    .map(([title, fieldsOf]) => {
+      const fields = Object.entries(fieldsOf(client.gateway, figures));
+      return `# ${title}\r\n${fields.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;
+    });
+  return { kind: 'verbatim', text: sections.join('\r\n') };
+}

@@ -1,0 +1,64 @@
+/** SCRIPT, which manages the gateway's cache of scripts, and FUNCTION FLUSH. */
+
+import type { Arguments } from '../../keyspace/model/command.js';
+import { asCString } from '../../keyspace/model/errors.js';
+import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
+import { sha1Of } from '../pipeline/script-cache.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+import { unsupported, withSubcommands } from './subcommands.js';
+
+function load([, , body = '']: Arguments, { gateway }: ClientState): Reply {
+  const sha1 = sha1Of(body);
+  gateway.scripts.add(sha1, body);
+  return sha1;
+}
+
+function exists(args: Arguments, { gateway }: ClientState): Reply {
+  return args.slice(2).map((sha1) => Number(gateway.scripts.get(sha1.toLowerCase()) !== undefined));
+}
+
+function hasFlushMode(args: Arguments): boolean {
+  return args.length === 2 || (args.length === 3 && /^a?sync$/i.test(args[2]!));
+}
+
+function flush(args: Arguments, { gateway }: ClientState): Reply {
+  if (!hasFlushMode(args)) return errorReply('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+  gateway.scripts.clear();
+  return OK;
+}
+
+/** A script is one step with a budget, so no client ever sees one running. */
+function kill(): Reply {
+  return errorReply('NOTBUSY No scripts in execution right now.');
+}
+
+function debug([, , mode = '']: Arguments): Reply {
+  return mode.toLowerCase() === 'no' ? OK : unsupported('the Lua debugger');
+}
+
+/** There are no functions, but test suites flush them between tests. */
+function manageFunctions(args: Arguments): Reply {
+  if (args[1]!.toLowerCase() !== 'flush') {
+    const name = asCString(args[1]!);
+    return errorReply(
+      `ERR unknown subcommand '${name}': omnikv does not support functions; use EVAL`,
+    );
+  }
+  if (hasFlushMode(args)) return OK;
+  return errorReply(
+    args.length === 3
+      ? 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option'
+      : `ERR unknown subcommand or wrong number of arguments for '${args[1]!}'. Try FUNCTION HELP.`,
+  );
+}
+
+export const SCRIPT_COMMANDS: readonly GatewayCommand[] = [
+  withSubcommands('script', {
+    load: { arity: 3, usage: '<script>', run: load },
+    exists: { arity: -3, usage: '<sha1> ...', run: exists },
+    flush: { arity: -2, usage: '[ASYNC|SYNC]', run: flush },
+    kill: { arity: 2, run: kill },
+    debug: { arity: 3, usage: 'NO', run: debug },
+  }),
+  { kind: 'connection', name: 'function', arity: -2, run: manageFunctions },
+];

@@ -1,0 +1,46 @@
+/** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
+
+import { unitBytes } from '../../keyspace/batch/batch.js';
+import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { errorReply } from '../../keyspace/model/reply.js';
+import { NO_REPLY, type Answer } from '../model/connection.js';
+import { commandUnit, MAX_UNIT_BYTES } from '../model/units.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+
+async function subscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
+  const { batcher, subscriptions } = client.gateway;
+  const names = args.slice(1);
+  const unit = commandUnit([CHECK_TOPICS, kind, ...names], client);
+  if (unitBytes(unit) > MAX_UNIT_BYTES) {
+    return errorReply('ERR the command is too large; split it into several');
+  }
+  const { result, sinceIdx } = await batcher.execute(unit, true);
+  if (result.kind === 'discarded') return errorReply(result.error);
+  if (!client.isClosing) await subscriptions.subscribe(client, kind, names, sinceIdx);
+  return NO_REPLY;
+}
+
+async function unsubscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
+  const names = args.length > 1 ? args.slice(1) : [...client.topics[kind]];
+  await client.gateway.subscriptions.unsubscribe(client, kind, names);
+  return NO_REPLY;
+}
+
+function commandsOf(kind: TopicKind, prefix: string): GatewayCommand[] {
+  const common = {
+    kind: 'connection',
+    isAllowedWhileSubscribed: true,
+    inMulti: 'rejected',
+  } as const;
+  return [
+    { ...common, name: `${prefix}subscribe`, arity: -2, run: subscribe.bind(undefined, kind) },
+    { ...common, name: `${prefix}unsubscribe`, arity: -1, run: unsubscribe.bind(undefined, kind) },
+  ];
+}
+
+export const SUBSCRIBE_COMMANDS: readonly GatewayCommand[] = [
+  ...commandsOf('channel', ''),
+  ...commandsOf('pattern', 'p'),
+  ...commandsOf('shard', 's'),
+];

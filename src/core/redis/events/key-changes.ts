@@ -1,0 +1,91 @@
+/**
+ * Follows the changes of keys for blocked clients. The result of an attempt can arrive after the feed
+ * has passed its index, so recent changes are remembered; otherwise a wake-up could be lost (G17).
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { RedisEvent } from '../../keyspace/batch/events.js';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import type { Cluster } from '../requests/cluster.js';
+import { EventFeed } from './event-feed.js';
+
+export interface KeyListener {
+  /** The feed stops when this is false at the end of a poll. */
+  readonly hasWaiters: boolean;
+  /** `key` is undefined if all keys of the database have changed. */
+  onChange(db: number, key: ByteString | undefined, index: number): void;
+  /** Any key may have changed. The feed has stopped. */
+  onGap(): void;
+}
+
+/** The size of one generation of remembered changes. */
+const GENERATION_BYTES = 1024 * 1024;
+const CHANGE_OVERHEAD_BYTES = 64;
+
+export class KeyChanges {
+  readonly #listener: KeyListener;
+  readonly #feed: EventFeed;
+  #isRunning = false;
+  /** The changes in entries before this index are unknown. */
+  #floorIdx = 0;
+  /** The index of the latest change of each key, in two generations. */
+  #recent = new Map<string, number>();
+  #older = new Map<string, number>();
+  #recentBytes = 0;
+  /** No change in `#older` is at or after this index. */
+  #olderEndIdx = 0;
+  readonly #databaseIdxs = Array.from({ length: REDIS_DATABASES }, () => -1);
+
+  constructor(cluster: Cluster, listener: KeyListener) {
+    this.#listener = listener;
+    this.#feed = new EventFeed(cluster, 'keys', {
+      onEvents: (events, nextIdx) => this.#onEvents(events, nextIdx),
+      onGap: () => {
+        this.#isRunning = false;
+        listener.onGap();
+      },
+    });
+  }
+
+  /** Starts the feed at this index, unless it is running. */
+  follow(sinceIdx: number): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#floorIdx = sinceIdx;
+    this.#feed.poll(sinceIdx);
+  }
+
+  /** The highest index at which the key may have changed without the listener being told again. */
+  latestIdx(db: number, key: ByteString): number {
+    const name = `${db} ${key}`;
+    const index = this.#recent.get(name) ?? this.#older.get(name) ?? -1;
+    return Math.max(index, this.#databaseIdxs[db]!, this.#floorIdx - 1);
+  }
+
+  stop(): void {
+    this.#isRunning = false;
+    this.#feed.stop();
+  }
+
+  #onEvents(events: readonly RedisEvent[], nextIdx: number): void {
+    for (const event of events) {
+      if (event.kind === 'message' || event.db >= REDIS_DATABASES) continue;
+      if (event.kind === 'database') this.#databaseIdxs[event.db] = event.index;
+      else this.#remember(`${event.db} ${event.key}`, event.index);
+      this.#listener.onChange(event.db, event.kind === 'key' ? event.key : undefined, event.index);
+    }
+    if (this.#listener.hasWaiters) this.#feed.poll(nextIdx);
+    else this.#isRunning = false;
+  }
+
+  #remember(name: string, index: number): void {
+    if (!this.#recent.has(name)) this.#recentBytes += name.length + CHANGE_OVERHEAD_BYTES;
+    this.#recent.set(name, index);
+    if (this.#recentBytes < GENERATION_BYTES) return;
+    this.#floorIdx = Math.max(this.#floorIdx, this.#olderEndIdx);
+    this.#older = this.#recent;
+    this.#olderEndIdx = index + 1;
+    this.#recent = new Map();
+    this.#recentBytes = 0;
+  }
+}

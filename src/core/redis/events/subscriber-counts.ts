@@ -1,0 +1,85 @@
+/**
+ * Keeps this gateway's numbers of subscribers in the replicated state, where PUBLISH and PUBSUB add up
+ * those of all gateways. The record has a TTL, so the subscribers of a gateway that died stop counting.
+ */
+
+import { Buffer } from 'node:buffer';
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { OmnikvError } from '../../errors.js';
+import { RECORD_SUBSCRIBERS, type TopicKind } from '../../keyspace/commands/pubsub.js';
+import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
+import { commandUnit, GATEWAY } from '../model/units.js';
+import type { Batcher } from '../requests/batcher.js';
+import type { Cluster } from '../requests/cluster.js';
+
+/** A channel or a pattern. */
+export interface CountedTopic {
+  readonly kind: TopicKind;
+  readonly name: ByteString;
+  readonly count: number;
+}
+
+export class SubscriberCounts {
+  readonly #batcher: Batcher;
+  readonly #id: string;
+  readonly #allTopics: () => Iterable<CountedTopic>;
+  readonly #changed = new Set<CountedTopic>();
+  /** The number of topics in the record, or undefined if the record must be written anew. */
+  #recordedCount: number | undefined = 0;
+  #mayWrite = true;
+
+  constructor(cluster: Cluster, batcher: Batcher, allTopics: () => Iterable<CountedTopic>) {
+    this.#batcher = batcher;
+    this.#id = Buffer.from(cluster.ports.random.bytes(12)).toString('hex');
+    this.#allTopics = allTopics;
+  }
+
+  /** The topic moves to the end, so that it follows a removed topic of the same name. */
+  noteChange(topic: CountedTopic): void {
+    this.#changed.delete(topic);
+    this.#changed.add(topic);
+  }
+
+  /**
+   * Records the changes and renews the TTL. Resolves to the index at which that took effect, or to
+   * undefined if it failed; the next call then repairs the record. Calls must not overlap.
+   */
+  async write(): Promise<number | undefined> {
+    let topics = [...this.#changed];
+    this.#changed.clear();
+    try {
+      while (this.#mayWrite) {
+        if (this.#recordedCount === undefined) topics = [...this.#allTopics()];
+        const sinceIdx = await this.#writeInParts(topics);
+        if (sinceIdx === undefined || this.#recordedCount !== undefined) return sinceIdx;
+      }
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      this.#recordedCount = undefined;
+      this.#mayWrite = error.code !== 'OMNIKV_NOT_ALLOWED';
+    }
+    return undefined;
+  }
+
+  /** Leaves `#recordedCount` undefined if the record turns out to have expired. */
+  async #writeInParts(topics: readonly CountedTopic[]): Promise<number | undefined> {
+    for (let at = 0; ;) {
+      const expectedCount = this.#recordedCount;
+      const mode = expectedCount === undefined ? 'replace' : 'update';
+      const args = [RECORD_SUBSCRIBERS, this.#id, String(REDIS_SUBSCRIBERS_TTL_MS), mode];
+      for (let sizeBytes = 0; at < topics.length && sizeBytes < REDIS_BATCH_BYTES; at++) {
+        const { kind, name, count } = topics[at]!;
+        args.push(kind, name, String(count));
+        sizeBytes += name.length + 16;
+      }
+      this.#recordedCount = undefined;
+      const { result, sinceIdx } = await this.#batcher.execute(commandUnit(args, GATEWAY), false);
+      const counts = result.kind === 'reply' && /^\*2\r\n:(\d+)\r\n:(\d+)/.exec(result.reply);
+      if (!counts) return undefined;
+      if (expectedCount !== undefined && Number(counts[1]) !== expectedCount) return sinceIdx;
+      this.#recordedCount = Number(counts[2]);
+      if (at === topics.length) return sinceIdx;
+    }
+  }
+}

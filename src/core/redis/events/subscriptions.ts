@@ -1,0 +1,292 @@
+/**
+ * The subscriptions of one gateway. A published message is an entry of the log, so following the log
+ * delivers each message once and in order, also across a change of leader.
+ *
+ * Invariant: a subscriber gets every message from the entry that counted it up to the entry that
+ * stopped counting it, or is disconnected (G18). The feed therefore delivers nothing while the counts
+ * are being written, because the index of that entry is not known yet.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { RedisEvent } from '../../keyspace/batch/events.js';
+import { shardChannelOf, type TopicKind } from '../../keyspace/commands/pubsub.js';
+import { CommandError } from '../../keyspace/model/errors.js';
+import { Glob } from '../../keyspace/model/glob.js';
+import type { Reply } from '../../keyspace/model/reply.js';
+import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
+import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import { copyOf } from '../model/units.js';
+import type { Batcher } from '../requests/batcher.js';
+import type { Cluster } from '../requests/cluster.js';
+import { EventFeed } from './event-feed.js';
+import { SubscriberCounts } from './subscriber-counts.js';
+
+export interface Subscriber {
+  /** The names to which the client is subscribed. Only `Subscriptions` changes them. */
+  readonly topics: Readonly<Record<TopicKind, Set<ByteString>>>;
+  /** Writes a push message, which `flush` sends. */
+  push(items: readonly Reply[]): void;
+  flush(): void;
+  /** The subscriber would miss a message, so its connection must close. */
+  abort(reason: string): void;
+}
+
+class Topic {
+  /** The index from which each subscriber gets messages. It is infinite until the confirmation. */
+  readonly subscribers = new Map<Subscriber, number>();
+  /** The subscribers that no longer count, but still get the messages published while they did. */
+  readonly leaving = new Set<Subscriber>();
+  readonly glob: Glob | undefined;
+
+  constructor(
+    readonly kind: TopicKind,
+    readonly name: ByteString,
+  ) {
+    this.glob = kind === 'pattern' ? new Glob(name) : undefined;
+  }
+
+  get count(): number {
+    return this.subscribers.size - this.leaving.size;
+  }
+}
+
+/** What a subscription occupies in memory, besides its name. */
+const OVERHEAD_BYTES = 512;
+const KINDS = ['channel', 'pattern', 'shard'] as const;
+const PREFIXES = { channel: '', pattern: 'p', shard: 's' } as const;
+/** How long a poll waits at a node that has not yet applied the entry of an UNSUBSCRIBE. */
+const LAG_POLL_MS = 5;
+
+export class Subscriptions {
+  readonly topics: Readonly<Record<TopicKind, Map<ByteString, Topic>>> = {
+    channel: new Map(),
+    pattern: new Map(),
+    shard: new Map(),
+  };
+
+  readonly #scheduler: Scheduler;
+  readonly #counts: SubscriberCounts;
+  readonly #feed: EventFeed;
+  /** Every message before this index has been delivered. Undefined while the feed is stopped. */
+  #cursor: number | undefined;
+  /** The write of the counts that is in progress, and the response of the feed that waits for it. */
+  #writing: Promise<void> | undefined;
+  #heldResponse: (() => void) | undefined;
+  /** The callers that wait for the next write of the counts. */
+  #afterWrite: ((sinceIdx: number | undefined) => void)[] = [];
+  /** The callers that wait for the cursor to reach an index. */
+  #afterDelivery: { readonly index: number; readonly resolve: () => void }[] = [];
+  #renewal: Timer | undefined;
+  #sizeBytes = 0;
+
+  constructor(cluster: Cluster, batcher: Batcher) {
+    this.#scheduler = cluster.ports.scheduler;
+    this.#counts = new SubscriberCounts(cluster, batcher, () => this.#allTopics());
+    this.#feed = new EventFeed(cluster, 'messages', {
+      onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),
+      onGap: () => this.#unlessWriting(() => this.#onGap()),
+    });
+  }
+
+  /**
+   * Subscribes, and confirms each name. If the subscriber cannot be counted, it gets the messages
+   * from `readIdx` on, the index of a read that began after its command arrived.
+   */
+  subscribe(
+    subscriber: Subscriber,
+    kind: TopicKind,
+    names: readonly ByteString[],
+    readIdx: number,
+  ): Promise<void> {
+    let sizeBytes = this.#sizeBytes;
+    for (const name of names) sizeBytes += name.length + OVERHEAD_BYTES;
+    if (sizeBytes > MAX_REDIS_SUBSCRIPTION_BYTES) {
+      throw new CommandError(
+        `ERR the subscriptions of one gateway occupy at most ${MAX_REDIS_SUBSCRIPTION_BYTES} ` +
+          'bytes; use a pattern, or start a further gateway',
+      );
+    }
+    const topics = names.map((name) => this.#join(subscriber, kind, name));
+    let count = countOf(subscriber, kind);
+    for (const { name } of topics) subscriber.topics[kind].add(name);
+    return new Promise((resolve) => {
+      this.#write((sinceIdx = readIdx) => {
+        for (const { name, subscribers } of topics) {
+          if (subscribers.get(subscriber) === Infinity) {
+            subscribers.set(subscriber, sinceIdx);
+            count++;
+          }
+          subscriber.push([`${PREFIXES[kind]}subscribe`, name, count]);
+        }
+        this.#follow(sinceIdx);
+        resolve();
+      });
+    });
+  }
+
+  /** Delivers the messages that were published so far, and then confirms each name. */
+  async unsubscribe(
+    subscriber: Subscriber,
+    kind: TopicKind,
+    names: readonly ByteString[],
+  ): Promise<void> {
+    const own = subscriber.topics[kind];
+    const topics = names.filter((name) => own.has(name)).map((n) => this.topics[kind].get(n)!);
+    if (topics.length > 0) {
+      for (const topic of topics) {
+        topic.leaving.add(subscriber);
+        this.#counts.noteChange(topic);
+      }
+      const sinceIdx = await new Promise<number | undefined>((resolve) => this.#write(resolve));
+      if (sinceIdx !== undefined) await this.#deliverUpTo(sinceIdx);
+    }
+    for (const name of names.length > 0 ? names : [null]) {
+      if (name !== null) this.#leave(subscriber, kind, name);
+      subscriber.push([`${PREFIXES[kind]}unsubscribe`, name, countOf(subscriber, kind)]);
+    }
+  }
+
+  /** Ends all subscriptions at once, without confirmations. Resolves when they no longer count. */
+  remove(subscriber: Subscriber): Promise<unknown> | undefined {
+    if (KINDS.every((kind) => subscriber.topics[kind].size === 0)) return undefined;
+    for (const kind of KINDS) {
+      for (const name of subscriber.topics[kind]) this.#leave(subscriber, kind, name);
+    }
+    return new Promise((resolve) => this.#write(resolve));
+  }
+
+  /** Resolves when the counts have been written. The subscribers must have been removed. */
+  async close(): Promise<void> {
+    this.#renewal?.cancel();
+    while (this.#writing !== undefined) await this.#writing;
+    this.#stop();
+  }
+
+  get #isEmpty(): boolean {
+    return KINDS.every((kind) => this.topics[kind].size === 0);
+  }
+
+  *#allTopics(): Generator<Topic> {
+    for (const kind of KINDS) yield* this.topics[kind].values();
+  }
+
+  #join(subscriber: Subscriber, kind: TopicKind, name: ByteString): Topic {
+    const topic = this.topics[kind].get(name) ?? new Topic(kind, copyOf(name));
+    this.topics[kind].set(topic.name, topic);
+    if (!topic.subscribers.has(subscriber)) {
+      topic.subscribers.set(subscriber, Infinity);
+      this.#sizeBytes += name.length + OVERHEAD_BYTES;
+    }
+    this.#counts.noteChange(topic);
+    return topic;
+  }
+
+  #leave(subscriber: Subscriber, kind: TopicKind, name: ByteString): void {
+    if (!subscriber.topics[kind].delete(name)) return;
+    const topic = this.topics[kind].get(name)!;
+    topic.subscribers.delete(subscriber);
+    this.#sizeBytes -= name.length + OVERHEAD_BYTES;
+    if (!topic.leaving.delete(subscriber)) this.#counts.noteChange(topic);
+    if (topic.subscribers.size === 0) this.topics[kind].delete(name);
+  }
+
+  #write(done: (sinceIdx: number | undefined) => void): void {
+    this.#afterWrite.push(done);
+    this.#writing ??= this.#writeWhileAsked();
+  }
+
+  async #writeWhileAsked(): Promise<void> {
+    while (this.#afterWrite.length > 0) {
+      const callers = this.#afterWrite.splice(0);
+      const sinceIdx = await this.#counts.write();
+      for (const done of callers) done(sinceIdx);
+      const held = this.#heldResponse;
+      this.#heldResponse = undefined;
+      held?.();
+    }
+    this.#writing = undefined;
+    this.#renewal?.cancel();
+    if (this.#isEmpty) return;
+    this.#renewal = this.#scheduler.after(REDIS_SUBSCRIBERS_TTL_MS / 3, () => {
+      this.#write(() => undefined);
+    });
+  }
+
+  #unlessWriting(respond: () => void): void {
+    if (this.#writing === undefined) respond();
+    else this.#heldResponse = respond;
+  }
+
+  #follow(sinceIdx: number): void {
+    if (this.#cursor !== undefined) return;
+    this.#cursor = sinceIdx;
+    this.#feed.poll(sinceIdx);
+  }
+
+  #stop(): void {
+    this.#cursor = undefined;
+    this.#feed.stop();
+    for (const { resolve } of this.#afterDelivery.splice(0)) resolve();
+  }
+
+  #deliverUpTo(index: number): Promise<void> | undefined {
+    const cursor = this.#cursor;
+    if (cursor === undefined || cursor >= index) return undefined;
+    // The poll in progress would return only with the next message.
+    const isPolling = this.#afterDelivery.length === 0 && this.#heldResponse === undefined;
+    return new Promise((resolve) => {
+      this.#afterDelivery.push({ index, resolve });
+      if (isPolling) this.#feed.poll(cursor, 0);
+    });
+  }
+
+  #onEvents(events: readonly RedisEvent[], nextIdx: number): void {
+    const receivers = new Set<Subscriber>();
+    for (const event of events) if (event.kind === 'message') this.#deliver(event, receivers);
+    for (const subscriber of receivers) subscriber.flush();
+    const hasMoved = nextIdx !== this.#cursor;
+    this.#cursor = nextIdx;
+    for (const { index, resolve } of this.#afterDelivery) if (index <= nextIdx) resolve();
+    this.#afterDelivery = this.#afterDelivery.filter(({ index }) => index > nextIdx);
+    if (this.#isEmpty) this.#stop();
+    else if (this.#afterDelivery.length === 0) this.#feed.poll(nextIdx);
+    else this.#feed.poll(nextIdx, hasMoved ? 0 : LAG_POLL_MS);
+  }
+
+  #deliver(event: Extract<RedisEvent, { kind: 'message' }>, receivers: Set<Subscriber>): void {
+    const { index, channel, message } = event;
+    const send = (topic: Topic | undefined, items: readonly Reply[]): void => {
+      for (const [subscriber, fromIdx] of topic?.subscribers ?? []) {
+        if (index < fromIdx) continue;
+        receivers.add(subscriber);
+        subscriber.push(items);
+      }
+    };
+    const shard = shardChannelOf(channel);
+    if (shard !== undefined) {
+      send(this.topics.shard.get(shard), ['smessage', shard, message]);
+      return;
+    }
+    send(this.topics.channel.get(channel), ['message', channel, message]);
+    for (const topic of this.topics.pattern.values()) {
+      if (topic.glob!.matches(channel)) send(topic, ['pmessage', topic.name, channel, message]);
+    }
+  }
+
+  /** Subscribers that still wait for their confirmation have missed nothing, and restart the feed. */
+  #onGap(): void {
+    this.#stop();
+    for (const { subscribers } of [...this.#allTopics()]) {
+      for (const [subscriber, fromIdx] of subscribers) {
+        if (fromIdx === Infinity) continue;
+        void this.remove(subscriber);
+        subscriber.abort('the gateway has fallen behind the published messages');
+      }
+    }
+  }
+}
+
+/** Redis counts sharded channels apart from the other subscriptions. */
+function countOf({ topics }: Subscriber, kind: TopicKind): number {
+  return kind === 'shard' ? topics.shard.size : topics.channel.size + topics.pattern.size;
+}

@@ -1,0 +1,128 @@
+/** One blocked command, which is tried again until it has a reply, times out or is cancelled. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { OmnikvError } from '../../errors.js';
+import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
+import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
+import { NULL_ARRAY } from '../../keyspace/model/reply.js';
+import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import { encodeError, encodeReply } from '../model/encode-reply.js';
+import { isNoOp, type Batcher, type Run } from '../requests/batcher.js';
+import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
+
+export interface BlockedCommand {
+  readonly unit: Unit;
+  readonly isRead: boolean;
+  readonly result: Extract<UnitResult, { kind: 'blocked' }>;
+  readonly sinceIdx: number;
+  /** Called once. Without a reply, the connection must close. `reason` is for the log. */
+  onEnd(reply: ByteString | undefined, reason?: string): void;
+}
+
+/** The queues of the waiter's keys. */
+export interface WaiterHost {
+  readonly batcher: Batcher;
+  readonly scheduler: Scheduler;
+  /** An attempt has ended. `sinceIdx` is given if it found nothing. */
+  onStillBlocked(waiter: Waiter, sinceIdx?: number): void;
+  /** `servedIdx` is given if an attempt has succeeded. */
+  onLeft(waiter: Waiter, servedIdx?: number): void;
+}
+
+/** Node's timers overflow beyond this. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+const RETRY_MS = 100;
+
+export class Waiter implements Run {
+  readonly units: readonly [Unit];
+  readonly isRead: boolean;
+  readonly sizeBytes: number;
+  /** While an attempt is open, it may pop an element, so the command cannot end otherwise (G17). */
+  isAttemptOpen = false;
+
+  readonly #host: WaiterHost;
+  readonly #timeoutReply: ByteString;
+  readonly #onEnd: BlockedCommand['onEnd'];
+  #timer: Timer | undefined;
+  /** How the command ends unless the open attempt succeeds. */
+  #ending: { readonly reply: ByteString | undefined } | undefined;
+  #onUnblocked: ((isUnblocked: boolean) => void) | undefined;
+
+  constructor(host: WaiterHost, command: BlockedCommand) {
+    const { unit, result } = command;
+    const { retry, timeoutMs } = result.wait;
+    this.units = [{ ...unit, isRetry: true, commands: retry ? [retry] : unit.commands }];
+    this.isRead = command.isRead;
+    this.sizeBytes = unitBytes(this.units[0]);
+    this.#host = host;
+    // `result.reply` is the reply inside MULTI, which differs for the commands that move an element.
+    this.#timeoutReply = encodeReply(NULL_ARRAY, unit.protocol);
+    this.#onEnd = command.onEnd.bind(command);
+    if (timeoutMs > 0) this.#timeOutAfter(timeoutMs);
+  }
+
+  attempt(): void {
+    this.isAttemptOpen = true;
+    this.#host.batcher.submit(this);
+  }
+
+  /** Ends the command without a reply, unless an attempt has already succeeded. */
+  cancel(): void {
+    this.#end(undefined);
+  }
+
+  /** Ends the command as its timeout would, or with an error. Resolves to false if it was served. */
+  unblock(reply = this.#timeoutReply): Promise<boolean> {
+    if (this.#ending !== undefined) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      this.#onUnblocked = resolve;
+      this.#end(reply);
+    });
+  }
+
+  isDropped(): boolean {
+    return this.#ending !== undefined;
+  }
+
+  answered({ results: [result], sinceIdx }: BatchResult): void {
+    if (result === undefined || isNoOp(result)) this.#continue();
+    else if (result.kind === 'blocked') this.#continue(sinceIdx);
+    else if (result.kind === 'discarded') this.#leave(encodeError(result.error));
+    else if (result.kind === 'reply') this.#leave(result.reply, sinceIdx);
+  }
+
+  failed(error: OmnikvError): void {
+    if (!this.isRead && isUnknownOutcome(error)) this.#leave(undefined, undefined, error.message);
+    else if (isUnavailable(error)) this.#host.scheduler.after(RETRY_MS, () => this.#continue());
+    else this.#leave(encodeError(replyOfFailure(error, this).text));
+  }
+
+  #timeOutAfter(delayMs: number): void {
+    this.#timer = this.#host.scheduler.after(Math.min(delayMs, MAX_TIMER_MS), () => {
+      if (delayMs > MAX_TIMER_MS) this.#timeOutAfter(delayMs - MAX_TIMER_MS);
+      else this.#end(this.#timeoutReply);
+    });
+  }
+
+  #end(reply: ByteString | undefined): void {
+    if (this.#ending !== undefined) return;
+    this.#ending = { reply };
+    if (!this.isAttemptOpen) this.#continue();
+  }
+
+  #continue(sinceIdx?: number): void {
+    if (this.#ending === undefined) this.#host.onStillBlocked(this, sinceIdx);
+    else {
+      this.#onUnblocked?.(true);
+      this.#leave(this.#ending.reply);
+    }
+  }
+
+  #leave(reply: ByteString | undefined, servedIdx?: number, reason?: string): void {
+    this.#ending = { reply };
+    this.#timer?.cancel();
+    this.#onUnblocked?.(false);
+    this.#host.onLeft(this, servedIdx);
+    this.#onEnd(reply, reason);
+  }
+}

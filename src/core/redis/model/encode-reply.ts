@@ -1,0 +1,19 @@
+import type { ByteString } from '../../codec/byte-string.js';
+import { ReplyWriter } from '../../keyspace/model/reply-writer.js';
+import { errorReply, type ProtocolVersion, type Reply } from '../../keyspace/model/reply.js';
+
+export const OK_BYTES = '+OK\r\n';
+
+export function encodeReply(reply: Reply, protocol: ProtocolVersion): ByteString {
+  let bytes = '';
+  const writer = new ReplyWriter((piece) => (bytes += piece));
+  writer.protocol = protocol;
+  writer.write(reply);
+  writer.flush();
+  return bytes;
+}
+
+/** `text` begins with the error's code. Errors are the same in both protocols. */
+export function encodeError(text: ByteString): ByteString {
+  return `-${errorReply(text).text}\r\n`;
+}

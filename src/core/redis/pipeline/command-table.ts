@@ -1,0 +1,80 @@
+/** The commands that a client can send: those of the gateway, and those of the leader. */
+
+import { COMMANDS } from '../../keyspace/commands/table.js';
+import {
+  ALL_KEYS,
+  NO_KEYS,
+  type Arguments,
+  type Command as LeaderCommand,
+  type CommandSignature,
+  type KeyPositions,
+} from '../../keyspace/model/command.js';
+import { asCString } from '../../keyspace/model/errors.js';
+import { unknownCommand } from '../../keyspace/model/signature.js';
+import type { ConnectionCommand } from '../model/connection.js';
+
+/** These commands change the transaction state of their connection, which implements them. */
+export interface TransactionCommand extends CommandSignature {
+  readonly kind: 'transaction';
+  readonly name: 'multi' | 'exec' | 'discard' | 'watch' | 'unwatch';
+  readonly keys: KeyPositions;
+}
+
+export interface DataCommand extends LeaderCommand {
+  readonly kind: 'data';
+}
+
+export type Command<C> = DataCommand | TransactionCommand | ConnectionCommand<C>;
+
+const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
+  { kind: 'transaction', name: 'multi', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'exec', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'discard', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'watch', arity: -2, keys: ALL_KEYS },
+  { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS },
+];
+
+/** The features of Redis that omnikv lacks, and the names of their commands. */
+const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
+  'Redis Cluster': /^(?:asking|readonly|readwrite)$/,
+  modules: /^(?:module|(?:json|ft|ts|bf|cf|cms|topk|tdigest)\..*)$/,
+  'functions; use EVAL': /^fcall(?:_ro)?$/,
+  'geospatial indexes': /^geo(?:add|dist|hash|pos|radius|search)/,
+  HyperLogLog: /^pf(?:add|count|merge|debug|selftest)$/,
+  "Redis's serialization; use omnikv export and import": /^(?:dump|restore|migrate)$/,
+  MONITOR: /^monitor$/,
+  "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
+  "Redis's files; use omnikv backup": /^(?:save|bgsave|bgrewriteaof|lastsave)$/,
+};
+
+export class CommandTable<C> {
+  readonly commands: readonly Command<C>[];
+  /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
+  readonly #byName = new Map<string, Command<C>>();
+
+  /** A connection command replaces the leader's command of the same name. */
+  constructor(connectionCommands: readonly ConnectionCommand<C>[]) {
+    const data = COMMANDS.filter(({ isInternal }) => isInternal !== true).map(
+      (command): DataCommand => ({ ...command, kind: 'data' }),
+    );
+    for (const command of [...data, ...TRANSACTION_COMMANDS, ...connectionCommands]) {
+      this.#byName.set(command.name, command).set(command.name.toUpperCase(), command);
+    }
+    this.commands = [...new Set(this.#byName.values())];
+  }
+
+  find(name: string): Command<C> | undefined {
+    return this.#byName.get(name) ?? this.#byName.get(name.toLowerCase());
+  }
+}
+
+/** The text always begins with "unknown command", by which libraries detect a missing feature. */
+export function describeUnknown(args: Arguments): string {
+  const name = asCString(args[0]!);
+  for (const [feature, names] of Object.entries(MISSING_FEATURES)) {
+    if (names.test(name.toLowerCase())) {
+      return `unknown command '${name}': omnikv does not support ${feature}`;
+    }
+  }
+  return unknownCommand(args);
+}

@@ -1,0 +1,48 @@
+/** The commands of one connection that have not been planned yet. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { memoryOf } from '../model/units.js';
+
+/** A string is the error for a command that could not be read. */
+export type Incoming = Arguments | ByteString;
+
+const ERROR_BYTES = 256;
+const MIN_COMPACTED_COUNT = 1_024;
+
+export class Inbox {
+  sizeBytes = 0;
+  #items: Incoming[] = [];
+  #next = 0;
+
+  get isEmpty(): boolean {
+    return this.#next === this.#items.length;
+  }
+
+  push(item: Incoming): void {
+    this.#items.push(item);
+    this.sizeBytes += sizeOf(item);
+  }
+
+  shift(): Incoming | undefined {
+    const item = this.#items[this.#next];
+    if (item === undefined) return undefined;
+    this.#next += 1;
+    this.sizeBytes -= sizeOf(item);
+    if (this.isEmpty) this.clear();
+    else if (this.#next > MIN_COMPACTED_COUNT && 2 * this.#next >= this.#items.length) {
+      this.#items = this.#items.slice(this.#next);
+      this.#next = 0;
+    }
+    return item;
+  }
+
+  clear(): void {
+    this.#items = [];
+    this.#next = this.sizeBytes = 0;
+  }
+}
+
+function sizeOf(item: Incoming): number {
+  return typeof item === 'string' ? ERROR_BYTES : memoryOf(item);
+}

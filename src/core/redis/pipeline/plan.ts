@@ -1,0 +1,75 @@
+/** What a command becomes before it is executed. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
+import { encodeError, encodeReply } from '../model/encode-reply.js';
+import { NO_REPLY, type Answer, type Caller, type ConnectionCommand } from '../model/connection.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { replyOfFailure } from '../requests/failures.js';
+import type { Bodies } from './script-cache.js';
+
+/** The RESP bytes of a reply, now or later. */
+export type Outcome = ByteString | Promise<ByteString>;
+
+/** A unit for the leader, which can share a run with the steps and constants around it. */
+export class Step {
+  readonly kind = 'step';
+  sizeBytes: number;
+  /** Whether the next command may be planned only when this one has its reply. */
+  isLast = false;
+  mayBlock = false;
+  bodies: Bodies | undefined;
+  /** Builds the reply to EXEC from those of the unit's commands. */
+  finish: ((replies: readonly ByteString[]) => Outcome) | undefined;
+  /** How often the native keys may still be deleted in parts, to make a flush fit one entry. */
+  nativeFlushesLeft = 0;
+
+  constructor(
+    public unit: Unit,
+    public isRead: boolean,
+  ) {
+    this.sizeBytes = unitBytes(unit);
+  }
+}
+
+/** Runs in the gateway, while no other command of its connection runs. */
+export interface Task {
+  readonly kind: 'task';
+  run(): Outcome;
+}
+
+/** A string is a reply that is known in advance. */
+export type Plan = ByteString | Step | Task;
+
+/** Executes a command of the gateway, and turns its failure into an error reply. */
+export function runLocally<C extends Caller>(
+  command: ConnectionCommand<C>,
+  args: Arguments,
+  connection: C,
+): Outcome {
+  const encode = (answer: Answer): ByteString =>
+    answer === NO_REPLY ? '' : encodeReply(answer, connection.protocol);
+  try {
+    const answer = command.run(args, connection);
+    return answer instanceof Promise ? answer.then(encode, encodeFailedRead) : encode(answer);
+  } catch (error) {
+    return encodeFailedRead(error);
+  }
+}
+
+export function encodeFailedRead(error: unknown): ByteString {
+  return encodeError(replyOfFailure(error, { isRead: true }).text);
+}
+
+/** The reply to a unit that changed nothing because of a limit or a missing right. */
+export function encodeDiscarded(
+  { isTransaction }: Pick<Unit, 'isTransaction'>,
+  error: ByteString,
+): ByteString {
+  if (!isTransaction || !error.startsWith('ERR ')) return encodeError(error);
+  return encodeAborted(error.slice('ERR '.length));
+}
+
+export function encodeAborted(reason: ByteString): ByteString {
+  return encodeError(`EXECABORT Transaction discarded because of: ${reason}`);
+}

@@ -1,0 +1,92 @@
+/**
+ * The bodies of the scripts that this gateway's clients have loaded. The leader caches compiled
+ * scripts, but may lack any of them, so the gateway supplies them again and clients see no NOSCRIPT.
+ */
+
+import { createHash } from 'node:crypto';
+
+import type { ByteString } from '../../codec/byte-string.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { MAX_REDIS_SCRIPT_CACHE_BYTES, MAX_REDIS_SCRIPTS } from '../../limits.js';
+import { copyOf } from '../model/units.js';
+
+/** The bodies that a unit may need, by SHA-1 in lower case. */
+export type Bodies = Map<string, ByteString>;
+
+const BY_SHA1 = /^evalsha(_ro)?$/i;
+
+export function sha1Of(body: ByteString): string {
+  return createHash('sha1').update(body, 'latin1').digest('hex');
+}
+
+export class ScriptCache {
+  sizeBytes = 0;
+  /** `isUsed` gives a script a second chance before it is evicted. */
+  readonly #scripts = new Map<string, { readonly body: ByteString; isUsed: boolean }>();
+
+  get count(): number {
+    return this.#scripts.size;
+  }
+
+  get(sha1: string): ByteString | undefined {
+    const script = this.#scripts.get(sha1);
+    if (script !== undefined) script.isUsed = true;
+    return script?.body;
+  }
+
+  add(sha1: string, body: ByteString): void {
+    if (this.get(sha1) !== undefined) return;
+    for (const [oldest, script] of this.#scripts) {
+      const fits = this.sizeBytes + body.length <= MAX_REDIS_SCRIPT_CACHE_BYTES;
+      if (fits && this.count < MAX_REDIS_SCRIPTS) break;
+      this.delete(oldest);
+      if (script.isUsed) this.#insert(oldest, script.body);
+    }
+    this.#insert(sha1, copyOf(body));
+  }
+
+  delete(sha1: string): void {
+    this.sizeBytes -= this.#scripts.get(sha1)?.body.length ?? 0;
+    this.#scripts.delete(sha1);
+  }
+
+  clear(): void {
+    this.#scripts.clear();
+    this.sizeBytes = 0;
+  }
+
+  /**
+   * Returns the form in which EVAL, EVALSHA or their `_RO` variants are sent, and adds the script to
+   * `bodies`. Returns undefined if the script is unknown.
+   */
+  prepare(name: string, args: Arguments, bodies: Bodies): Arguments | undefined {
+    const isBySha1 = name.startsWith('evalsha');
+    const sha1 = isBySha1 ? args[1]!.toLowerCase() : sha1Of(args[1]!);
+    const known = this.get(sha1);
+    if (known === undefined && isBySha1) return undefined;
+    bodies.set(sha1, known ?? args[1]!);
+    if (known === undefined) this.add(sha1, args[1]!);
+    if (isBySha1 || known === undefined) return args;
+    return args.with(0, name.replace('eval', 'evalsha')).with(1, sha1);
+  }
+
+  #insert(sha1: string, body: ByteString): void {
+    this.#scripts.set(sha1, { body, isUsed: false });
+    this.sizeBytes += body.length;
+  }
+}
+
+/**
+ * Replaces the first remaining EVALSHA of each script by EVAL, which also caches the script for the
+ * later ones. A transaction may call a large script thousands of times.
+ */
+export function withBodies(commands: readonly Arguments[], bodies: Bodies): Arguments[] {
+  const unsent = new Map(bodies);
+  return commands.map((args) => {
+    const match = BY_SHA1.exec(args[0]!);
+    const sha1 = match === null ? '' : args[1]!.toLowerCase();
+    const body = unsent.get(sha1);
+    unsent.delete(sha1);
+    return body === undefined ? args : args.with(0, `eval${match![1] ?? ''}`).with(1, body);
+  });
+}

@@ -1,0 +1,58 @@
+/** Fetches the parts of large replies, in bounded memory (G2). */
+
+import { Buffer } from 'node:buffer';
+
+import { OmnikvError } from '../../errors.js';
+import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../limits.js';
+import type { Cluster } from './cluster.js';
+
+export class LargeReads {
+  readonly #cluster: Cluster;
+  /** A promise for the end of each read in progress, the oldest first. */
+  readonly #reads = new Set<Promise<void>>();
+  #heldBytes = 0;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Resolves to the whole answer. Rejects with `OMNIKV_TRANSACTION_TOO_LARGE` beyond the limit. */
+  async join(firstPart: Uint8Array, firstId: number): Promise<Uint8Array> {
+    let end!: () => void;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    this.#reads.add(ended);
+    // The parts are copied, because the transport reuses its buffers.
+    const parts = [Buffer.from(firstPart)];
+    let sizeBytes = 0;
+    try {
+      for (let id = firstId; id !== 0;) {
+        // While memory is short, only the oldest read continues, so that one of them ends.
+        while (this.#heldBytes > REDIS_PARTIAL_REPLY_BYTES && this.#oldest !== ended) {
+          await this.#oldest;
+        }
+        const { bytes, nextId } = await this.#cluster.send({ kind: 'redisMore', id });
+        parts.push(Buffer.from(bytes));
+        sizeBytes += bytes.length;
+        this.#heldBytes += bytes.length;
+        if (firstPart.length + sizeBytes > MAX_REDIS_REPLY_BYTES) throw tooLarge();
+        id = nextId;
+      }
+      return Buffer.concat(parts);
+    } finally {
+      this.#heldBytes -= sizeBytes;
+      this.#reads.delete(ended);
+      end();
+    }
+  }
+
+  get #oldest(): Promise<void> | undefined {
+    return this.#reads.values().next().value;
+  }
+}
+
+function tooLarge(): OmnikvError {
+  return new OmnikvError(
+    'OMNIKV_TRANSACTION_TOO_LARGE',
+    `a reply of omnikv has at most ${MAX_REDIS_REPLY_BYTES} bytes; read a range, or use a scan`,
+  );
+}

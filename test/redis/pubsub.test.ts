@@ -1,0 +1,116 @@
+/** Subscribers get every message that counted them, or are disconnected (G18). */
+
+import { beforeAll, beforeEach, expect, test } from 'vitest';
+
+import { OmnikvError } from '../../src/core/errors.js';
+import { REDIS_SUBSCRIBERS_TTL_MS } from '../../src/core/limits.js';
+import {
+  SimulatedCluster,
+  type SimulatedGateway,
+  type TestConnection,
+} from './simulated-gateway.js';
+
+let cluster: SimulatedCluster;
+let gateway: SimulatedGateway;
+let subscriber: TestConnection;
+/** A client of another gateway. */
+let publisher: TestConnection;
+
+beforeAll(() => {
+  cluster = new SimulatedCluster('pubsub');
+  publisher = cluster.startGateway().connect();
+});
+
+beforeEach(() => {
+  gateway = cluster.startGateway();
+  subscriber = gateway.connect();
+  return async () => void (await cluster.until(gateway.gateway.close(100)));
+});
+
+test('channels, patterns and sharded channels are counted and delivered apart', async () => {
+  expect(await subscriber.run('SUBSCRIBE a', 'PSUBSCRIBE *', 'SSUBSCRIBE a')).toEqual([
+    ['subscribe', 'a', 1],
+    ['psubscribe', '*', 2],
+    ['ssubscribe', 'a', 1],
+  ]);
+  expect(
+    await publisher.run('PUBLISH a 1', 'SPUBLISH a 2', 'PUBSUB NUMSUB a b', 'PUBSUB NUMPAT'),
+  ).toEqual([2, 1, ['a', 1, 'b', 0], 1]);
+  expect(await subscriber.run('UNSUBSCRIBE')).toEqual([['unsubscribe', 'a', 1]]);
+  expect(subscriber.messages).toEqual([
+    ['message', 'a', '1'],
+    ['pmessage', '*', 'a', '1'],
+    ['smessage', 'a', '2'],
+  ]);
+  expect(await publisher.run('PUBSUB CHANNELS', 'PUBSUB SHARDCHANNELS')).toEqual([[], ['a']]);
+});
+
+test('a subscriber may send other commands only in RESP3', async () => {
+  expect((await subscriber.run('SUBSCRIBE a', 'GET k', 'PING', 'RESET')).slice(1)).toEqual([
+    expect.stringMatching(/^-ERR Can't execute 'get'/),
+    ['pong', ''],
+    '+RESET',
+  ]);
+  expect(await publisher.run('PUBLISH a 1')).toEqual([0]);
+  const replies = await subscriber.run('HELLO 3', 'SUBSCRIBE a', 'PUBLISH a 2', 'UNSUBSCRIBE');
+  expect([replies[2], subscriber.messages]).toEqual([1, [['message', 'a', '2']]]);
+});
+
+test('a client that subscribes and leaves during a stream gets all that counted it', async () => {
+  await gateway.connect().run('SUBSCRIBE keeps-the-feed-running');
+  const counted: string[] = [];
+  const state = { isDone: false };
+  const publishing = (async () => {
+    for (let at = 0; !state.isDone; at++) {
+      if ((await publisher.send(`PUBLISH a ${at}`))[0] === 1) counted.push(String(at));
+    }
+  })();
+  for (let round = 0; round < 10; round++) {
+    await subscriber.run('SUBSCRIBE a');
+    await cluster.pass(3 * round);
+    await subscriber.run('UNSUBSCRIBE a');
+  }
+  state.isDone = true;
+  await cluster.until(publishing);
+  expect(counted).not.toEqual([]);
+  expect(subscriber.messages.map(([, , message]) => message)).toEqual(counted);
+});
+
+test('the subscribers of a stalled gateway stop counting, and count again afterwards', async () => {
+  await subscriber.run('SUBSCRIBE a');
+  await cluster.pass(REDIS_SUBSCRIBERS_TTL_MS + 1_000);
+  expect(await publisher.run('PUBLISH a 1')).toEqual([1]);
+  gateway.life.stop();
+  await cluster.pass(REDIS_SUBSCRIBERS_TTL_MS + 1_000);
+  expect(await publisher.run('PUBLISH a 2')).toEqual([0]);
+  gateway.life.resume();
+  await cluster.pass(1_000);
+  expect(await publisher.run('PUBSUB NUMSUB a')).toEqual([['a', 1]]);
+  expect(subscriber.messages).toHaveLength(2);
+});
+
+test('a gateway that may not write subscribes without being counted', async () => {
+  gateway.intercept = ({ kind }) =>
+    kind === 'redis' ? new OmnikvError('OMNIKV_NOT_ALLOWED', 'only reads') : undefined;
+  await subscriber.run('SUBSCRIBE a');
+  expect(await publisher.run('PUBLISH a 1')).toEqual([0]);
+  await cluster.pass(200);
+  expect(subscriber.messages).toEqual([['message', 'a', '1']]);
+});
+
+test('a subscriber that would miss a message is disconnected', async () => {
+  await subscriber.run('SUBSCRIBE a');
+  gateway.intercept = ({ kind }) =>
+    kind === 'redisEvents' ? new OmnikvError('OMNIKV_HISTORY_GONE', 'gone') : undefined;
+  await publisher.run('PUBLISH a 1');
+  await cluster.pass(200);
+  expect([subscriber.isClosed, await publisher.run('PUBLISH a 2')]).toEqual([true, [0]]);
+});
+
+test('a subscriber that does not read is disconnected', async () => {
+  await subscriber.run(...Array.from({ length: 40 }, (_, at) => `PSUBSCRIBE [a${at}]`));
+  subscriber.socket.stopReading();
+  await publisher.run(['PUBLISH', 'a', 'x'.repeat(1_000_000)]);
+  await cluster.pass(500);
+  expect(subscriber.isClosed).toBe(true);
+});
