@@ -137,7 +137,8 @@ export class DatabaseView implements Database {
 
   edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type> {
     this.collection(key, type);
-    checkEdit(edit);
+    // A stream entry packs several values, and XADD has checked it against a limit of its own.
+    if (edit.kind !== 'streamAdd') checkEdit(edit);
     return this.#write({ kind: 'edit', db: this.index, key, edit }) as CollectionOf<Type>;
   }
 

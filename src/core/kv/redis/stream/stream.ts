@@ -13,6 +13,7 @@ const weigh = (entry: StreamEntry): number => ELEMENT_BYTES + entry.length;
 const NO_GROUPS: ReadonlyGroups = new Groups();
 
 export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
+  readonly type = 'stream';
   readonly #entries: Tree<StreamEntry>;
   /** Is created by the first edit of a group, because most streams have none. */
   #groups: Groups | undefined;
@@ -22,10 +23,6 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
 
   constructor(entries = new Tree(weigh)) {
     this.#entries = entries;
-  }
-
-  get type(): 'stream' {
-    return 'stream';
   }
 
   get size(): number {
@@ -115,11 +112,12 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
     }
   }
 
+  /** An export relies on this order: the groups, the entries, and then the counters. */
   *rebuild(): Iterable<StreamEdit> {
+    if (this.#groups !== undefined) yield* this.#groups.rebuild();
     for (const entry of this.#entries.range()) yield { kind: 'streamAdd', entry };
     const { lastId, addedCount, maxDeletedId } = this;
     yield { kind: 'streamCounters', lastId, addedCount, maxDeletedId };
-    if (this.#groups !== undefined) yield* this.#groups.rebuild();
   }
 
   #add(entry: StreamEntry): void {

@@ -1,0 +1,93 @@
+/** What the comparison with a real Redis cannot show: waiting, the clock, and omnikv's limits. */
+
+import { describe, expect, it } from 'vitest';
+
+import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import { LocalRedis, unitOf } from './local-redis.js';
+
+const words = (text: string) => text.split(' ');
+const READ_GROUP = words('XREADGROUP GROUP g ann BLOCK 0 STREAMS s >');
+
+function withGroup(): LocalRedis {
+  const redis = new LocalRedis();
+  redis.run(...words('XADD s 5 f v'));
+  redis.run(...words('XGROUP CREATE s g $'));
+  return redis;
+}
+
+function retry(redis: LocalRedis, args: readonly string[]) {
+  return redis.round([unitOf([args], { isRetry: true })])[0]!.results[0];
+}
+
+describe('a blocked reader', () => {
+  it('continues from the id that $ meant at its first attempt', () => {
+    const redis = withGroup();
+    const [result] = redis.read(unitOf([words('XREAD BLOCK 70 STREAMS s t $ $')])).results;
+    const again = words('XREAD BLOCK 70 STREAMS s t 5-0 0-0');
+    const wait = { keys: ['s', 't'], timeoutMs: 70, retry: again };
+    expect(result).toEqual({ kind: 'blocked', reply: '*-1\r\n', wait });
+    redis.run(...words('SET t other-type'));
+    expect(retry(redis, again)?.kind).toBe('blocked');
+    redis.run(...words('XADD s 6 f v'));
+    expect(retry(redis, again)).toMatchObject({ reply: expect.stringContaining('6-0') as string });
+  });
+
+  it('has no effect while its group has nothing to deliver', () => {
+    const redis = withGroup();
+    expect(retry(redis, READ_GROUP)?.kind).toBe('blocked');
+    expect(redis.effectBytes).toBe(0);
+  });
+
+  it.each([
+    [
+      'XGROUP DESTROY s g',
+      'NOGROUP the consumer group this client was blocked on no longer exists',
+    ],
+    ['DEL s', 'UNBLOCKED the stream key no longer exists'],
+    ['SET s v', 'UNBLOCKED the stream key no longer exists'],
+  ])('fails after %s', (command, error) => {
+    const redis = withGroup();
+    redis.run(...words(command));
+    expect(retry(redis, READ_GROUP)).toEqual({ kind: 'reply', reply: `-${error}\r\n` });
+  });
+});
+
+describe('a stream', () => {
+  it('keeps its ids rising and its idle times positive when the clock goes back', () => {
+    const redis = withGroup();
+    const { wallMs } = redis;
+    expect(redis.run(...words('XADD s * f v'))).toContain(`${wallMs}-0`);
+    redis.run(...READ_GROUP);
+    redis.wallMs -= 60_000;
+    expect(redis.run(...words('XADD s * f v'))).toContain(`${wallMs}-1`);
+    expect(redis.run(...words('XPENDING s g - + 1'))).toMatch(/ann\r\n:0\r\n:1\r\n$/);
+  });
+
+  it('holds the largest value, and rejects more without a change', () => {
+    const redis = new LocalRedis();
+    const value = 'v'.repeat(MAX_VALUE_BYTES);
+    expect(redis.run('XADD', 's', '1', 'f', value)).toBe('$3\r\n1-0\r\n');
+    expect(redis.run('XADD', 's', '2', 'f', `${value}v`)).toMatch(
+      /^-ERR a stream entry has at most/,
+    );
+    expect(redis.run('XADD', 's', '2', 'f', value, 'g', value)).toMatch(/^-ERR a stream entry/);
+    expect(redis.run('XRANGE', 's', '-', '+').length).toBe(MAX_VALUE_BYTES + 40);
+  });
+
+  it('keeps few large entries beyond an approximate MAXLEN', () => {
+    const redis = new LocalRedis();
+    const add = [...words('XADD s MAXLEN ~ 3 * f'), 'v'.repeat(5_000)];
+    for (let count = 0; count < 50; count++) redis.run(...add);
+    expect(redis.run('XLEN', 's')).toBe(':3\r\n');
+  });
+
+  it('rejects a counter or a name that the log cannot hold', () => {
+    const redis = withGroup();
+    const setAdded = (count: number) => redis.run(...words(`XSETID s 5 ENTRIESADDED ${count}`));
+    expect(setAdded(2 ** 53)).toMatch(/^-ERR a counter of a stream is at most/);
+    expect(setAdded(2 ** 53 - 1)).toBe('+OK\r\n');
+    redis.run(...words('XADD s 6 f v'));
+    expect(redis.run(...words('XINFO STREAM s'))).toContain(`added\r\n:${2 ** 53 - 1}\r\n`);
+    expect(redis.run(...READ_GROUP.with(3, 'c'.repeat(70_000)))).toMatch(/^-ERR the name of a/);
+  });
+});
