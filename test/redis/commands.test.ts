@@ -264,3 +264,24 @@ describe("omnikv's own limits", () => {
     expect(found.map((each) => each?.value.value)).toEqual([5n, 'é', '007', Uint8Array.of(255)]);
   });
 });
+
+describe('a script', () => {
+  const BODY = "return redis.call('INCR', KEYS[1])";
+
+  test('that was loaded runs on a leader that has never seen it', async () => {
+    const [sha1] = (await redis.run(['SCRIPT', 'LOAD', BODY])) as [string];
+    const call = `EVALSHA ${sha1} 1 n`;
+    expect(await redis.run('INCR n', call, call)).toEqual([1, 2, 3]);
+    const leader = cluster.leader!;
+    cluster.world.kill(leader);
+    expect((await redis.run('MULTI', call, call, 'EXEC')).at(-1)).toEqual([4, 5]);
+    cluster.world.start(leader);
+    expect(await redis.run('SCRIPT FLUSH', call)).toEqual(['+OK', error('NOSCRIPT')]);
+  });
+
+  test('that does not compile is not remembered', async () => {
+    const broken = error('ERR Error compiling');
+    expect(await redis.run(['SCRIPT', 'LOAD', '('], ['EVAL', '(', '0'])).toEqual([broken, broken]);
+    expect(gateway.gateway.scripts.count).toBe(0);
+  });
+});

@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Command } from '../model/command.js';
+import { SCRIPT_COMMANDS } from '../scripting/commands.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { DATA_COMMANDS } from './data-commands.js';
 import { FIGURE_COMMANDS } from './figures.js';
@@ -10,6 +11,7 @@ import { PUBSUB_COMMANDS } from './pubsub.js';
 export const COMMANDS: readonly Command[] = [
   ...DATA_COMMANDS,
   ...CONNECTION_COMMANDS,
+  ...SCRIPT_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...FIGURE_COMMANDS,
 ];

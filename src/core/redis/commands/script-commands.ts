@@ -3,14 +3,17 @@
 import type { Arguments } from '../../keyspace/model/command.js';
 import { asCString } from '../../keyspace/model/errors.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
+import { checkScript } from '../../keyspace/scripting/script.js';
 import { sha1Of } from '../pipeline/script-cache.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
 function load([, , body = '']: Arguments, { gateway }: ClientState): Reply {
   const sha1 = sha1Of(body);
-  gateway.scripts.add(sha1, body);
-  return sha1;
+  const error = checkScript(body);
+  if (error === undefined) gateway.scripts.add(sha1, body);
+  else gateway.scripts.delete(sha1);
+  return error ?? sha1;
 }
 
 function exists(args: Arguments, { gateway }: ClientState): Reply {
@@ -52,7 +55,7 @@ function manageFunctions(args: Arguments): Reply {
   );
 }
 
-export const SCRIPT_COMMANDS: readonly GatewayCommand[] = [
+export const SCRIPT_CACHE_COMMANDS: readonly GatewayCommand[] = [
   withSubcommands('script', {
     load: { arity: 3, usage: '<script>', run: load },
     exists: { arity: -3, usage: '<sha1> ...', run: exists },

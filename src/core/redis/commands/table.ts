@@ -4,14 +4,14 @@ import { CLIENT_COMMAND } from './client-command.js';
 import type { GatewayCommand } from './client-state.js';
 import { CONFIG_COMMAND } from './config-command.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
-import { SCRIPT_COMMANDS } from './script-commands.js';
+import { SCRIPT_CACHE_COMMANDS } from './script-commands.js';
 import { SERVER_COMMANDS } from './server-commands.js';
 import { SUBSCRIBE_COMMANDS } from './subscribe-commands.js';
 
 export const GATEWAY_COMMANDS: readonly GatewayCommand[] = [
   ...CONNECTION_COMMANDS,
   ...SERVER_COMMANDS,
-  ...SCRIPT_COMMANDS,
+  ...SCRIPT_CACHE_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   CLIENT_COMMAND,
   CONFIG_COMMAND,
