@@ -1,11 +1,12 @@
 /**
  * Upgrades a cluster of an earlier commit with a rolling restart, while clients write and read. It then
- * uses every new operation, and replaces a node.
+ * uses every new operation, and replaces a node. If the earlier release has a Redis gateway, that
+ * gateway keeps running and must serve one connection throughout.
  *
  * No request may fail, no acknowledged write may be lost, and all nodes must have the same state. The
  * earlier commit is built once and cached.
  *
- * npm run soak:upgrade -- --from 220eb36 --concurrency 16 --pause-ms 0
+ * npm run soak:upgrade -- --from 18c3494f --concurrency 16 --pause-ms 0
  */
 
 import { join } from 'node:path';
@@ -16,12 +17,16 @@ import { connectTo, readAll } from './lab/cluster-client.js';
 import { createLab, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
 import { realPorts } from './lab/real-ports.js';
+import { connectToGateway, startRedisLoad } from './lab/redis-load.js';
 
 /** The first release. Its nodes cannot change their members. */
-const BEFORE = '35b0596';
+const FIRST = '35b0596';
+/** The second release. It has only feature level 1, and no Redis gateway. */
+const SECOND = '220eb36';
+const PREVIOUS = '18c3494f';
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
-const options = readOptions({ from: BEFORE, concurrency: 16, 'pause-ms': 0 });
+const options = readOptions({ from: PREVIOUS, concurrency: 16, 'pause-ms': 0 });
 
 async function expectDone(lab, args, bin) {
   const { exit, stdout, stderr } = await lab.run(args, bin);
@@ -31,8 +36,6 @@ async function expectDone(lab, args, bin) {
 
 /** A node that knows no stop sign would never get past one (M6). */
 async function expectMembersToStay(lab) {
-  await expectDone(lab, ['restart', '1']);
-  await expectDone(lab, ['leader', 'move', '1']);
   const { exit, stderr } = await lab.run(['member', 'remove', '3']);
   if (exit !== 0 && stderr.includes('node 2 runs an earlier version')) return;
   throw new Error(`member remove beside earlier nodes ended with ${exit}: ${stderr}`);
@@ -45,8 +48,6 @@ async function expectOutput(lab, args, pattern) {
 
 /** An upgraded leader must not write an entry that its followers cannot read (O4). */
 async function expectNewOperationsToWait(lab) {
-  await expectDone(lab, ['restart', '1']);
-  await expectDone(lab, ['leader', 'move', '1']);
   await expectOutput(lab, ['get', 'old', '--meta'], /kept/);
   const { stderr } = await lab.run(['put', 'new', '1', '--ttl', '1h']);
   if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`put --ttl said: ${stderr}`);
@@ -68,24 +69,35 @@ async function useNewOperations(lab) {
 }
 
 async function upgrade(lab, earlier) {
-  await expectDone(lab, ['init', '--nodes', '3'], earlier);
+  const hasGateway = ![FIRST, SECOND].includes(options.from);
+  await expectDone(lab, ['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
   await expectDone(lab, ['start'], earlier);
   await expectDone(lab, ['put', 'old', 'kept', '--text'], earlier);
   const client = connectTo(lab.directory, { maxSessions: options.concurrency });
   const { concurrency, 'pause-ms': pauseMs } = options;
   const load = new CheckedLoad(client, { concurrency, pauseMs, keyPrefix: 'upgrade-' }, realPorts);
+  const gateway = hasGateway ? connectToGateway(join(lab.directory, 'run/redis.sock')) : undefined;
+  const stopRedisLoad = gateway && startRedisLoad(gateway, pauseMs);
   try {
     load.start();
     await sleep(1_000);
-    if (options.from === BEFORE) await expectMembersToStay(lab);
-    else await expectNewOperationsToWait(lab);
+    await expectDone(lab, ['restart', '1']);
+    await expectDone(lab, ['leader', 'move', '1']);
+    if (options.from === FIRST) await expectMembersToStay(lab);
+    else if (options.from === SECOND) await expectNewOperationsToWait(lab);
     await expectDone(lab, ['restart', '--rolling']);
     await useNewOperations(lab);
     await expectDone(lab, ['member', 'replace', '3']);
     await sleep(1_000);
     await load.stop();
     load.ledger.check(await readAll(client, 'upgrade-'), load.counterKey);
+    if (hasGateway) {
+      const rounds = await stopRedisLoad();
+      await expectOutput(lab, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
+      process.stdout.write(`the gateway of ${options.from} served ${rounds} rounds of commands\n`);
+    }
   } finally {
+    gateway?.close();
     client.close();
   }
   await expectDone(lab, ['verify']);
