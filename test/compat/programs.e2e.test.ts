@@ -4,7 +4,6 @@ import { execFile } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -23,6 +22,17 @@ import { PACKAGE, releaseFile, RELEASES } from './package-under-test.js';
 /** The shared CLI process runs only this checkout, and `npm run test:long` does not use it here. */
 const isForwarded = !IS_WHOLE_SWEEP && process.env.OMNIKV_PACKAGE === undefined;
 
+/** Git keeps neither modes nor empty directories. */
+function restoreAttributes(directory: string): void {
+  chmodSync(directory, 0o700);
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    const path = join(directory, entry.name);
+    if (entry.isDirectory()) restoreAttributes(path);
+    else if (entry.isFile()) chmodSync(path, 0o600);
+    if (entry.name === 'IDENTITY') mkdirSync(join(directory, 'snap'), { recursive: true });
+  }
+}
+
 describe.each(RELEASES)('release %s', (release) => {
   const cluster = new TempCluster('cluster');
   const project = join(cluster.root, 'project');
@@ -40,15 +50,7 @@ describe.each(RELEASES)('release %s', (release) => {
     mkdirSync(join(project, 'node_modules'));
     symlinkSync(PACKAGE, join(project, 'node_modules/omnikv'));
     cpSync(join(project, 'cluster'), cluster.directory, { recursive: true });
-    // Git keeps neither modes nor empty directories.
-    for (const data of [
-      ...readdirSync(cluster.path('data')).map((name) => cluster.path('data', name)),
-      join(project, 'log'),
-    ]) {
-      if (!existsSync(join(data, 'IDENTITY'))) continue;
-      chmodSync(data, 0o700);
-      mkdirSync(join(data, 'snap'), { recursive: true });
-    }
+    restoreAttributes(cluster.root);
   });
   beforeAll(async () => {
     const server = await serveCommands(socket);
@@ -71,7 +73,7 @@ describe.each(RELEASES)('release %s', (release) => {
     ).toEqual([]);
   });
 
-  it('its program for the log library runs, and reads the log that the release wrote', async () => {
+  it('its program for the library runs, and reads the directories that the release wrote', async () => {
     expect(await run('library.mjs')).toBe('ok\n');
   });
 
