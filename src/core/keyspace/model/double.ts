@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { parseSmallInteger } from './arguments.js';
-import { CommandError } from './errors.js';
+import { asCString, CommandError } from './errors.js';
 import type { Reply } from './reply.js';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
@@ -23,21 +23,31 @@ export function doubleOf(bytes: ByteString, error = NOT_A_FLOAT): number {
   return number;
 }
 
-/**
- * Parses a number that a command only compares. Redis then accepts leading spaces, reads the empty
- * string as 0, and stops at a zero byte.
- */
-export function parseLenientDouble(bytes: ByteString): number | undefined {
-  const number = parseDouble(bytes);
-  if (number !== undefined || bytes.length > MAX_LENGTH) return number;
-  const text = bytes.split('\0', 1)[0]!;
-  return text === '' ? 0 : parseDouble(text.replace(LEADING_SPACE, ''));
+/** Parses an end of a range of scores, which may overflow to an infinity or underflow to 0. */
+export function parseBound(bytes: ByteString): number | undefined {
+  return parseDouble(bytes) ?? parseDouble(lenientFormOf(bytes));
+}
+
+/** Parses a weight of SORT. */
+export function parseWeight(bytes: ByteString): number | undefined {
+  const integer = parseSmallInteger(bytes);
+  if (integer !== undefined) return integer;
+  const text = lenientFormOf(bytes);
+  const number = parseDouble(text);
+  return number === undefined || isOutOfRange(number, text) ? undefined : number;
+}
+
+/** In a number that it only compares, Redis skips leading spaces and stops at a zero byte. */
+function lenientFormOf(bytes: ByteString): ByteString {
+  const text = asCString(bytes, MAX_LENGTH + 1);
+  if (text.length > MAX_LENGTH) return text;
+  return text === '' ? '0' : text.replace(LEADING_SPACE, '');
 }
 
 /** Whether `number` is infinite or zero only because `bytes` spell too large or small a number. */
-export function isOutOfRange(number: number, bytes: ByteString): boolean {
-  if (number === 0) return bytes.length > 1 && !ZERO.test(bytes.trimStart());
-  return !Number.isFinite(number) && !INFINITY.test(bytes.trimStart());
+function isOutOfRange(number: number, bytes: ByteString): boolean {
+  if (number === 0) return bytes.length > 1 && !ZERO.test(bytes);
+  return !Number.isFinite(number) && !INFINITY.test(bytes);
 }
 
 function parseDouble(bytes: ByteString): number | undefined {

@@ -15,7 +15,8 @@ export function timeoutOf(bytes: ByteString, { wallMs }: Context): number {
   const timeoutMs = Math.ceil(
     1_000 * doubleOf(bytes, 'ERR timeout is not a float or out of range'),
   );
-  if (timeoutMs < 0) throw new CommandError('ERR timeout is negative');
+  // Redis's conversion to 64 bits turns a larger number into a negative one.
+  if (timeoutMs < 0 || timeoutMs >= 2 ** 63) throw new CommandError('ERR timeout is negative');
   if (wallMs + timeoutMs >= 2 ** 63) throw new CommandError('ERR timeout is out of range');
   return Math.min(Math.abs(timeoutMs), Number.MAX_SAFE_INTEGER);
 }

@@ -41,7 +41,7 @@ export const INTROSPECTION_COMMANDS: readonly Command[] = [
 ];
 
 /** Returns the encoding that Redis would choose if it loaded the value with its default settings. */
-export function encodingOf(meter: Meter, value: RedisValue): string {
+function encodingOf(meter: Meter, value: RedisValue): string {
   if (typeof value === 'string') {
     if (isInteger(value)) return 'int';
     return value.length <= MAX_EMBEDDED_BYTES ? 'embstr' : 'raw';

@@ -1,6 +1,7 @@
 /** SORT orders the elements of a list, set or sorted set, and can look up other keys for each. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
+import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
 import type { List, MemberSet, SortedSet } from '../../../kv/redis/collection.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
 import {
@@ -10,12 +11,11 @@ import {
   type Command,
   type Context,
 } from '../../model/command.js';
-import { isOutOfRange, parseLenientDouble } from '../../model/double.js';
+import { parseWeight } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { chargeForSort, copyUnits, lookupUnits, reserveItems } from '../common/costs.js';
 import { compareBytes, mapped } from '../common/elements.js';
-import { encodingOf } from './introspection.js';
 
 type Sortable = List | MemberSet | SortedSet;
 
@@ -103,9 +103,9 @@ function select(source: Sortable, options: Options, context: Context): ByteStrin
   const all = [...(source.type === 'set' ? source.members() : rangeOf(source, 0, size, false))];
   if (!options.keepsOrder) return sorted(all, options, context).slice(from, to);
   // A set has no order to keep. Redis sorts it for STORE and in scripts, which may rely on that.
-  const isNumeric = options.target === undefined && encodingOf(context, source) === 'intset';
+  if (options.target === undefined && !context.isInScript) return all.slice(from, to);
   const alphabetic = { ...options, isAlphabetic: true, by: undefined };
-  return (isNumeric ? all : sorted(all, alphabetic, context)).slice(from, to);
+  return sorted(all, alphabetic, context).slice(from, to);
 }
 
 function rangeOf(
@@ -141,8 +141,8 @@ function sorted(elements: readonly ByteString[], options: Options, context: Cont
 
 function numberOf(weight: ByteString, context: Context): number {
   context.charge(weight.length);
-  const number = parseLenientDouble(weight);
-  if (number !== undefined && !isOutOfRange(number, weight)) return number;
+  const number = parseWeight(weight);
+  if (number !== undefined) return number;
   throw new CommandError("ERR One or more scores can't be converted into double");
 }
 
@@ -165,7 +165,8 @@ function valueAt(
   const arrow = pattern.indexOf('->', star + 1);
   const hasField = arrow >= 0 && arrow + 2 < pattern.length;
   const suffix = pattern.slice(star + 1, hasField ? arrow : pattern.length);
-  const value = db.get(pattern.slice(0, star) + element + suffix);
+  const key = pattern.slice(0, star) + element + suffix;
+  const value = key.length > MAX_REDIS_KEY_BYTES ? undefined : db.get(key);
   if (typeof value !== 'object') return hasField ? undefined : value;
   return hasField && value.type === 'hash' ? value.get(pattern.slice(arrow + 2)) : undefined;
 }

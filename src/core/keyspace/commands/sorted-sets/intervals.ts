@@ -4,7 +4,7 @@ import type { ByteString } from '../../../codec/byte-string.js';
 import type { SortedSet } from '../../../kv/redis/collection.js';
 import { integerOf } from '../../model/arguments.js';
 import type { Meter } from '../../model/command.js';
-import { parseLenientDouble } from '../../model/double.js';
+import { parseBound } from '../../model/double.js';
 import { CommandError } from '../../model/errors.js';
 import { lookupUnits } from '../common/costs.js';
 import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
@@ -38,7 +38,7 @@ export function intervalOf(meter: Meter, order: Order, min: ByteString, max: Byt
 /** A member that equals an open minimum or a closed maximum precedes that end. */
 function scoreEndOf(bytes: ByteString, side: 'min' | 'max'): IsBefore {
   const isOpen = bytes.startsWith('(');
-  const end = parseLenientDouble(isOpen ? bytes.slice(1) : bytes);
+  const end = parseBound(isOpen ? bytes.slice(1) : bytes);
   if (end === undefined) throw new CommandError('ERR min or max is not a float');
   return isOpen === (side === 'min') ? (score) => score <= end : (score) => score < end;
 }

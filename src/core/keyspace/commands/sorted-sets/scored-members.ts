@@ -21,8 +21,10 @@ export function membersReply(
   hasScores: boolean,
 ): Reply {
   if (hasScores) {
-    context.charge(count * SCORE_UNITS);
-    return pairsReply(context, count, mapped(members, pairOf));
+    const reply = pairsReply(context, count, mapped(members, pairOf));
+    // A reply that is sent in parts prints its scores later, outside the budget.
+    if (Array.isArray(reply)) context.charge(count * SCORE_UNITS);
+    return reply;
   }
   const names = mapped(members, ({ member }) => member);
   return context.items('array', count, names);

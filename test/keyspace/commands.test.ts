@@ -1,0 +1,248 @@
+/** The promises of the data commands that a comparison with a real Redis cannot check. */
+
+import { describe, expect, test } from 'vitest';
+
+import { formatDouble } from '../../src/core/keyspace/model/double.js';
+import { Glob } from '../../src/core/keyspace/model/glob.js';
+import { sweep } from '../support/sweep.js';
+import { parseReplies, type WireReply } from './differential/exchange.js';
+import { LocalRedis, unitOf } from './local-redis.js';
+
+const MiB = 1_024 * 1_024;
+const BUDGET_ERROR = /^-ERR .*(?:work|memory|allocat)/;
+
+function names(from: number, to: number): string[] {
+  return Array.from({ length: to - from }, (_, i) => `e${from + i}`);
+}
+
+/** Returns the strings of an aggregate reply. */
+function stringsOf(reply: WireReply): string[] {
+  const parsed = typeof reply === 'string' ? parseReplies(reply)[0][0]! : reply;
+  return (parsed as string[]).slice(1).map((each) => each.slice(1));
+}
+
+/** Creates the keys `hash`, `list`, `set` and `zset`, in which each name is also its own value. */
+function withCollections(size: number): LocalRedis {
+  const redis = new LocalRedis();
+  for (let from = 0; from < size; from += 10_000) {
+    const part = names(from, Math.min(from + 10_000, size));
+    redis.run('HSET', 'hash', ...part.flatMap((name) => [name, name]));
+    redis.run('RPUSH', 'list', ...part);
+    redis.run('SADD', 'set', ...part);
+    redis.run('ZADD', 'zset', ...part.flatMap((name) => [name.slice(1), name]));
+  }
+  return redis;
+}
+
+describe('a large collection', () => {
+  const size = sweep({ part: 20_000, whole: 1_000_000 });
+  const redis = withCollections(size);
+  const { limits } = redis;
+
+  test.each([
+    ['HGETALL hash', 2],
+    ['HKEYS hash', 1],
+    ['LRANGE list 0 -1', 1],
+    ['SMEMBERS set', 1],
+    ['ZRANGE zset 0 -1 WITHSCORES', 2],
+    ['ZREVRANGEBYSCORE zset +inf -inf', 1],
+  ])('is read whole by %s', (command, width) => {
+    redis.limits = limits;
+    expect(stringsOf(redis.run(...command.split(' ')))).toHaveLength(size * width);
+  });
+
+  test.each([
+    'HSET hash e7 x',
+    'HRANDFIELD hash 3',
+    'HSCAN hash 0',
+    'LINDEX list 9999',
+    'LSET list 9999 e9999',
+    'LMOVE list list LEFT RIGHT',
+    'LREM list -1 e0',
+    'LPOS list e2',
+    'SPOP set 2',
+    'SRANDMEMBER set -3',
+    'SINTERCARD 2 set set LIMIT 3',
+    'ZRANK zset e9999',
+    'ZCOUNT zset -inf +inf',
+    'ZRANGEBYSCORE zset -inf +inf LIMIT 9999 2',
+    'ZPOPMAX zset',
+    'ZREMRANGEBYSCORE zset 5 9',
+    'OBJECT ENCODING zset',
+    'MEMORY USAGE hash',
+    'COPY hash other',
+  ])('adds nothing to the work of %s', (command) => {
+    redis.limits = { ...limits, workUnits: 2_000 };
+    expect(redis.run(...command.split(' '))).not.toMatch(/^-/);
+  });
+
+  test.each([
+    'LPOS list missing',
+    'LREM list 0 missing',
+    'LINSERT list BEFORE missing x',
+    'SORT list ALPHA LIMIT 0 1',
+    'SDIFF set set',
+    'SINTERCARD 2 set set',
+    'SUNIONSTORE other set',
+    'ZUNION 1 zset',
+    'ZINTERCARD 2 zset set',
+    'ZDIFF 2 zset zset',
+  ])('counts in the work of %s', (command) => {
+    redis.limits = { ...limits, workUnits: 2_000 };
+    expect(redis.run(...command.split(' '))).toMatch(BUDGET_ERROR);
+  });
+});
+
+describe('a command that would exhaust a node', () => {
+  const redis = new LocalRedis();
+  const large = 'a'.repeat(MiB);
+  redis.run('MSET', 'large', large, 'a'.repeat(1_000), '1');
+  redis.run('HSET', 'hash', 'field', large, large, '1');
+  redis.run('SADD', 'set', large);
+  redis.run('ZADD', 'zset', '1', large);
+  redis.run('RPUSH', 'list', ...Array<string>(5_000).fill('large'));
+  const repeated = (word: string) => Array<string>(5_000).fill(word);
+
+  test.each([
+    ['SRANDMEMBER', 'set', '-9223372036854775807'],
+    ['SRANDMEMBER', 'set', '-5000'],
+    ['HRANDFIELD', 'hash', '-4000000000000', 'WITHVALUES'],
+    ['ZRANDMEMBER', 'zset', '-5000'],
+    ['LCS', 'large', 'large'],
+    ['MGET', ...repeated('large')],
+    ['HMGET', 'hash', ...repeated('field')],
+    ['SORT', 'list', 'BY', 'nosort', 'GET', '*'],
+    ['BITOP', 'XOR', 'result', ...repeated('large')],
+    ['ZUNION', '5000', ...repeated('zset')],
+    ['SSCAN', 'set', '0', 'MATCH', `*${'a'.repeat(100_000)}b`],
+    ['KEYS', `*[${'b'.repeat(MiB)}]`],
+  ])('gets an error: %s (case %#)', (...command) => {
+    expect(redis.run(...command).slice(0, 300)).toMatch(BUDGET_ERROR);
+  });
+
+  test.each([
+    ['SETRANGE', 'new', '536870000', 'x'],
+    ['SETBIT', 'new', '4294967295', '1'],
+    ['BITFIELD', 'new', 'SET', 'u8', '0', '1', 'SET', 'i64', '4294967295', '1'],
+    ['APPEND', 'large', 'x'],
+  ])('names the limit on values, and changes nothing: %s', (...command) => {
+    expect(redis.run(...command)).toMatch(/^-ERR .*1048576 bytes/);
+    expect(redis.effectBytes).toBe(0);
+  });
+});
+
+describe('random choices', () => {
+  const SAMPLES = ['SRANDMEMBER set', 'HRANDFIELD hash', 'ZRANDMEMBER zset'];
+
+  test.each(SAMPLES)('of %s are distinct, and reach every element', (command) => {
+    const redis = withCollections(20);
+    const seen = new Set<string>();
+    for (let round = 0; round < 50; round++) {
+      const sample = stringsOf(redis.run(...command.split(' '), '7'));
+      expect(new Set(sample).size).toBe(7);
+      for (const name of sample) seen.add(name);
+    }
+    expect(seen).toEqual(new Set(names(0, 20)));
+  });
+
+  test('of SPOP remove exactly the members that they return', () => {
+    const redis = withCollections(1_000);
+    const popped = stringsOf(redis.run('SPOP', 'set', '300'));
+    const all = [...popped, ...stringsOf(redis.run('SMEMBERS', 'set'))];
+    expect(all.sort()).toEqual(names(0, 1_000).sort());
+  });
+});
+
+describe('a scan', () => {
+  function pagesOf(redis: LocalRedis, command: string, ...options: string[]): string[][] {
+    const pages: string[][] = [];
+    let cursor = '0';
+    do {
+      const reply = redis.run(...command.split(' '), cursor, ...options);
+      const [, next, page] = parseReplies(reply)[0][0] as [string, string, WireReply];
+      pages.push(stringsOf(page));
+      cursor = next.slice(1);
+    } while (cursor !== '0');
+    return pages;
+  }
+
+  test.each(['HSCAN hash', 'SSCAN set', 'ZSCAN zset'])('by %s finds every element', (command) => {
+    const pages = pagesOf(withCollections(2_000), command, 'COUNT', '100');
+    expect(pages.length).toBeGreaterThan(10);
+    const found = pages.flat().filter((each) => each.startsWith('e'));
+    expect(new Set(found)).toEqual(new Set(names(0, 2_000)));
+  });
+
+  test('of keys raises COUNT, and finds strings and collections once', () => {
+    const redis = new LocalRedis();
+    redis.run('MSET', ...names(0, 1_500).flatMap((name) => [name, '1']));
+    redis.exec(...names(1_500, 3_000).map((name) => ['SADD', name, '1']));
+    const pages = pagesOf(redis, 'SCAN', 'COUNT', '1');
+    expect(pages.length).toBeLessThan(8);
+    expect(pages.flat().sort()).toEqual(names(0, 3_000).sort());
+  });
+
+  test('returns fewer elements than COUNT if they are large', () => {
+    const redis = new LocalRedis();
+    for (const name of names(0, 20)) redis.run('HSET', 'hash', name, 'v'.repeat(MiB / 2));
+    const pages = pagesOf(redis, 'HSCAN hash', 'COUNT', '1000');
+    expect(Math.max(...pages.map((page) => page.length))).toBeLessThanOrEqual(4);
+    expect(pages.flat()).toHaveLength(40);
+  });
+});
+
+describe('a blocking command', () => {
+  test.each([
+    'BLPOP key 0',
+    'BLMOVE key other LEFT LEFT 0',
+    'BLMPOP 0 1 key LEFT',
+    'BZPOPMIN key 0',
+    'BZMPOP 0 1 key MIN',
+  ])('that waits already keeps waiting when its key gets another type: %s', (command) => {
+    const redis = new LocalRedis();
+    redis.run('SET', 'key', 'a string');
+    expect(redis.run(...command.split(' '))).toMatch(/^-WRONGTYPE/);
+    const [{ results } = { results: [] }] = redis.round([
+      unitOf([command.split(' ')], { isRetry: true }),
+    ]);
+    expect(results).toMatchObject([{ kind: 'blocked' }]);
+  });
+});
+
+test('OBJECT ENCODING follows the default thresholds of Redis', () => {
+  const encodings = (redis: LocalRedis) =>
+    ['hash', 'list', 'set', 'zset'].map(
+      (key) => redis.run('OBJECT', 'ENCODING', key).split('\r\n')[1],
+    );
+  expect(encodings(withCollections(128))).toEqual([
+    'listpack',
+    'quicklist',
+    'hashtable',
+    'listpack',
+  ]);
+  expect(encodings(withCollections(513))).toEqual([
+    'hashtable',
+    'quicklist',
+    'hashtable',
+    'skiplist',
+  ]);
+});
+
+test('a pattern matches subjects of any length', () => {
+  const subject = `${'a'.repeat(100_000)}b`;
+  expect(new Glob(subject).matches(subject)).toBe(true);
+  expect(new Glob(`${'[a]'.repeat(100_000)}?`).matches(subject)).toBe(true);
+  expect(new Glob(`${'a*'.repeat(50_000)}c`).matches(subject)).toBe(false);
+});
+
+test.each([
+  [0.1, '0.10000000000000001'],
+  [1e17, '1e+17'],
+  [1e16, '10000000000000000'],
+  [-0.0001, '-0.0001'],
+  [5e-324, '4.9406564584124654e-324'],
+  [2 ** -25, '2.9802322387695312e-08'],
+  [1_234_567_890_123_456.75, '1234567890123456.8'],
+])('the score %d is printed as %s, with a tie rounded to even', (score, text) => {
+  expect(formatDouble(score)).toBe(text);
+});
