@@ -70,7 +70,8 @@ describe('a large collection', () => {
     'ZREMRANGEBYSCORE zset 5 9',
     'OBJECT ENCODING zset',
     'MEMORY USAGE hash',
-    'COPY hash other',
+    'COPY zset other',
+    'ZREMRANGEBYRANK other 0 -1',
   ])('adds nothing to the work of %s', (command) => {
     redis.limits = { ...limits, workUnits: 2_000 };
     expect(redis.run(...command.split(' '))).not.toMatch(/^-/);
@@ -87,6 +88,7 @@ describe('a large collection', () => {
     'ZUNION 1 zset',
     'ZINTERCARD 2 zset set',
     'ZDIFF 2 zset zset',
+    'ZREMRANGEBYRANK zset 1 -1',
   ])('counts in the work of %s', (command) => {
     redis.limits = { ...limits, workUnits: 2_000 };
     expect(redis.run(...command.split(' '))).toMatch(BUDGET_ERROR);
@@ -129,6 +131,22 @@ describe('a command that would exhaust a node', () => {
     expect(redis.run(...command)).toMatch(/^-ERR .*1048576 bytes/);
     expect(redis.effectBytes).toBe(0);
   });
+});
+
+test('MGET and LRANGE return more bytes than fit a log entry', () => {
+  const redis = new LocalRedis();
+  const keys = names(0, 12);
+  for (const key of keys)
+    redis.exec(['SET', key, 'v'.repeat(MiB)], ['RPUSH', 'list', 'v'.repeat(MiB)]);
+  expect(redis.run('MGET', ...keys).length).toBeGreaterThan(12 * MiB);
+  expect(redis.run('LRANGE', 'list', '0', '-1').length).toBeGreaterThan(12 * MiB);
+});
+
+test('a script gets the members of a set in order from SORT BY a constant', () => {
+  const redis = new LocalRedis();
+  redis.run('SADD', 'set', '9', '10', '1');
+  const script = "return redis.call('SORT', 'set', 'BY', 'nosort')";
+  expect(stringsOf(redis.run('EVAL', script, '0'))).toEqual(['1', '10', '9']);
 });
 
 describe('random choices', () => {

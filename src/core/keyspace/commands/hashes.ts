@@ -51,7 +51,7 @@ function lookUp(
   hash: Hash | undefined,
   field: ByteString,
 ): ByteString | undefined {
-  context.charge(lookupUnits(field));
+  context.charge(lookupUnits(field, hash?.size));
   return hash?.get(field);
 }
 

@@ -10,9 +10,16 @@ export const SEEK_UNITS = 20;
 /** The memory of a slot in an array, together with a small object that it refers to. */
 export const ITEM_BYTES = 48;
 
-/** Looking an element up by its bytes hashes and compares all of them. */
-export function lookupUnits(element: ByteString): number {
-  return SEEK_UNITS + (element.length >>> 3);
+/** The tree of a larger collection does not fit the processor's caches. */
+const MAX_CACHED_SIZE = 32_768;
+
+export function seekUnits(size: number): number {
+  return size > MAX_CACHED_SIZE ? 2 * SEEK_UNITS : SEEK_UNITS;
+}
+
+/** Looking an element up among `size` others hashes and compares all of its bytes. */
+export function lookupUnits(element: ByteString, size = 0): number {
+  return seekUnits(size) + (element.length >>> 3);
 }
 
 /** Comparing or copying bytes runs in native code. */

@@ -21,7 +21,8 @@ export class MemberMap<Value> {
 
   get(member: ByteString): Value | undefined {
     const collisionCount = member.length > MAX_HASHED_LENGTH ? this.#longCount : 0;
-    this.#meter.charge(lookupUnits(member) + collisionCount * copyUnits(member.length));
+    const collisionUnits = collisionCount * copyUnits(member.length);
+    this.#meter.charge(lookupUnits(member, this.#values.size) + collisionUnits);
     return this.#values.get(member);
   }
 

@@ -3,7 +3,7 @@
 import { bigIntegerOf, optionOf, signedCountOf } from '../../model/arguments.js';
 import type { Arguments, Context } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
-import { reserveItems, SEEK_UNITS } from './costs.js';
+import { reserveItems, SEEK_UNITS, seekUnits } from './costs.js';
 
 interface Ranked<Item> {
   readonly size: number;
@@ -13,7 +13,7 @@ interface Ranked<Item> {
 const MAX_PAIRS = 2n ** 62n - 1n;
 
 export function pickOne<Item>(context: Context, collection: Ranked<Item>): Item {
-  context.charge(SEEK_UNITS);
+  context.charge(seekUnits(collection.size));
   return collection.at(Math.floor(context.random() * collection.size));
 }
 
@@ -47,7 +47,7 @@ export function pickDistinct<Item>(
     reserveItems(context, size, SEEK_UNITS);
     return Array.from({ length: size }, (_, rank) => collection.at(rank));
   }
-  reserveItems(context, 2 * count, SEEK_UNITS);
+  reserveItems(context, 2 * count, seekUnits(size));
   const moved = new Map<number, number>();
   return Array.from({ length: count }, (_, step) => {
     const chosen = step + Math.floor(context.random() * (size - step));

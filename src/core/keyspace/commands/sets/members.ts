@@ -49,7 +49,7 @@ export const SET_MEMBER_COMMANDS: readonly Command[] = [
 ];
 
 export function contains(meter: Meter, set: MemberSet | undefined, member: ByteString): boolean {
-  meter.charge(lookupUnits(member));
+  meter.charge(lookupUnits(member, set?.size));
   return set?.has(member) === true;
 }
 

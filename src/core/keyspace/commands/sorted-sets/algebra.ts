@@ -135,7 +135,7 @@ function membersOf({ source }: Operand): Iterable<ScoredMember> {
 }
 
 function scoreIn(meter: Meter, { source }: Operand, member: ByteString): number | undefined {
-  meter.charge(lookupUnits(member));
+  meter.charge(lookupUnits(member, source?.size));
   if (source?.type === 'set') return source.has(member) ? 1 : undefined;
   return source?.scoreOf(member);
 }

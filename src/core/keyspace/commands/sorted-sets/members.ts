@@ -58,7 +58,7 @@ function scoreOf(
   zset: SortedSet | undefined,
   member: ByteString,
 ): number | undefined {
-  meter.charge(lookupUnits(member));
+  meter.charge(lookupUnits(member, zset?.size));
   return zset?.scoreOf(member);
 }
 
@@ -133,7 +133,7 @@ function remove(args: Arguments, context: Context): Reply {
 function rank(args: Arguments, context: Context, isReversed: boolean): Reply {
   const zset = context.db.collection(args[1]!, 'zset');
   if (zset === undefined) return null;
-  context.charge(2 * lookupUnits(args[2]!));
+  context.charge(2 * lookupUnits(args[2]!, zset.size));
   const ascending = zset.rankOf(args[2]!);
   if (ascending === undefined) return null;
   return isReversed ? zset.size - 1 - ascending : ascending;

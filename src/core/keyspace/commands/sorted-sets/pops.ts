@@ -21,7 +21,7 @@ import {
 } from '../common/blocking.js';
 import { reserveItems } from '../common/costs.js';
 import { pairsReply } from '../common/elements.js';
-import { pairOf, SCORE_UNITS } from './scored-members.js';
+import { pairOf, removeRanks, SCORE_UNITS } from './scored-members.js';
 
 type End = 'min' | 'max';
 
@@ -55,7 +55,7 @@ function pop(
     count === 1
       ? [pairOf(zset.at(rank))]
       : Array.from(zset.range(rank, rank + count, end === 'max'), pairOf);
-  context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank, count });
+  removeRanks(context, key, zset, { from: rank, to: rank + count });
   return pairs;
 }
 

@@ -13,9 +13,8 @@ import {
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { reserveItems } from '../common/costs.js';
-import { EMPTY_SPAN, type Span } from '../common/elements.js';
 import { intervalOf, type Order } from './intervals.js';
-import { membersReply, storeMembers } from './scored-members.js';
+import { membersReply, removeRanks, storeMembers } from './scored-members.js';
 
 /** What a command's name determines. Its options may choose what is undefined here. */
 interface Form {
@@ -72,26 +71,23 @@ function storeRange(args: Arguments, context: Context): Reply {
 
 function countCommand(name: string, order: Order): Command {
   return readCommand(name, 4, (args, context) => {
-    const { from, to } = ranksOf(args, order, context);
+    const interval = intervalOf(context, order, args[2]!, args[3]!);
+    const zset = context.db.collection(args[1]!, 'zset');
+    if (zset === undefined) return 0;
+    const { from, to } = interval(zset);
     return to - from;
   });
 }
 
 function removeCommand(name: string, order: Order): Command {
   return writeCommand(name, 4, (args, context) => {
-    const { from, to } = ranksOf(args, order, context);
-    const count = to - from;
-    if (count > 0)
-      context.db.edit(args[1]!, 'zset', { kind: 'zsetRemoveRange', rank: from, count });
-    return count;
+    const interval = intervalOf(context, order, args[2]!, args[3]!);
+    const zset = context.db.collection(args[1]!, 'zset');
+    if (zset === undefined) return 0;
+    const ranks = interval(zset);
+    removeRanks(context, args[1]!, zset, ranks);
+    return ranks.to - ranks.from;
   });
-}
-
-/** Returns the ranks for the arguments `key min max`. */
-function ranksOf(args: Arguments, order: Order, context: Context): Span {
-  const interval = intervalOf(context, order, args[2]!, args[3]!);
-  const zset = context.db.collection(args[1]!, 'zset');
-  return zset === undefined ? EMPTY_SPAN : interval(zset);
 }
 
 function queryOf(args: Arguments, form: Form): Query {

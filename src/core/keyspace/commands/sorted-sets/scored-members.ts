@@ -1,11 +1,12 @@
-/** Replies with the members of a sorted set, and stores them. */
+/** Replies with the members of a sorted set, and stores and removes them. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { ScoredMember, SortedSet } from '../../../kv/redis/collection.js';
 import type { Context, Database } from '../../model/command.js';
 import { doubleReply } from '../../model/double.js';
 import type { Reply } from '../../model/reply.js';
-import { mapped, pairsReply } from '../common/elements.js';
+import { seekUnits } from '../common/costs.js';
+import { mapped, pairsReply, type Span } from '../common/elements.js';
 
 /** Printing a score takes much longer than writing any other item of a reply. */
 export const SCORE_UNITS = 25;
@@ -49,4 +50,19 @@ export function storeMembers(
   db.delete(key);
   for (const { member, score } of members) putScore(db, key, member, score);
   return members.length;
+}
+
+/** Each member leaves the index by a lookup of its own, unless the whole sorted set is deleted. */
+export function removeRanks(
+  context: Context,
+  key: ByteString,
+  { size }: SortedSet,
+  { from, to }: Span,
+): void {
+  const count = to - from;
+  if (count === size) context.db.delete(key);
+  else if (count > 0) {
+    context.charge(count * seekUnits(size));
+    context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count });
+  }
 }

@@ -15,7 +15,7 @@ import type { Span } from '../common/elements.js';
 import { isBackwards, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
 
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
-const BYTES_PER_UNIT = 4;
+const BYTES_PER_UNIT = 2;
 const ONES_IN_BYTE = Uint8Array.from(
   { length: 256 },
   (_, byte) => byte.toString(2).replaceAll('0', '').length,

@@ -13,7 +13,7 @@ import {
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 
-const CELLS_PER_UNIT = 3;
+const CELLS_PER_UNIT = 2;
 
 /** Adjacent bytes of the subsequence that are adjacent in both strings too. */
 interface Run {
