@@ -4,6 +4,7 @@ import { ANY_KEYS } from './keys.js';
 import { LISTS } from './lists.js';
 import { SETS } from './sets.js';
 import { SORTED_SETS } from './sorted-sets.js';
+import { STREAMS } from './streams.js';
 import { STRINGS } from './strings.js';
 
 export const GENERATORS: readonly Generator[] = [
@@ -13,4 +14,5 @@ export const GENERATORS: readonly Generator[] = [
   LISTS,
   SETS,
   SORTED_SETS,
+  STREAMS,
 ];
