@@ -25,6 +25,7 @@ import {
   detectFormat,
   IMPORT_FORMATS,
   importError,
+  QUOTINGS,
   stageImport,
   type StagedImport,
 } from '../core/formats/index.js';
@@ -57,6 +58,10 @@ export default class Import extends BatchCommand {
     'dry-run': boolean({ description: 'validate and count, but write nothing' }),
     encoding: string({ description: 'such as windows-1252 (UTF-8 or UTF-16)', helpValue: 'NAME' }),
     delimiter: string({ description: 'the separator of a table (detected)', helpValue: 'CHAR' }),
+    quoting: option({ options: QUOTINGS })({
+      description: 'how a table is quoted: double, backslash or none (detected)',
+      helpValue: 'NAME',
+    }),
     header: boolean({ description: 'whether a table has a header row (detected)', allowNo: true }),
     'key-column': string({ description: 'the column or field with the keys', helpValue: 'NAME' }),
     'value-column': string({
@@ -84,7 +89,7 @@ export default class Import extends BatchCommand {
       await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
       const format =
         flags.format ??
-        (delimiter === undefined ? undefined : 'csv') ??
+        ((delimiter ?? flags.quoting) === undefined ? undefined : 'csv') ??
         (isTyped ? 'operations' : await detectFormat(input, { encoding, isOperation }));
       if (format === 'operations' && !isDryRun && prefix === undefined && encoding === undefined) {
         await this.runBatch(flags, input, parseImportLine);
@@ -95,6 +100,8 @@ export default class Import extends BatchCommand {
         () => (input.sizeBytes === undefined ? undefined : input.readBytes / input.sizeBytes),
         stageImport(input, {
           format,
+          isFormatNamed: flags.format !== undefined,
+          quoting: flags.quoting,
           prefix,
           encoding,
           delimiter,

@@ -141,6 +141,77 @@ describe('values', () => {
   });
 });
 
+describe('a file that is read as its program meant it', () => {
+  const head = 'key\tvalue\n';
+  it.each<[string, string, Record<string, unknown>, Partial<StageOptions>?]>([
+    ['TSV with lone quotes', `${head}a\t"\nb\t1\nc\t"\n`, { a: '"', b: 1n, c: '"' }],
+    ['TSV with JSON', `${head}a\t"x"\nb\t{"c":1}\nd\t e \n`, { a: '"x"', b: '{"c":1}', d: ' e ' }],
+    ['TSV with a quotation', `${head}a\t"To be" he said\n`, { a: '"To be" he said' }],
+    ['TSV of a spreadsheet', `${head}a\t"x\ny ""z"""\nb\t1\n`, { a: 'x\ny "z"', b: 1n }],
+    ['TSV whose keys are commands', 'del\tyes\nget\tno\n', { del: 'yes', get: 'no' }],
+    [
+      'COPY of PostgreSQL',
+      'a\tx\\ty\\n\\\\n"\nb\t\\N\n',
+      { a: 'x\ty\n\\n"', b: '' },
+      { quoting: 'backslash' },
+    ],
+    ['a Markdown table', '| key | value |\n|---|---|\n| a | 1 |\n', { a: 1n }],
+    ['quotes of a shell', `A='it'\\''s'\nB='it'"'"'s'\n`, { A: "it's", B: "it's" }],
+    ['export -p of Bash', `declare -x A=$'x\\n\\303\\244\\'é'\n`, { A: "x\nä'é" }],
+    [
+      'wrapped base64 for Consul',
+      '[{"key":"a","value":"Ymx1\\nZQ==\\n"}]',
+      { a: 'blue' },
+      { format: 'consul' },
+    ],
+  ])('is %s', async (_, content, values, options) => {
+    expect((await read(content, options)).values).toEqual(values);
+  });
+});
+
+describe('a note', () => {
+  it.each<[string, RegExp]>([
+    ['[{"key":"a","value":"Ymx1ZQ=="},{"key":"b/","value":null}]', /look like base64/],
+    ['{"key":"YQ==","value":"bGFyZ2Uh"}\n', /--format etcd/],
+    ['{"user":"YWRh","password":"c2VjcmV0"}', /look like base64/],
+    ['[{"key":"a","flags":0,"value":"blue"}]', /decoded from base64/],
+    ['key\tvalue\na\t"x"\n', /quotes around cells were removed/],
+    ['key\tvalue\na\t"\nb\t1\nc\t"\n', /quotes were read as data/],
+    [`key\tvalue\n${'k\tv\n'.repeat(20_000)}a\t"\nb\t1\nc\t"\n`, /--quoting none/],
+    ['key\tvalue\na\tx\\ny\n', /--quoting backslash/],
+    ['key,value\na,\\N\n', /--quoting backslash/],
+    ['key,value\na,say \\"x\\"\n', /backslashes/],
+    ['key,value\na,"\nb,1\nc,"\n', /several lines/],
+    ["key,value\n'a','x'\n", /not interpreted/],
+    ['key,value\na,="007"\n', /not interpreted/],
+    ['key,value\na, x\n', /blanks around cells/],
+    ['key,value\n#a\nb,1\n', /begin with #/],
+    ['a\t"x"\n', /output of omnikv scan/],
+    ['A=x\\ y\n', /backslashes outside quotes/],
+    ['A=x"y z"\n', /quotes inside a value/],
+    ['A=issue #5\n', /read as a comment/],
+    ['A=x \n', /blanks at the end/],
+    ['A=1; export A\n', /one assignment/],
+    ['A=$HOME/bin\n', /references/],
+    ['A="$(date)"\n', /references/],
+    ['A="C:\\new"\n', /read as escapes/],
+    ['A="\\u00e9"\n', /as they are written/],
+    ['A=`date`\n', /backticks/],
+  ])('names what was guessed in input %#', async (content, note) => {
+    expect((await read(content)).notes.join('\n')).toMatch(note);
+  });
+
+  it.each([
+    'key,value\na,"x, ""y"""\nb,two words\nc," d "\ne,"1\n2"\n',
+    'key\tvalue\na\ttwo words\nb\t5" disk\n',
+    'A=1\nB="two words \\$x \\\\n"\nC=\'$x\'\n',
+    '[{"key":"a","value":"blue"},{"key":"b","value":"5432"}]',
+    '[{"key":"a","flags":0,"value":"Ymx1ZQ=="}]',
+  ])('is not printed for %j', async (content) => {
+    expect((await read(content)).notes).toEqual([]);
+  });
+});
+
 it.each(['', '\n', '[]', '{}', 'key,value\n'])('finds no key in %j', async (content) => {
   expect((await read(content)).keyCount).toBe(0);
 });

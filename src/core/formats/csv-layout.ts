@@ -6,9 +6,12 @@
 import { parse, type Options } from 'csv-parse/sync';
 
 import { FormatError, isKind, MAX_RECORD_LENGTH, quoted, type ColumnChoice } from './record.js';
+import { detectTabQuoting, type Quoting } from './table-quoting.js';
 
 export interface CsvChoice extends ColumnChoice {
   readonly delimiter?: string | undefined;
+  /** If undefined, it is `double`, unless a tab-separated file shows that its quotes are data. */
+  readonly quoting?: Quoting | undefined;
   /**
    * Whether the table has a header row. If undefined, a header is assumed if its column names are
    * recognised.
@@ -18,6 +21,7 @@ export interface CsvChoice extends ColumnChoice {
 
 export interface CsvLayout {
   readonly delimiter: string;
+  readonly quoting: Quoting;
   /** The rows before the data: a `sep=` line, titles and the header. */
   readonly skippedRows: number;
   readonly header: Row | undefined;
@@ -35,6 +39,7 @@ export type Row = readonly string[];
 
 interface Table {
   readonly delimiter: string;
+  readonly quoting: Quoting;
   readonly rows: readonly Row[];
 }
 
@@ -48,13 +53,13 @@ const VALUE_NAMES = 'value values val v wert valeur valor valore waarde знач
 
 const NAME_COLUMNS = '--key-column and --value-column choose columns by name or by number, from 1';
 
-export function parserOptions(delimiter: string): Options {
+export function parserOptions(delimiter: string, quoting: Quoting): Options {
   return {
     delimiter,
     record_delimiter: ['\r\n', '\n', '\r'],
     relax_column_count: true,
     relax_quotes: true,
-    trim: true,
+    ...(quoting === 'double' ? { trim: true } : { quote: false }),
     max_record_size: MAX_RECORD_LENGTH,
   };
 }
@@ -91,14 +96,18 @@ function tablesOf(sample: string, choice: CsvChoice): readonly Table[] {
   const declared = SEPARATOR_LINE.exec(sample)?.[1];
   const given = choice.delimiter ?? declared;
   return (given === undefined ? DELIMITERS : [given]).map((delimiter) => {
+    const quoting = choice.quoting ?? (delimiter === '\t' ? detectTabQuoting(sample) : 'double');
     const rows: Row[] = [];
     try {
-      parse(sample, { ...parserOptions(delimiter), on_record: (row) => void rows.push(row) });
+      parse(sample, {
+        ...parserOptions(delimiter, quoting),
+        on_record: (row) => void rows.push(row),
+      });
     } catch {
       // The sample may end inside a quoted cell. The reader reports real errors with their line.
     }
     if (declared !== undefined) rows[0] = [];
-    return { delimiter, rows };
+    return { delimiter, quoting, rows };
   });
 }
 
@@ -122,7 +131,11 @@ function findHeader(rows: readonly Row[], choice: CsvChoice): number {
   });
 }
 
-function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvChoice): CsvLayout {
+function layoutWithHeader(
+  { delimiter, quoting, rows }: Table,
+  at: number,
+  choice: CsvChoice,
+): CsvLayout {
   const header = rows[at]!;
   const above = rows.slice(0, at).filter((row) => widthOf(row) > 0);
   const looksLikeData = (row: Row): boolean => widthOf(row) > 1 && !row[0]!.startsWith('#');
@@ -152,6 +165,7 @@ function layoutWithHeader({ delimiter, rows }: Table, at: number, choice: CsvCho
   const hasKinds = first === undefined || isKind(first[kindAt]?.toLowerCase());
   return {
     delimiter,
+    quoting,
     skippedRows: at + 1,
     header,
     titleCount: above.length,
@@ -189,7 +203,7 @@ function chooseTable(tables: readonly Table[]): Table {
   );
 }
 
-function layoutByPosition({ delimiter, rows }: Table, choice: CsvChoice): CsvLayout {
+function layoutByPosition({ delimiter, quoting, rows }: Table, choice: CsvChoice): CsvLayout {
   const start = Math.max(
     0,
     rows.findIndex((row) => row.length > 1 && widthOf(row) > 0),
@@ -205,6 +219,7 @@ function layoutByPosition({ delimiter, rows }: Table, choice: CsvChoice): CsvLay
   const valueAt = Number(choice.valueColumn ?? (keyAt === 1 ? 1 : 2)) - 1;
   return {
     delimiter,
+    quoting,
     skippedRows: header === undefined ? start : start + 1,
     header,
     titleCount: rows.slice(0, start).filter((row) => !isBlankOrComment(row)).length,

@@ -1,5 +1,5 @@
 /**
- * Decides from its first lines which format an input has. A name that ends in .csv or .env settles
+ * Decides from its first lines which format an input has. A name that ends in .csv, .tsv or .env settles
  * it, unless the content is JSON or operations or begins with a `sep=` line.
  */
 
@@ -35,9 +35,12 @@ export interface DetectOptions {
 }
 
 const SAMPLE_BYTES = 64 * 1024;
+/** A row such as `del<TAB>yes` is also an operation, and running it would delete a key. */
+const TABLE_ROW = /^\w+\t[^\t]*$/;
 
 export async function detectFormat(input: Input, options: DetectOptions): Promise<DetectedFormat> {
-  const { encoding, isOperation } = options;
+  const { encoding } = options;
+  const isOperation = (line: string): boolean => !TABLE_ROW.test(line) && options.isOperation(line);
   // A program may wait for the answer to its first operation before it writes a second one.
   const head = await input.peek((bytes) => {
     return bytes.length >= SAMPLE_BYTES || contentLines(textOf(bytes, encoding)).length > 0;
@@ -48,7 +51,11 @@ export async function detectFormat(input: Input, options: DetectOptions): Promis
   const sample = await readSample(input, encoding);
   const lines = contentLines(`${sample}\n`);
   const [line] = lines;
-  if (line === undefined || isOperation(line) || (await isLongOperation(input, line, options))) {
+  if (
+    line === undefined ||
+    isOperation(line) ||
+    (await isLongOperation(input, line, { encoding, isOperation }))
+  ) {
     return 'operations';
   }
   if (/^\s*(?:\{|\/\/|\[\s*(?:[{["\]\d]|$))/.test(line)) {
@@ -58,6 +65,7 @@ export async function detectFormat(input: Input, options: DetectOptions): Promis
   }
   const name = input.path.toLowerCase().replace(/\.gz$/, '');
   if (/^"?sep=.\W*$/i.test(line) || name.endsWith('.csv')) return 'csv';
+  if (name.endsWith('.tsv') && line.includes('\t') && !isScanOutput(lines)) return 'tsv';
   if (ASSIGNMENT.test(line) || name.endsWith('.env')) return 'env';
   if (hasKnownHeader(sample)) return 'csv';
   if (lines.some(isOperation) || /^\s*(?:put|get|del|incr|cas) [^,;\t]*$/.test(line)) {

@@ -6,3 +6,4 @@ export { RecordSorter } from './record-sorter.js';
 export { FormatError, type KeyRecord } from './record.js';
 export { importError, stageImport, type StagedImport } from './stage-import.js';
 export { EXPORT_FORMATS, writeRecords, type ExportFormat } from './write-records.js';
+export { QUOTINGS } from './table-quoting.js';

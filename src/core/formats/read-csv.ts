@@ -24,44 +24,74 @@ import {
   type KeyRecord,
   type RecordSink,
 } from './record.js';
+import { doubtsAbout, unescapeCell } from './table-quoting.js';
 import type { TextChunks } from './text-input.js';
 
 const QUOTING =
   'Put double quotes around a cell that holds a separator, and double a quote inside it.';
 
+const NO_QUOTING =
+  '--quoting none reads quotes as data, and --quoting backslash also resolves \\t and \\n';
+/** Only a row with one of these characters can have been misread. */
+const MAY_BE_MISREAD = /["'\\]|[^\S\r\n]/;
+
+/** `isQuotingNamed` says that the user chose the quoting, so that nothing about it is guessed. */
 export async function readCsv(
   chunks: TextChunks,
   layout: CsvLayout,
   sink: RecordSink,
+  isQuotingNamed: boolean,
 ): Promise<void> {
+  const { delimiter, quoting, keyAt, valueAt } = layout;
   describeLayout(layout, sink);
+  // A table with kinds comes from `omnikv export`, whose quoting is known.
+  const isGuessed = !isQuotingNamed && layout.kindAt === -1;
   let rowCount = 0;
   let line = 1;
-  const onRow = (row: Row): undefined => {
+  const onData = (row: Row, raw: string): void => {
+    const skipped = reasonToSkip(row, layout);
+    if (skipped !== undefined) {
+      sink.note(skipped);
+      return;
+    }
+    sink.add(recordOf(quoting === 'backslash' ? row.map(unescapeCell) : row, layout, line), line);
+    if (!isGuessed || !MAY_BE_MISREAD.test(raw)) return;
+    const cells = [row[keyAt]!, row[valueAt]!];
+    for (const doubt of doubtsAbout({ raw, cells, delimiter, quoting })) sink.note(doubt);
+  };
+  const onRecord = (parsed: unknown): undefined => {
+    const { record: row, raw } = parsed as { readonly record: Row; readonly raw: string };
     rowCount += 1;
-    const isData = rowCount > layout.skippedRows && !isBlankOrComment(row);
-    if (isData && isRepeatedHeader(row, layout)) sink.note('a repeated header row was skipped');
-    else if (isData) sink.add(recordOf(row, layout, line), line);
+    if (rowCount > layout.skippedRows && widthOf(row) > 0) onData(row, raw);
     line += row.reduce((count, cell) => count + cell.split('\n').length - 1, 1);
   };
   try {
-    await pipeline(
-      chunks,
-      parse({ ...parserOptions(layout.delimiter), on_record: onRow }).resume(),
-    );
+    const options = { ...parserOptions(delimiter, quoting), raw: true, on_record: onRecord };
+    await pipeline(chunks, parse(options).resume());
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
+    if (quoting !== 'double') throw new FormatError(line, 'the line is too long');
     const isUnclosed = ['CSV_QUOTE_NOT_CLOSED', 'CSV_MAX_RECORD_SIZE'].includes(error.code);
     const message = isUnclosed ? 'a quote is never closed' : 'text follows a closing quote';
-    throw new FormatError(line, message, QUOTING);
+    throw new FormatError(line, message, QUOTING, NO_QUOTING);
   }
+}
+
+function reasonToSkip(row: Row, layout: CsvLayout): string | undefined {
+  if (isBlankOrComment(row)) return 'lines that begin with # and have no separator were skipped';
+  if (isRepeatedHeader(row, layout)) return 'a repeated header row was skipped';
+  const isRule = layout.delimiter === '|' && row.every((cell) => /^(?::?-{3,}:?)?$/.test(cell));
+  return isRule ? 'a row of dashes was skipped' : undefined;
 }
 
 function describeLayout(layout: CsvLayout, sink: RecordSink): void {
   const { header, titleCount, keyAt, valueAt, kindAt, ttlAt } = layout;
   if (titleCount > 0) sink.note(`rows above the table were skipped as a title: ${titleCount}`);
   if (header === undefined) {
-    sink.note('no header was recognised, so the first row is data; --header skips it');
+    const separator = quoted(layout.delimiter);
+    sink.note(
+      `no header was recognised, so the first row is data; --header skips it. The separator is ${separator}`,
+    );
     return;
   }
   const unused = header.filter(

@@ -5,6 +5,8 @@
 
 import { isUtf8 } from 'node:buffer';
 
+import type { Value } from '../kv/model/value.js';
+import { Base64Hint } from './base64-hint.js';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
 import { fieldOf, valueOfBytes, valueOfJson } from './json-value.js';
 import {
@@ -51,6 +53,11 @@ export async function readJson(
   const parser = new JsonParser(reader);
   for await (const chunk of chunks) parser.write(chunk);
   parser.end();
+  if (reader.base64.isLikely && choice.shape === undefined && choice.isLiteral !== true) {
+    sink.note(
+      'all values look like base64, and are stored as they are written; --format consul decodes the values of records, and --format etcd also their keys',
+    );
+  }
   return reader.shape ?? 'json';
 }
 
@@ -71,6 +78,7 @@ export function readJsonLine(text: string): readonly KeyRecord[] {
 
 class JsonReader implements JsonHandler {
   shape: JsonShape | undefined;
+  readonly base64 = new Base64Hint();
   readonly #choice: JsonChoice;
   readonly #sink: RecordSink;
   /** The members of the outermost object while it may still be a record. */
@@ -117,7 +125,7 @@ class JsonReader implements JsonHandler {
     } else if (node.kind === 'object') this.#addObject(node.members, node.line);
     else if (node.kind === 'array' && node.members.length === 2) {
       const [key, value] = node.members.map((member) => member.node);
-      this.#sink.add({ key: keyOf(key!), value: valueOfJson(value!) }, node.line);
+      this.#sink.add({ key: keyOf(key!), value: this.#valueOf(value!) }, node.line);
     } else {
       const message = `the item ${quoted(node.text)} is neither a record nor a pair of key and value`;
       throw new FormatError(node.line, message, RECORD_ADVICE[0]!);
@@ -145,7 +153,12 @@ class JsonReader implements JsonHandler {
   }
 
   #addMember({ name, node }: JsonMember): void {
-    this.#sink.add({ key: name, value: valueOfJson(node) }, node.line);
+    this.#sink.add({ key: name, value: this.#valueOf(node) }, node.line);
+  }
+
+  #valueOf(node: JsonNode): Value {
+    this.base64.see(node);
+    return valueOfJson(node);
   }
 
   #addObject(members: readonly JsonMember[], line: number): void {
@@ -175,7 +188,7 @@ class JsonReader implements JsonHandler {
       throw new FormatError(line, `this format holds only plain puts, not ${what}`, advice);
     }
     const key = keyOf(required(members, keyColumn, line));
-    const value = valueOfJson(required(members, valueColumn, line));
+    const value = this.#valueOf(required(members, valueColumn, line));
     for (const { name } of unused) this.#sink.note(`the field ${quoted(name)} is not imported`);
     const ttl = chosen.includes('ttlms') ? undefined : fieldOf(members, 'ttlMs')?.text;
     const ttlMs = ttl === undefined || ttl === 'null' ? undefined : ttlOfText(ttl, line);
@@ -199,6 +212,11 @@ class JsonReader implements JsonHandler {
   #addConsul(members: readonly JsonMember[], line: number): void {
     const key = keyOf(required(members, 'key', line));
     const bytes = decoded(fieldOf(members, 'value'));
+    if (this.#choice.shape === undefined && !isUtf8(bytes)) {
+      this.#sink.note(
+        'the records have Consul\'s field "flags", so their values were decoded from base64, some to bytes; --format json takes them as they are',
+      );
+    }
     if (isSet(members, 'flags')) this.#sink.note('Consul flags are not imported');
     if (key.endsWith('/') && bytes.length === 0) this.#sink.note('Consul folders were skipped');
     else this.#sink.add({ key, value: valueOfBytes(bytes) }, line);
@@ -241,6 +259,8 @@ function keyOf(node: JsonNode): string {
 function decoded(node: JsonNode | undefined): Buffer {
   if (node === undefined || node.text === 'null') return Buffer.alloc(0);
   const advice = 'etcd and Consul write base64; --format json takes the values as they are';
-  if (node.kind === 'string') return bytesOfBase64(node.value, node.line, advice);
+  // The `base64` command wraps its output, and Consul ignores the line breaks.
+  if (node.kind === 'string')
+    return bytesOfBase64(node.value.replaceAll(/\r?\n/g, ''), node.line, advice);
   throw new FormatError(node.line, `${quoted(node.text)} is not a base64 string`, advice);
 }

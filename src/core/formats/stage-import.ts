@@ -21,6 +21,8 @@ import { decodeText, detectEncoding, forEachLine } from './text-input.js';
 
 export interface StageOptions extends CsvChoice {
   readonly format: DetectedFormat;
+  /** Whether the user named the format. */
+  readonly isFormatNamed?: boolean;
   readonly encoding?: string | undefined;
   readonly prefix?: string | undefined;
   /** Reads one line of the format `operations`, the input of `omnikv batch`. Throws FormatError. */
@@ -113,13 +115,18 @@ async function readRecords(
         ...options,
         delimiter: sample.trim() === '' ? ',' : delimiter,
       });
-      await readCsv(text, layout, sink);
+      await readCsv(text, layout, sink, options.quoting !== undefined);
       return layout.delimiter === '\t' ? 'tsv' : 'csv';
     }
     case 'env':
       await readEnv(text, sink);
       return format;
     case 'scan':
+      if (options.isFormatNamed !== true) {
+        sink.note(
+          'the file was read as the output of omnikv scan, so quotes, escapes and base64: were resolved; --format tsv --quoting none keeps them',
+        );
+      }
       await readScan(text, sink);
       return format;
     case 'operations':
