@@ -26,6 +26,7 @@ const PROGRAMS = {
   'cli/command-not-found': 'src/cli/command-not-found.ts',
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
   'redis-gateway': 'src/core/redis/process/main.ts',
+  'kill-job': 'src/cli/job/kill-job.ts',
   reaper: 'src/core/testing/reaper.ts',
 };
 

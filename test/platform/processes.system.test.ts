@@ -110,7 +110,7 @@ describe('what the machine prints', () => {
 
   it('/proc: the fields stand behind a command name of any kind', () => {
     const fields = Array.from({ length: 30 }, (_, at) => String(at + 4)).join(' ');
-    const stat = { state: 'S', group: 5, session: 6, startTime: 22, isExiting: false };
+    const stat = { state: 'S', parent: 4, group: 5, session: 6, startTime: 22, isExiting: false };
     expect(parseProcessStat(`17 (a) b) (c) S ${fields}`)).toEqual(stat);
     expect(parseProcessStat('17 (short) S 1')).toBeUndefined();
     expect(parseProcessStat('')).toBeUndefined();

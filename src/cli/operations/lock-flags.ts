@@ -13,6 +13,8 @@ import { parseDuration } from '../base/units.js';
 
 export type { Lock };
 
+const DEFAULT_KILL_AFTER_MS = 10_000;
+
 export const lockFlags = {
   ttl: durationFlag({
     description: 'how long the lock outlives this process if it dies',
@@ -23,6 +25,10 @@ export const lockFlags = {
     description: 'give up after this time; 0 does not wait (default: no limit)',
     parse: async (text) =>
       await Promise.resolve(/^0(?:m?s)?$/.test(text) ? 0 : parseDuration(text)),
+  }),
+  'kill-after': durationFlag({
+    description: 'how long other processes of a stopped command may take to end',
+    ...byDefault(DEFAULT_KILL_AFTER_MS),
   }),
   limit: countFlag({
     command: 'lock',

@@ -1,7 +1,7 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { timeoutFlag } from '../../cli/base/flags.js';
+import { prepareJob } from '../../cli/job/locked-process.js';
 import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
-import { runWhileHeld } from '../../cli/operations/locked-process.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { quoteForMessage } from '../../cli/terminal/output.js';
 import { OmnikvError } from '../../core/errors.js';
@@ -17,8 +17,9 @@ export default class LockCommand extends StoreCommand {
     'Waits for the lock, runs COMMAND with OMNIKV_LOCK_NAME and OMNIKV_LOCK_FENCE in its ' +
     'environment, releases the lock, and exits with the status of COMMAND. Standard input, output ' +
     'and signals are passed on; --json affects only errors of omnikv. If the lock is lost, COMMAND ' +
-    'gets SIGTERM, then SIGKILL after a tenth of the TTL, and the status is 69. If --wait passes, ' +
-    'the status is 124.';
+    'and all that it started get SIGTERM, then SIGKILL after a twentieth of the TTL, and the status ' +
+    'is 69. They also end before the next holder starts if omnikv is stopped or killed. If --wait ' +
+    'passes, the status is 124.';
   static override examples = [
     '<%= config.bin %> lock nightly -- echo only one at a time',
     '<%= config.bin %> lock builds --limit 4 --wait 30s -- printenv OMNIKV_LOCK_FENCE',
@@ -52,10 +53,11 @@ export default class LockCommand extends StoreCommand {
     const { name, command = [] } = args;
     this.#checkCommand(command);
     const locker = openLocks(await this.openClient(flags), flags);
+    const job = await prepareJob({ ttlMs: flags.ttl, killAfterMs: flags['kill-after'] });
     try {
       const lock = await this.#acquire(locker, name);
       this.#isRunning = true;
-      const running = runWhileHeld(lock, command, flags.ttl / 10);
+      const running = job.run(lock, command);
       this.interruption.end();
       const end = await running;
       if (end.kind === 'notStarted') {
@@ -69,6 +71,7 @@ export default class LockCommand extends StoreCommand {
         throw new OmnikvError('OMNIKV_LOCK_LOST', message);
       }
     } finally {
+      job.close();
       await locker.close();
     }
   }

@@ -19,6 +19,7 @@ import { readMountPoints } from './linux/mount-points.js';
 import { networkDiskOf } from './linux/network-disk.js';
 import { readOomKillCount } from './linux/oom-kills.js';
 import { readOpenFileLimit } from './linux/open-file-limit.js';
+import { linuxProcessList } from './linux/process-list.js';
 import { linuxProcesses } from './linux/processes.js';
 import { setLowPriority } from './linux/session-priority.js';
 import { lowerOtherThreads } from './linux/thread-priority.js';
@@ -26,12 +27,14 @@ import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports/index.js';
 import { NamedDirectoryGuard } from './portable/directory-guard.js';
 import { readNamedGuards } from './portable/held-directories.js';
 import { reportOpenFileLimit } from './portable/open-file-limit.js';
+import { portableProcessList } from './portable/process-list.js';
 import { PortableProcesses } from './portable/processes.js';
-import type { ProcessTable } from './ports/processes.js';
+import type { ProcessList, ProcessTable } from './ports/processes.js';
 import { systemKind, unsupportedSystem } from './system.js';
 
 export interface Machine {
   readonly processes: ProcessTable;
+  readonly processList: ProcessList;
   readonly guard: DirectoryGuard;
   /** Finds the processes that hold the data directories in `parent`. */
   readHeldDirectories(parent: string): Promise<HeldDirectories>;
@@ -79,6 +82,7 @@ export interface Machine {
 
 const linux: Machine = {
   processes: linuxProcesses,
+  processList: linuxProcessList,
   guard: linuxDirectoryGuard,
   async readHeldDirectories(parent) {
     const tables = [readAbstractGuards(), await readNamedGuards(namedGuard, parent)];
@@ -112,6 +116,7 @@ function createPortable(): Machine {
   });
   return {
     processes,
+    processList: portableProcessList,
     guard,
     readHeldDirectories: (parent) => readNamedGuards(guard, parent),
     newDirectFiles: () => undefined,

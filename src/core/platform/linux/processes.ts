@@ -27,6 +27,7 @@ const SIGKILL_BIT = 1 << 8;
 export interface ProcessStat {
   /** The state letter from proc(5), such as R, S, D, T or Z. */
   readonly state: string;
+  readonly parent: number;
   readonly group: number;
   readonly session: number;
   readonly startTime: number;
@@ -76,7 +77,14 @@ export function parseProcessStat(text: string): ProcessStat | undefined {
   const startTime = Number(fields[19]);
   if (state === undefined || !Number.isSafeInteger(startTime)) return undefined;
   const isExiting = ((Number(fields[6]) & EXIT_FLAGS) | (Number(fields[28]) & SIGKILL_BIT)) !== 0;
-  return { state, group: Number(fields[2]), session: Number(fields[3]), startTime, isExiting };
+  return {
+    state,
+    parent: Number(fields[1]),
+    group: Number(fields[2]),
+    session: Number(fields[3]),
+    startTime,
+    isExiting,
+  };
 }
 
 /** A /proc that is mounted with `subset=pid` has no /proc/sys. */

@@ -63,3 +63,21 @@ export interface ProcessTable {
    */
   nodes(): Promise<readonly NodeCommand[]>;
 }
+
+/** A process and its place among the others. The optional fields are known only on Linux. */
+export interface ListedProcess {
+  readonly osPid: number;
+  readonly parent: number;
+  readonly group: number;
+  readonly session?: number;
+  readonly startTime?: number;
+}
+
+export interface ProcessList {
+  /** Lists all processes that have not exited. */
+  list(): readonly ListedProcess[];
+  /** Describes a child as it was just started, even if it has exited. A detached one leads a session. */
+  describeChild(osPid: number, isDetached: boolean): ListedProcess;
+  /** The `NAME=value` entries that a process started with, or none if they cannot be read. */
+  environmentOf(osPid: number): readonly string[];
+}
