@@ -1,6 +1,7 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { printChanges, selectorOf } from '../cli/operations/print-changes.js';
 import { EXIT } from '../core/errors.js';
@@ -24,6 +25,7 @@ export default class Watch extends StoreCommand {
     since: indexFlag({ description: 'start at this log index, instead of now' }),
     state: boolean({ description: 'print the current keys first, between "reset" and "synced"' }),
     for: durationFlag({ description: 'stop after this time, instead of at Ctrl-C' }),
+    count: indexFlag({ description: 'stop after this many changes' }),
     timeout: timeoutFlag(),
   };
 
@@ -35,6 +37,7 @@ export default class Watch extends StoreCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Watch);
     const selector = selectorOf(args.prefix, flags.key);
+    if (flags.count === 0) throw usageError('watch', '--count is at least 1');
     const client = await this.openClient(flags);
     try {
       // A watch waits through any outage, but a cluster that is down from the start is an error.
@@ -47,7 +50,7 @@ export default class Watch extends StoreCommand {
         this.output,
         client,
         { selector, since, isFromState: flags.state },
-        flags.for,
+        { durationMs: flags.for, count: flags.count },
       );
     } finally {
       client.close();

@@ -86,11 +86,11 @@ describe('JSON', () => {
     for (const value of [undefined, 1n, () => 1]) {
       await expect(until(space.put('a', value))).rejects.toEqual(invalid('"a"'));
     }
-    await until(kv.put('number', 1n));
+    await until(kv.put('bytes', Uint8Array.of(0x22, 0xff, 0x22)));
     await until(kv.put('text', 'no {'));
-    await expect(until(space.get('number'))).rejects.toEqual(invalid('"number" holds a number'));
+    await expect(until(space.get('bytes'))).rejects.toEqual(invalid('"bytes" holds bytes'));
     await expect(until(space.entry('text'))).rejects.toEqual(invalid('"text" holds a text'));
-    await expect(until(entriesOf(space))).rejects.toEqual(invalid('"number"'));
+    await expect(until(entriesOf(space))).rejects.toEqual(invalid('"bytes"'));
   });
 });
 

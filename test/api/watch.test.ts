@@ -180,11 +180,13 @@ describe('a watch', () => {
     expect(wire.count('watch')).toBe(1);
   });
 
-  it('ends with an error that names a key whose value does not fit the space', async () => {
+  it('reads numbers and bytes as JSON, and ends with an error that names a key without JSON', async () => {
     const { cluster, kv, until } = opened();
-    const { end } = follow(kv.space('s:', { json: true }).watch());
-    await until(kv.put('s:a', 1n));
+    const { seen, end } = follow(kv.space('s:', { json: true }).watch());
+    for (const value of [100n, 2n ** 53n + 1n, Buffer.from('[1]'), 'not JSON'])
+      await until(kv.put('s:a', value));
     await cluster.pass(100);
+    expect(seen).toMatchObject([{ value: 100 }, { value: 2n ** 53n + 1n }, { value: [1] }]);
     expect(end.error).toMatchObject({
       code: 'OMNIKV_INVALID_VALUE',
       message: expect.stringContaining('s:a'),

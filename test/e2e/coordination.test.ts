@@ -135,6 +135,16 @@ describe('omnikv watch', () => {
     ]);
   });
 
+  it('ends after --count changes, among which the current keys do not count', async () => {
+    await kv.put('c:a', 1n);
+    const watch = omnikv('watch', 'c:', '--state', '--count', '2');
+    await watch.printed('synced');
+    await kv.transaction().delete('c:a').put('c:b', 2n).put('c:c', 3n).commit();
+    expect(await watch.status).toBe(0);
+    expect(watch.output.stdout).toMatch(/synced \d+\n\d+ delete c:a\n\d+ put c:b 2\n$/);
+    expect((await cluster.run(['watch', '--count', '0'])).status).toBe(64);
+  });
+
   it('prints JSON from an index on, and ends after --for or at an index that is gone', async () => {
     const { version } = await kv.put('json', 7n);
     const watch = omnikv('watch', '--key', 'json', '--since', String(version), '--json');

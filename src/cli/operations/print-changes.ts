@@ -2,7 +2,7 @@
 
 import { checkQuery } from '../../core/client/callback-client.js';
 import { Alarm } from '../../core/client/coordination/alarm.js';
-import type { WatchRequest } from '../../core/client/coordination/watch-stream.js';
+import type { WatchEvent, WatchRequest } from '../../core/client/coordination/watch-stream.js';
 import { Watches } from '../../core/client/coordination/watches.js';
 import type { Client } from '../../core/client/index.js';
 import { realPorts } from '../../core/client/real-ports.js';
@@ -23,23 +23,34 @@ export function selectorOf(prefix: string | undefined, key: string | undefined):
   return selector;
 }
 
+export interface WatchEnd {
+  readonly durationMs?: number | undefined;
+  /** How many changes to print. The current entries of a watch with `isFromState` do not count. */
+  readonly count?: number | undefined;
+}
+
 export function printChanges(
   output: Output,
   client: Client,
   request: WatchRequest,
-  durationMs = Infinity,
+  { durationMs = Infinity, count = Infinity }: WatchEnd,
 ): Promise<void> {
+  let leftCount = count;
   return new Promise((resolve, reject) => {
     const end = new Alarm(realPorts, () => stream.stop());
     end.setAfter(durationMs);
     const stream = new Watches(client.sender, realPorts).open(request, {
       started: () => undefined,
       events: (events) => {
-        const lines = events.map((event) =>
-          output.isJson ? toJson(changeToJson(event)) : changeToLine(event),
-        );
+        const lines: string[] = [];
+        for (const event of events) {
+          lines.push(output.isJson ? toJson(changeToJson(event)) : changeToLine(event));
+          if (isChange(event)) leftCount -= 1;
+          if (leftCount === 0) break;
+        }
+        const goOn = (): void => (leftCount === 0 ? stream.stop() : stream.resume());
         // A slow reader pauses the watch, so that memory stays bounded.
-        void Promise.resolve(output.lines(`${lines.join('\n')}\n`)).then(() => stream.resume());
+        void Promise.resolve(output.lines(`${lines.join('\n')}\n`)).then(goOn);
       },
       ended: (error) => {
         end.clear();
@@ -48,4 +59,9 @@ export function printChanges(
       },
     });
   });
+}
+
+/** An event that is part of the initial state has no cursor. */
+function isChange(event: WatchEvent): boolean {
+  return (event.type === 'put' || event.type === 'delete') && event.next > 0;
 }

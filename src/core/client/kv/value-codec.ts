@@ -5,7 +5,7 @@
  * causes OMNIKV_INVALID_VALUE, with the key in the message.
  */
 
-import { types } from 'node:util';
+import { TextDecoder, types } from 'node:util';
 
 import { reasonOf } from '../../errors.js';
 import type { Value } from '../../kv/model/value.js';
@@ -14,6 +14,8 @@ import { nameOf } from './call-check.js';
 import type { KvValue } from './kv.js';
 import { invalidValue } from './program-error.js';
 import type { SchemaIssue, StandardSchema } from './standard-schema.js';
+
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
 /** The methods return a promise only if a schema validates asynchronously. */
 export interface ValueCodec<In, Out> {
@@ -93,16 +95,18 @@ function jsonOf(value: unknown, key: string): string {
   throw invalidValue(`${name} cannot hold ${nameOf(value)}: it has no JSON form`);
 }
 
+/** `omnikv put` stores digits as a number and a file as bytes, and both may be valid JSON. */
 function parsed(stored: Value, key: string): unknown {
-  const name = JSON.stringify(key);
-  if (stored.kind !== 'text') {
-    const kind = stored.kind === 'u64' ? 'a number' : 'bytes';
-    throw invalidValue(`${name} holds ${kind}, not JSON; kv.get(${name}) reads it`);
+  if (stored.kind === 'u64') {
+    // A larger number stays a bigint, because converting it would round it.
+    return stored.value <= Number.MAX_SAFE_INTEGER ? Number(stored.value) : stored.value;
   }
   try {
-    return JSON.parse(stored.value);
+    return JSON.parse(stored.kind === 'text' ? stored.value : UTF8.decode(stored.value));
   } catch (error) {
-    throw invalidValue(`${name} holds a text that is not JSON; kv.get(${name}) reads it`, error);
+    const name = JSON.stringify(key);
+    const held = stored.kind === 'text' ? 'a text that is' : 'bytes that are';
+    throw invalidValue(`${name} holds ${held} not JSON; kv.get(${name}) reads it`, error);
   }
 }
 
