@@ -131,10 +131,14 @@ it('confines a writer to its prefix, and rejects it on both ends once it is revo
     ['get', 'bank/pin'],
     ['scan'],
     ['backup', 'all.omnikv'],
+    ['verify'],
     ['invite', 'admin', 'me'],
   ]) {
     expect((await shop.json(...words, ...PATIENT)).status, words.join(' ')).toBe(77);
   }
+  const DIGEST = /"digest":"/;
+  expect(await shop.ok('status', '--json', ...PATIENT)).not.toMatch(DIGEST);
+  await until(async () => DIGEST.test(await db3.ok('status', '--json', ...PATIENT)), 'a digest');
   expect((await db3.json('access', 'list', ...PATIENT)).credentials).toMatchObject([
     { name: 'ada', role: 'admin', prefix: null },
     { name: 'shop', role: 'writer', prefix: 'shop/' },

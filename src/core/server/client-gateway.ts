@@ -26,7 +26,7 @@ import type { SnapshotDownload } from './snapshot-download.js';
 import { ticketBytes } from '../kv/locks.js';
 
 export interface ClientGatewayOptions {
-  readonly replica: Pick<Replica, 'submit' | 'handOver' | 'checkRights'>;
+  readonly replica: Pick<Replica, 'submit' | 'handOver' | 'checkRights' | 'grantOf'>;
   readonly members: () => AnswerTo<'members'>;
   /** Rejects with an `OmnikvError` if no invitation was created. */
   readonly invite: (invitation: NewInvitation) => Promise<Invited>;
@@ -37,8 +37,8 @@ export interface ClientGatewayOptions {
   readonly whyWaiting?: (() => string | undefined) | undefined;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
-  /** Returns the `NodeStatus` as JSON. */
-  readonly describeStatus: () => string;
+  /** Returns the `NodeStatus` as JSON, with or without the digests of the whole store. */
+  readonly describeStatus: (hasDigests: boolean) => string;
   /** Returns the node's recent events as JSON. */
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
@@ -146,6 +146,13 @@ export class ClientGateway {
     return isRead ? meter.reads.begin(sink) : sink;
   }
 
+  /** With a digest, a credential could confirm a guess about the keys outside its prefix. */
+  #seesAllKeys(serial: number | undefined): boolean {
+    if (serial === undefined) return true;
+    const grant = this.#options.replica.grantOf(serial);
+    return typeof grant === 'object' && grant.prefix === '';
+  }
+
   #exceedsQuota({ body }: ReceivedRequest): boolean {
     if (body.kind !== 'execute' || body.command.kind === 'register') return false;
     return this.#options.exceedsQuota(body.command.operation);
@@ -154,7 +161,7 @@ export class ClientGateway {
   #serve(
     connection: ClientGatewayConnection,
     sink: ReplySink,
-    { id, body, deadlineMs }: ReceivedRequest<RequestFor<'gateway'>>,
+    { id, body, deadlineMs, serial }: ReceivedRequest<RequestFor<'gateway'>>,
   ): void {
     const reply = (answer: ServerReplyBody): void => connection.reply({ id, body: answer });
     const options = this.#options;
@@ -172,7 +179,7 @@ export class ClientGateway {
         reply({ kind: 'pong' });
         return;
       case 'status':
-        reply({ kind: 'status', json: options.describeStatus() });
+        reply({ kind: 'status', json: options.describeStatus(this.#seesAllKeys(serial)) });
         return;
       case 'events':
         reply({ kind: 'events', json: options.describeEvents() });

@@ -213,7 +213,7 @@ export class ServerNode {
         exceedsQuota: (operation) =>
           this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
           this.#replica.status().isServing,
-        describeStatus: () => this.#describeStatus(),
+        describeStatus: (hasDigests) => this.#describeStatus(hasDigests),
         describeEvents: () => logger.describe(),
         newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
         reloadFaults: () => this.#faults.reload(),
@@ -356,7 +356,7 @@ export class ServerNode {
     };
   }
 
-  #describeStatus(): string {
+  #describeStatus(hasDigests: boolean): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
@@ -373,7 +373,7 @@ export class ServerNode {
       fetched: this.#replica.snapshots?.fetched ?? null,
       noRoomForBytes: this.#replica.snapshots?.noRoomForBytes,
       snapshotIdx: this.#storage.state().snapshotIdx,
-      snapshotDigests: this.#replica.snapshots?.digests.status,
+      snapshotDigests: hasDigests ? this.#replica.snapshots?.digests.status : undefined,
       isLoading,
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
@@ -385,7 +385,7 @@ export class ServerNode {
       ],
       loopDelay: this.#loopDelay.summary(),
       disk: this.#storage.diskSpace,
-      digest: isLoading ? undefined : this.#digest.read(this.#replica.isAtRest),
+      digest: isLoading || !hasDigests ? undefined : this.#digest.read(this.#replica.isAtRest),
     };
     return JSON.stringify(status);
   }

@@ -134,14 +134,18 @@ export class NodeContact {
   }
 
   /**
-   * Asks the nodes for a digest at `atIdx`. Errors are ignored; the next status shows the outcome.
+   * Asks the nodes for a digest at `atIdx`. Throws `OMNIKV_NOT_ALLOWED`. Other errors are ignored,
+   * because the next status shows the outcome.
    */
   async requestDigests(pids: readonly number[], atIdx: number): Promise<void> {
     const client = await (this.#client ??= this.#cluster.connect());
     const options = { deadlineMs: MAX_ASK_MS };
-    await Promise.allSettled(
-      pids.map((pid) => client.send({ kind: 'digest', atIdx }, { ...options, node: pid })),
-    );
+    const request = async (node: number): Promise<void> => {
+      await client.send({ kind: 'digest', atIdx }, { ...options, node }).catch((error: unknown) => {
+        if (errorIdOf(error) === 'OMNIKV_NOT_ALLOWED') throw error;
+      });
+    };
+    await Promise.all(pids.map(request));
   }
 
   close(): void {

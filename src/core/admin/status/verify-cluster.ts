@@ -38,7 +38,8 @@ export interface VerifyReport {
 
 /**
  * Waits up to `timeoutMs` for digests at a common index that covers everything applied before the
- * call. Throws `OMNIKV_UNREACHABLE` if fewer than two nodes run, unless the cluster has only one.
+ * call. Throws `OMNIKV_UNREACHABLE` if fewer than two nodes run, unless the cluster has only one,
+ * and `OMNIKV_NOT_ALLOWED` if the caller is not an admin.
  */
 export async function verifyCluster(
   cluster: ManagedCluster,
@@ -50,6 +51,9 @@ export async function verifyCluster(
   return await askUntil(cluster, options.timeoutMs, async (answers, isOver, contact) => {
     const nodes = answers.map(describe);
     const running = answers.filter(({ process }) => ['running', 'starting'].includes(process.kind));
+    const answering = running.filter(({ status }) => status !== undefined).map(({ pid }) => pid);
+    // Only an admin may verify. A request for index 0 computes nothing, but its rights are checked.
+    if (fromIdx === undefined) await contact.requestDigests(answering, 0);
     if (running.length < Math.min(2, nodes.length)) throw tooFew(nodes);
     const pids = running.map(({ pid }) => pid);
     const statuses = running.flatMap(({ status }) => status ?? []);
