@@ -7,7 +7,12 @@ import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { DEFAULT_INIT_NODES, initCluster, loopbackWarning } from '../core/cluster/index.js';
+import {
+  addGateway,
+  DEFAULT_INIT_NODES,
+  initCluster,
+  loopbackWarning,
+} from '../core/cluster/index.js';
 import { withPortOffset } from '../core/config/network-config.js';
 import { formatEndpoint } from '../core/endpoint.js';
 import { MAX_INIT_NODES } from '../core/limits.js';
@@ -17,7 +22,7 @@ export default class Init extends BaseCommand {
   static override summary = 'Create a cluster in this directory, or in --dir.';
   static override description =
     'Writes config/cluster.toml, config/node1.toml … and creates the data directories. The directory ' +
-    'need not be empty.';
+    'need not be empty. In an existing cluster, --redis adds the gateway and keeps the data.';
   static override examples = [
     '<%= config.bin %> init --nodes 3',
     '<%= config.bin %> init --nodes 5 --dir lab',
@@ -37,8 +42,24 @@ export default class Init extends BaseCommand {
       throw usageError('init', `--nodes is ${nodeCount}; 1 to ${MAX_INIT_NODES} are possible`);
     }
     const network = networkOf(flags);
+    const directory = resolve(workingDirectory(), flags.dir ?? '');
+    const mayAdd = flags.redis && !flags.force;
+    const existing = mayAdd
+      ? await addGateway({ directory, network, nodeCount: flags.nodes })
+      : undefined;
+    if (existing !== undefined) {
+      const { isAdded, ...cluster } = existing;
+      const outcome = isAdded ? 'now has' : 'already has';
+      this.output.line(`the cluster in ${cluster.directory} ${outcome} a Redis gateway`);
+      if (!this.output.isJson)
+        this.output.note(
+          cluster.pids.length > 0 ? 'next: omnikv start' : 'next: omnikv start redis',
+        );
+      this.output.success({ ...cluster, movedTo: null });
+      return;
+    }
     const report = await initCluster({
-      directory: resolve(workingDirectory(), flags.dir ?? ''),
+      directory,
       nodeCount,
       network,
       hasRedis: flags.redis,

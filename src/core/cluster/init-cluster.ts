@@ -38,6 +38,7 @@ import {
 } from './directory/cluster-files.js';
 import {
   interruptedDestroy,
+  locateCluster,
   type Cluster,
   type ClusterEnvironment,
 } from './directory/find-cluster.js';
@@ -108,6 +109,37 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
   });
 }
 
+export interface GatewayReport extends InitReport {
+  /** False if the cluster had a gateway before. */
+  readonly isAdded: boolean;
+}
+
+/**
+ * Gives the cluster or the guest directory at `directory` a Redis gateway, and changes nothing else.
+ * Returns undefined if the directory is neither. Throws `OMNIKV_CLUSTER_EXISTS` if the caller also
+ * asks for another number of nodes or for a port, which only a new cluster could have.
+ */
+export async function addGateway(
+  options: Pick<InitClusterOptions, 'directory' | 'network'> & {
+    readonly nodeCount?: number | undefined;
+  },
+): Promise<GatewayReport | undefined> {
+  const fileSystem = nodeFileSystem;
+  const layout = new ClusterLayout({ directory: resolve(options.directory), fileSystem });
+  if (!reading(layout.clusterFile, () => statusOf(fileSystem, layout.clusterFile)))
+    return undefined;
+  const { clusterId } = locateCluster({ directory: layout.directory });
+  const pids = layout.pids();
+  if (options.network !== undefined || (options.nodeCount ?? pids.length) !== pids.length) {
+    const message = `${layout.directory} is already a cluster, whose nodes --nodes and --listen cannot change`;
+    const suggestions = ['omnikv init --redis adds only the gateway, and keeps the data'];
+    throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, { suggestions });
+  }
+  const cluster = { layout, clusterId, pids, environment: socketSurroundings(), fileSystem };
+  const isAdded = await withCliLock(cluster, {}, () => configureGateway(cluster));
+  return { directory: layout.directory, clusterId, pids, movedTo: undefined, isAdded };
+}
+
 /**
  * Creates the default cluster for `start` if the directory is empty, apart from dotfiles such as
  * `.git`. Returns undefined if it holds unrelated files.
@@ -161,14 +193,20 @@ async function build(
     await ensureAuthority(layout, clusterId);
     await ensureNodeCredentials(layout, clusterId, pids);
   }
-  if (hasRedis === true && !isGatewayConfigured(cluster)) {
-    const text = readTemplate(fileSystem, 'redis.toml');
-    writeFileAtomically(fileSystem, layout.redisConfigFile, new TextEncoder().encode(text));
-  }
+  if (hasRedis === true) configureGateway(cluster);
   fileSystem.syncDirectory(layout.dataDirectory);
   const marker = renderClusterFile({ fileSystem, clusterId });
   writeFileAtomically(fileSystem, layout.clusterFile, new TextEncoder().encode(marker));
   fileSystem.syncDirectory(layout.directory);
+}
+
+/** Writes `config/redis.toml`. Returns false if it exists already. */
+function configureGateway(cluster: Cluster): boolean {
+  if (isGatewayConfigured(cluster)) return false;
+  const { layout, fileSystem } = cluster;
+  const text = readTemplate(fileSystem, 'redis.toml');
+  writeFileAtomically(fileSystem, layout.redisConfigFile, new TextEncoder().encode(text));
+  return true;
 }
 
 /** Adds the location of the old data to an error, so that the user can still find it. */
