@@ -95,8 +95,10 @@ class Run {
 
   /** The processes among `pids` that are alive when the next holder gets the lock. */
   async survivors(pids: readonly number[]): Promise<readonly number[]> {
-    await using _next = await kv.lock(this.lock);
-    return living(pids);
+    const next = await kv.lock(this.lock);
+    const alive = living(pids);
+    await next.release();
+    return alive;
   }
 
   kill(): void {
