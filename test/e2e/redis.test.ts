@@ -79,6 +79,7 @@ describe('in a cluster from init --redis', () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(await ask({ path }, 'SET greeting hello')).toBe('+OK\r\n');
     expect(await cluster.ok('get', 'greeting')).toBe('hello');
+    expect(await ask({ path }, 'WAIT 1 0')).toBe(':0\r\n');
     const { osPid } = started;
     expect(await gatewayOf('start')).toMatchObject({ outcome: 'alreadyRunning', osPid });
     expect(await gatewayOf('status')).toMatchObject({ state: 'running', osPid });

@@ -57,7 +57,7 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and pytho
 
   it('lists exactly the commands that the gateway has', async () => {
     const section = /^## Commands$[^]*?^\|---[^]*?\n\n/m.exec(readRoot(PAGE))[0].split('|---')[2];
-    const listed = [...section.matchAll(/`([A-Z]+)`/g)].map(([, name]) => name.toLowerCase());
+    const listed = [...section.matchAll(/`([A-Z_]+)`/g)].map(([, name]) => name.toLowerCase());
     const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
     const names = await redis.command('LIST').finally(() => redis.disconnect());
     expect(listed.sort()).toEqual(names.sort());

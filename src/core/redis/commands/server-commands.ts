@@ -11,7 +11,7 @@ import type { NodeStatus } from '../../wire/node-status.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
-import { withSubcommands } from './subcommands.js';
+import { unsupported, withSubcommands } from './subcommands.js';
 
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 const ACCESS_FLAGS = { read: 'readonly', write: 'write', script: 'may_replicate' } as const;
@@ -101,9 +101,16 @@ async function countReplicas(args: Arguments, { gateway }: ClientState): Promise
 
 const kind = 'connection';
 
+/** Redis rejects these inside MULTI, whatever they would do. */
+function missing(name: string, feature: string): GatewayCommand {
+  return { kind, name, arity: -1, inMulti: 'rejected', run: () => unsupported(feature) };
+}
+
 export const SERVER_COMMANDS: readonly GatewayCommand[] = [
   { kind, name: 'info', arity: -1, run: info },
   { kind, name: 'time', arity: 1, inMulti: 'atLeader', run: time },
+  missing('save', 'SAVE; use omnikv backup'),
+  missing('shutdown', 'SHUTDOWN; use omnikv stop'),
   { kind, name: 'role', arity: 1, run: () => ['master', 0, []] },
   { kind, name: 'wait', arity: 3, run: countReplicas },
   {

@@ -44,7 +44,7 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   "Redis's serialization; use omnikv export and import": /^(?:dump|restore|migrate)$/,
   MONITOR: /^monitor$/,
   "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
-  "Redis's files; use omnikv backup": /^(?:save|bgsave|bgrewriteaof|lastsave)$/,
+  "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof|lastsave)$/,
 };
 
 export class CommandTable<C> {

@@ -40,9 +40,9 @@ const UNIT_TOO_LARGE =
  * The end of the input can mean that the client is gone, or that it still reads. A client that ends it
  * after waiting this long for a reply has probably timed out, and will send its commands again.
  */
-const GIVE_UP_MS = 25;
+const GIVE_UP_MS = 100;
 /** A resend after this long is dropped once the input has ended, whenever that was. */
-const STALE_RESEND_MS = 1_000;
+const STALE_RESEND_MS = 2_000;
 
 export class Pipeline<C extends Connection> implements Run {
   /** The run in progress. */

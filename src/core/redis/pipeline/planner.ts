@@ -113,7 +113,7 @@ export class Planner<C extends Connection> {
     if (sent === undefined) return replyToUnknownScript(args);
     const step = new Step(commandUnit(sent, this.#connection), command.access === 'read');
     step.bodies = bodies;
-    step.isLast = step.mayBlock = command.mayBlock === true;
+    step.isLast = step.mayBlock = mayBlock(command, args);
     if (isFlush(command)) allowNativeFlush(step);
     return step;
   }
@@ -231,6 +231,12 @@ function isQueued<C>(command: Command<C>): boolean {
 
 function mayWrite<C>(command: Command<C>): boolean {
   return command.kind === 'data' && command.access !== 'read';
+}
+
+/** A read of streams without BLOCK can be pipelined like any other command. */
+function mayBlock(command: DataCommand, args: Arguments): boolean {
+  if (command.mayBlock !== true) return false;
+  return !command.name.startsWith('xread') || args.some((word) => /^block$/i.test(word));
 }
 
 function isScript({ name }: DataCommand): boolean {
