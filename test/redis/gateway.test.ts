@@ -42,6 +42,10 @@ describe('connection commands', () => {
     ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
     ['CLIENT TRACKING ON', '-ERR omnikv does not support client tracking\r\n'],
     ['PFADD a b', "-ERR unknown command 'PFADD': omnikv does not support HyperLogLog\r\n"],
+    [
+      'EXEC\nCONFIG RESETSTAT\nHELLO 4\nINFO errorstats',
+      /stats\r\nerrorstat_NOPROTO:count=1\r\n\r/,
+    ],
     ['omnikv.usage', /^-ERR unknown command/],
     ['CONFIG SET save "" hash-max-ziplist-value 1kb\nCONFIG GET hash-max-l*-value', /OK.*1024/s],
     ['CONFIG SET notify-keyspace-events KEA', /^-ERR CONFIG SET failed .* only the value ''/],

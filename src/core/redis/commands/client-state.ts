@@ -10,6 +10,7 @@ import type { ScriptCache } from '../pipeline/script-cache.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import type { Settings } from './settings.js';
+import type { Totals } from './totals.js';
 
 export type GatewayCommand = ConnectionCommand<ClientState>;
 
@@ -25,12 +26,7 @@ export interface GatewayState {
   readonly uptimeMs: number;
   readonly clients: ReadonlySet<ClientState>;
   readonly blockedCount: number;
-  readonly totals: {
-    connections: number;
-    rejectedConnections: number;
-    commands: number;
-    errorReplies: number;
-  };
+  readonly totals: Totals;
   /** The highest `used_memory` that INFO has reported. */
   peakUsedBytes: number;
   readonly cluster: Cluster;

@@ -84,6 +84,11 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
   return OK;
 }
 
+function resetTotals(_args: Arguments, { gateway }: ClientState): Reply {
+  gateway.totals.reset();
+  return OK;
+}
+
 function failure(name: string, reason: string): Reply {
   return errorReply(
     `ERR CONFIG SET failed (possibly related to argument '${asCString(name)}') - ${reason}`,
@@ -93,4 +98,5 @@ function failure(name: string, reason: string): Reply {
 export const CONFIG_COMMAND: GatewayCommand = withSubcommands('config', {
   get: { arity: -3, usage: '<pattern> ...', run: get },
   set: { arity: -4, usage: '<name> <value> ...', run: set },
+  resetstat: { arity: 2, run: resetTotals },
 });

@@ -63,6 +63,10 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, figures: Figures
     const { system, user } = process.cpuUsage();
     return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
   },
+  Errorstats: ({ totals }) =>
+    Object.fromEntries(
+      [...totals.errorsByCode].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
+    ),
   Cluster: () => ({ cluster_enabled: 0 }),
   Keyspace: (_gateway, { keyCounts = [] }) => {
     const fields: Record<string, string> = {};

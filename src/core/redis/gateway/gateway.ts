@@ -11,6 +11,7 @@ import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { GatewayState } from '../commands/client-state.js';
 import { Settings } from '../commands/settings.js';
 import { GATEWAY_COMMANDS } from '../commands/table.js';
+import { Totals } from '../commands/totals.js';
 import { Engine } from '../pipeline/engine.js';
 import { DEFAULT_MEMORY_LIMITS, MemoryBudget, type MemoryLimits } from './memory-budget.js';
 import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
@@ -32,7 +33,7 @@ export class Gateway implements GatewayState {
   readonly maxConnections: number;
   readonly isPassword: GatewayState['isPassword'];
   readonly clients = new Set<RedisConnection>();
-  readonly totals = { connections: 0, rejectedConnections: 0, commands: 0, errorReplies: 0 };
+  readonly totals = new Totals();
   readonly settings = new Settings();
   readonly cluster: GatewayState['cluster'];
   readonly scripts: GatewayState['scripts'];
@@ -44,6 +45,7 @@ export class Gateway implements GatewayState {
   readonly #context: ConnectionContext;
   readonly #clock: Clock;
   readonly #startedAtMs: number;
+  #lastClientId = 0;
   #onEmpty: (() => void) | undefined;
 
   constructor(options: GatewayOptions) {
@@ -63,6 +65,7 @@ export class Gateway implements GatewayState {
       gateway: this,
       budget: new MemoryBudget(options.memoryLimits ?? DEFAULT_MEMORY_LIMITS),
       scheduler,
+      newClientId: () => ++this.#lastClientId,
       openPipeline: (connection) => this.#engine.open(connection),
       warn: (event, fields) => throttle.warn(event, event, fields),
       onClosed: (connection) => {

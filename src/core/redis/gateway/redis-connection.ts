@@ -28,6 +28,7 @@ export interface ConnectionContext {
   readonly gateway: GatewayState;
   readonly budget: MemoryBudget;
   readonly scheduler: Scheduler;
+  newClientId(): number;
   openPipeline(connection: RedisConnection): Pipeline<RedisConnection>;
   warn(event: string, fields: Readonly<Record<string, unknown>>): void;
   onClosed(connection: RedisConnection): void;
@@ -94,7 +95,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   constructor(socket: Duplex, peer: Peer, context: ConnectionContext) {
     this.gateway = context.gateway;
-    this.id = ++context.gateway.totals.connections;
+    this.id = context.newClientId();
+    context.gateway.totals.connections++;
     this.address = peer.address;
     this.localAddress = peer.localAddress ?? peer.address;
     this.connectedAtMs = this.activeAtMs = context.gateway.uptimeMs;
@@ -156,9 +158,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   reply(bytes: ByteString): void {
     if (this.isClosing) return;
-    const { totals } = this.gateway;
-    totals.commands++;
-    if (bytes.startsWith('-')) totals.errorReplies++;
+    this.gateway.totals.countReply(bytes);
     this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
     if (this.replyMode === 'on') this.#write(bytes);
     else if (this.replyMode !== 'off') this.replyMode = this.replyMode === 'skip' ? 'on' : 'skip';

@@ -1,0 +1,32 @@
+/** The counters of one gateway that INFO reports and CONFIG RESETSTAT clears. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { copyOf } from '../model/units.js';
+
+/** Scripts can invent error codes, so only this many are counted apart. */
+const MAX_ERROR_CODES = 128;
+const ERROR_CODE = /^-(\w{1,32}) /;
+
+export class Totals {
+  connections = 0;
+  rejectedConnections = 0;
+  commands = 0;
+  errorReplies = 0;
+  readonly errorsByCode = new Map<string, number>();
+
+  /** Counts a command by the RESP bytes of its reply. */
+  countReply(bytes: ByteString): void {
+    this.commands++;
+    if (!bytes.startsWith('-')) return;
+    this.errorReplies++;
+    const code = ERROR_CODE.exec(bytes)?.[1] ?? 'ERR';
+    const count = this.errorsByCode.get(code);
+    if (count !== undefined) this.errorsByCode.set(code, count + 1);
+    else if (this.errorsByCode.size < MAX_ERROR_CODES) this.errorsByCode.set(copyOf(code), 1);
+  }
+
+  reset(): void {
+    this.connections = this.rejectedConnections = this.commands = this.errorReplies = 0;
+    this.errorsByCode.clear();
+  }
+}
