@@ -24,7 +24,7 @@ export const CMSGPACK: Members = {
     if (args.length === 0) failOnArgument(-1, 'MessagePack pack needs input.');
     const output = new StringBuilder();
     for (const value of args) pack(value, 0, output);
-    return output.text;
+    return output.finish();
   },
   unpack: (args) => unpack(stringArgument(args, 0), 0, 0),
   unpack_one: (args) => unpack(stringArgument(args, 0), 1, longArgument(args, 1, 0)),

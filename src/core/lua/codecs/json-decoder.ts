@@ -165,7 +165,7 @@ class Decoder {
       output.add(bytes);
     }
     this.at++;
-    this.scalar = output.text;
+    this.scalar = output.finish();
     return 'T_STRING';
   }
 

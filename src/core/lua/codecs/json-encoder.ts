@@ -30,7 +30,7 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte): string | undefined => {
 export function encodeJson(value: Value, settings: EncoderSettings): string {
   const encoder = new Encoder(settings);
   encoder.value(value, 1);
-  return encoder.output.text;
+  return encoder.output.finish();
 }
 
 class Encoder {

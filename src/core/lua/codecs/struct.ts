@@ -95,7 +95,7 @@ function pack(args: Value[]): string {
   let at = 1;
   while (reader.advance()) {
     const { option, size, isLittleEndian } = reader;
-    output.add(repeat('\0', reader.padding(output.text.length)));
+    output.add(repeat('\0', reader.padding(output.length)));
     if (option === 'x') {
       output.add('\0');
     } else if (option === 'f' || option === 'd') {
@@ -109,7 +109,7 @@ function pack(args: Value[]): string {
       output.add(encodeInteger(numberArgument(args, at++), size, isLittleEndian));
     }
   }
-  return output.text;
+  return output.finish();
 }
 
 function unpack(args: Value[]): Value[] {

@@ -74,6 +74,7 @@ function compileExpression(node: Expression, context: Context): Evaluate {
       const capture = compileCaptures(node.captures);
       const bytes = 88 + SLOT_BYTES * node.captures.length;
       return (frame) => {
+        charge(4);
         allocate(bytes);
         return new LuaFunction(prototype, capture(frame));
       };

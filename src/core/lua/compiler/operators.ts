@@ -4,7 +4,7 @@
  */
 
 import { failOnType } from '../runtime/calls.js';
-import { allocateString } from '../runtime/meter.js';
+import { allocateString, charge } from '../runtime/meter.js';
 import { toText } from '../runtime/numbers.js';
 import {
   arithmetic,
@@ -216,6 +216,7 @@ export function compileAppend(slot: number, node: Binary, context: Context): Exe
     const head = frame[slot];
     if (isText(value) && (head instanceof GrowingString || typeof head === 'string')) {
       const piece = toText(value)!;
+      charge(4);
       allocateString(piece.length);
       if (head instanceof GrowingString) head.text += piece;
       else frame[slot] = new GrowingString(head + piece);

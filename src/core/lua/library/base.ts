@@ -126,7 +126,7 @@ function load(args: Value[]): Result {
     for (;;) {
       const piece = toText(firstOf(call(reader, [], NATIVE_SITE)) ?? '');
       if (piece === undefined) fail('reader function must return a string');
-      if (piece === '') return compileChunk(source.text, beforeZero(name));
+      if (piece === '') return compileChunk(source.finish(), beforeZero(name));
       source.add(piece);
     }
   });

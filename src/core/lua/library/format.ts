@@ -49,7 +49,7 @@ export function format(args: Value[]): string {
     output.add(convert(directive, args, used));
   }
   output.add(template.slice(at));
-  return output.text;
+  return output.finish();
 }
 
 function convert(directive: Directive, args: Value[], at: number): string {
@@ -151,5 +151,5 @@ function quote(text: string): string {
     output.add(escape);
     start = at + 1;
   }
-  return `"${output.text}${text.slice(start)}"`;
+  return `"${output.finish()}${text.slice(start)}"`;
 }

@@ -60,7 +60,7 @@ export class Matcher {
     pattern: string,
     canAnchor: boolean,
   ) {
-    charge(12);
+    charge(36);
     this.pattern = beforeZero(pattern);
     this.isAnchored = canAnchor && pattern.startsWith('^');
   }

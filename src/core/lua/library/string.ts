@@ -181,7 +181,7 @@ function gsub(args: Value[]): Result {
     if (matcher.isAnchored) break;
   }
   output.add(text.slice(copied));
-  return [output.text, count];
+  return [output.finish(), count];
 }
 
 /** Adds a replacement string, in which `%0` stands for the match and `%1` for the first capture. */

@@ -90,7 +90,7 @@ function concat(args: Value[]): Result {
     );
     if (i < last && separator !== '') output.add(separator);
   }
-  return output.text;
+  return output.finish();
 }
 
 function insert(args: Value[]): Result {
@@ -99,7 +99,7 @@ function insert(args: Value[]): Result {
   const end = table.length() + 1;
   const position = args.length === 2 ? end : intArgument(args, 1);
   checkWritable(table);
-  charge(Math.max(0, end - position) >>> 1);
+  charge(Math.max(0, end - position));
   for (let i = end; i > position; i--) table.set(i, table.get(i - 1));
   table.set(position, args.at(-1));
   return NO_VALUES;
@@ -112,7 +112,7 @@ function remove(args: Value[]): Result {
   if (position < 1 || position > length) return NO_VALUES;
   checkWritable(table);
   const removed = table.get(position);
-  charge((length - position) >>> 1);
+  charge(length - position);
   for (let i = position; i < length; i++) table.set(i, table.get(i + 1));
   table.set(length, undefined);
   return removed;

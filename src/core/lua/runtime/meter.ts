@@ -64,7 +64,7 @@ export function chargeScan(length: number): void {
 
 function settle(): void {
   const { meter, bytes } = account;
-  const units = account.units + Math.floor(bytes / 16);
+  const units = account.units + Math.floor(bytes / 8);
   account.units = account.bytes = 0;
   if (bytes > 0) meter?.allocate(bytes);
   if (units > 0) meter?.charge(units);

@@ -2,12 +2,26 @@
 
 import { allocate, charge, allocateString, chargeComparison, STRING_BYTES } from './meter.js';
 
+const PIECES_PER_GROUP = 512;
+
+/** Joins its pieces in groups, because a long chain of concatenations burdens the collector. */
 export class StringBuilder {
-  text = '';
+  length = 0;
+  private joined = '';
+  private pieces: string[] = [];
 
   add(piece: string): void {
-    allocateString(piece.length);
-    this.text += piece;
+    charge(3);
+    allocate(piece.length);
+    this.length += piece.length;
+    if (this.pieces.push(piece) === PIECES_PER_GROUP) this.finish();
+  }
+
+  finish(): string {
+    allocateString(0);
+    this.joined += this.pieces.length === 1 ? this.pieces[0]! : this.pieces.join('');
+    this.pieces = [];
+    return this.joined;
   }
 }
 

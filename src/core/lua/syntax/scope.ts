@@ -40,7 +40,7 @@ export class FunctionScope {
 
   /** Returns undefined for a global. */
   resolve(name: string): Local | Upvalue | undefined {
-    charge(2 + ((this.visible.length + this.captures.length) >> 1));
+    charge(5 + ((this.visible.length + this.captures.length) >> 1));
     chargeComparison(this.visible.length * name.length);
     const local = this.visible.findLast((each) => each.name === name);
     if (local !== undefined) return { kind: 'local', variable: local };
