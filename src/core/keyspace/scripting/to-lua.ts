@@ -18,8 +18,12 @@ export function valueOfReply(reply: Reply, context: Context): Value {
   switch (reply.kind) {
     case 'status':
       return tagged('ok', reply.text);
-    case 'error':
-      return errorTable(reply.text);
+    case 'error': {
+      const error = errorTable(reply.text);
+      // Redis adds this field for its own statistics, and scripts can see it.
+      error.set('ignore_error_stats_update', true);
+      return error;
+    }
     case 'nullArray':
       return isResp3 ? undefined : false;
     case 'boolean':

@@ -8,7 +8,11 @@ import { doubleOf } from '../../model/double.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 
 /** The declaration of a command whose keys are followed by a timeout. */
-export const BLOCKS_ON_KEYS: Partial<Command> = { keys: [1, -2, 1], mayBlock: true };
+export const BLOCKS_ON_KEYS: Partial<Command> = {
+  keys: [1, -2, 1],
+  mayBlock: true,
+  isBannedInScripts: true,
+};
 
 /** Parses a timeout in seconds, and returns it in milliseconds. */
 export function timeoutOf(bytes: ByteString, { wallMs }: Context): number {

@@ -24,7 +24,7 @@ import { reserveItems } from '../common/costs.js';
 
 type End = 'left' | 'right';
 
-const BLOCKING_MOVE: Partial<Command> = { keys: TWO_KEYS, mayBlock: true };
+const BLOCKING_MOVE: Partial<Command> = { keys: TWO_KEYS, mayBlock: true, isBannedInScripts: true };
 
 export const LIST_POP_COMMANDS: readonly Command[] = [
   popCommand('lpop', 'left'),
