@@ -9,12 +9,13 @@
  * npm run soak:upgrade -- --from 18c3494f --concurrency 16 --pause-ms 0
  */
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { builtCommit, resolveCommit } from './lab/built-commit.js';
 import { CheckedLoad } from './lab/checked-load.js';
 import { connectTo, readAll } from './lab/cluster-client.js';
-import { createLab, withCleanup } from './lab/omnikv.js';
+import { createLab, killIfAlive, processesOf, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
 import { realPorts } from './lab/real-ports.js';
 import { connectToGateway, startRedisLoad } from './lab/redis-load.js';
@@ -26,6 +27,7 @@ const SECOND = '220eb36';
 const PREVIOUS = '18c3494f';
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
+const GATEWAY_SOCKET = 'run/redis.sock';
 const options = readOptions({ from: PREVIOUS, concurrency: 16, 'pause-ms': 0 });
 
 async function expectDone(lab, args, bin) {
@@ -53,6 +55,36 @@ async function expectNewOperationsToWait(lab) {
   if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`put --ttl said: ${stderr}`);
 }
 
+/** The new gateway needs feature level 4, so it must not replace the old one before all nodes can serve it. */
+async function expectGatewayToStay(lab) {
+  const { stderr } = await lab.run(['restart', 'redis']);
+  if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`restart redis said: ${stderr}`);
+}
+
+/** Starts a gateway of this version beside the old one, and gives both a key that holds a hash. */
+async function useNewGateway(lab) {
+  const path = join(lab.directory, 'new.sock');
+  let answer;
+  const exited = lab.run(['redis', '--socket', path]).then((result) => (answer = result));
+  while (!existsSync(path)) {
+    if (answer !== undefined) throw new Error(`the new gateway did not start: ${answer.stderr}`);
+    await sleep(20);
+  }
+  const [current, old] = [path, join(lab.directory, GATEWAY_SOCKET)].map(connectToGateway);
+  try {
+    await current.expect('HSET hash field 1', ':1');
+    await old.expect('INCR hash', /^-/);
+    await old.expect('SET shared 1', '+OK');
+    await current.expect('INCR shared', ':2');
+    await old.expect('GET shared', '2');
+    await current.expect('HGETALL hash', '[field 1]');
+  } finally {
+    for (const connection of [current, old]) connection.close();
+    for (const { osPid } of await processesOf(path)) killIfAlive(osPid, 'SIGTERM');
+    await exited;
+  }
+}
+
 async function useNewOperations(lab) {
   const { version } = await lab.json(['put', 'count', '5']);
   await expectOutput(lab, ['transaction', 'check old kept; decr count 2; put moved 2'], /3/);
@@ -76,7 +108,7 @@ async function upgrade(lab, earlier) {
   const client = connectTo(lab.directory, { maxSessions: options.concurrency });
   const { concurrency, 'pause-ms': pauseMs } = options;
   const load = new CheckedLoad(client, { concurrency, pauseMs, keyPrefix: 'upgrade-' }, realPorts);
-  const gateway = hasGateway ? connectToGateway(join(lab.directory, 'run/redis.sock')) : undefined;
+  const gateway = hasGateway ? connectToGateway(join(lab.directory, GATEWAY_SOCKET)) : undefined;
   const stopRedisLoad = gateway && startRedisLoad(gateway, pauseMs);
   try {
     load.start();
@@ -85,8 +117,10 @@ async function upgrade(lab, earlier) {
     await expectDone(lab, ['leader', 'move', '1']);
     if (options.from === FIRST) await expectMembersToStay(lab);
     else if (options.from === SECOND) await expectNewOperationsToWait(lab);
+    else await expectGatewayToStay(lab);
     await expectDone(lab, ['restart', '--rolling']);
     await useNewOperations(lab);
+    if (hasGateway) await useNewGateway(lab);
     await expectDone(lab, ['member', 'replace', '3']);
     await sleep(1_000);
     await load.stop();
