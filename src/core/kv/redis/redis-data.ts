@@ -17,7 +17,9 @@ export type { RedisDatabase, RedisEntry } from './database.js';
 /** About what a change copies of the trees that a frozen view shares. */
 const COPIED_BYTES_PER_CHANGE = 512;
 /** A key's item in the index of expiries, and its deadline. */
-const EXPIRY_MEMORY_BYTES = 64;
+const EXPIRY_MEMORY_BYTES = 88;
+/** What a key takes in the directory beyond its cost under the quota. */
+const KEY_MEMORY_BYTES = 16;
 
 export interface FrozenRedisData {
   /** The entries of each database. They can be iterated once. */
@@ -160,7 +162,8 @@ function totalsOf(databases: readonly Database[]): Totals {
     const deadlineMs = database.firstDeadline?.expiry ?? Infinity;
     totals.nextDeadlineMs = Math.min(totals.nextDeadlineMs, deadlineMs);
     totals.hasUnstartedTtls ||= database.hasUnstartedTtls;
-    totals.memoryBytes += database.usedBytes + database.expiringCount * EXPIRY_MEMORY_BYTES;
+    totals.memoryBytes += database.usedBytes + database.size * KEY_MEMORY_BYTES;
+    totals.memoryBytes += database.expiringCount * EXPIRY_MEMORY_BYTES;
     totals.storedBytes += database.storedBytes;
     if (db >= REDIS_DATABASES) continue;
     totals.keyCount += database.size;
