@@ -47,7 +47,10 @@ it('the snapshot and log of a node, and its backup, have the recorded Redis data
         { score: 0.1 },
         { score: 0.1 },
       ]);
-      expect(editsOf(`${prefix}stream`).at(-1)).toMatchObject({ consumer: 'c', deliveryCount: 2 });
+      expect(editsOf(`${prefix}stream`).find(({ kind }) => kind === 'pendingPut')).toMatchObject({
+        consumer: 'c',
+        deliveryCount: 2,
+      });
     }
     expect(['a:hash', 'b:hash'].map((key) => store.expiryOfAnyType(key))).toEqual([
       61_000, -60_000,

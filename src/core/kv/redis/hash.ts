@@ -14,13 +14,10 @@ interface Field extends Named {
 }
 
 export class StoredHash implements Hash {
+  readonly type = 'hash';
   /** The flat form has each field followed by its value. */
   #fields: readonly ByteString[] | NameIndex<Field> = NO_ITEMS;
   #contentBytes = 0;
-
-  get type(): 'hash' {
-    return 'hash';
-  }
 
   get size(): number {
     return this.#fields instanceof NameIndex ? this.#fields.size : this.#fields.length / 2;

@@ -6,14 +6,11 @@ import { ELEMENT_BYTES, LIST_BYTES } from './usage.js';
 const weigh = (value: ByteString): number => ELEMENT_BYTES + value.length;
 
 export class StoredList implements List {
+  readonly type = 'list';
   readonly #values: Tree<ByteString>;
 
   constructor(values = new Tree(weigh)) {
     this.#values = values;
-  }
-
-  get type(): 'list' {
-    return 'list';
   }
 
   get size(): number {

@@ -13,12 +13,9 @@ const INTEGER = /^-?\d{1,19}$/;
 const MINUS = 0x2d;
 
 export class StoredSet implements MemberSet {
+  readonly type = 'set';
   #members: readonly ByteString[] | NameIndex<Named> = NO_ITEMS;
   #contentBytes = 0;
-
-  get type(): 'set' {
-    return 'set';
-  }
 
   get size(): number {
     return this.#members instanceof NameIndex ? this.#members.size : this.#members.length;

@@ -22,15 +22,12 @@ interface Trees {
 type IsBefore = (score: number, member: ByteString) => boolean;
 
 export class StoredSortedSet implements SortedSet {
+  readonly type = 'zset';
   /** The arrays are empty while there are trees. */
   #members: readonly ByteString[] = NO_ITEMS;
   #scores: readonly number[] = NO_ITEMS;
   #trees: Trees | undefined;
   #contentBytes = 0;
-
-  get type(): 'zset' {
-    return 'zset';
-  }
 
   get size(): number {
     return this.#trees?.byRank.size ?? this.#members.length;
