@@ -5,6 +5,7 @@ export default class Quota extends VerbCommand {
   static override summary = 'Show how much data is stored, or limit it.';
   static override description =
     'There is no quota until you set one. A key counts 96 bytes, plus its name and its text or bytes. ' +
+    'A Redis collection counts about the memory that it takes. ' +
     'A write that would exceed the quota is rejected with exit status 74; reads and deletes still work, ' +
     'and nothing is evicted. omnikv status warns from 80 % on.';
   static override examples = [

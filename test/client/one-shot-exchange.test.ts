@@ -84,6 +84,22 @@ describe('a new one-shot', () => {
     expect(ends).toEqual([]);
   });
 
+  it('fetches a newer floor for a delete with a scan, which a Redis collection cannot fail', () => {
+    const ignore = { resolve: () => undefined, reject: () => undefined };
+    const oneShot = new OneShotExchange(
+      { kind: 'delete', keys: ['a'] },
+      undefined,
+      () => nonceOf(1),
+      ignore,
+    );
+    oneShot.body(1);
+    oneShot.answered({ kind: 'executed', reply: expired });
+    expect(oneShot.body(1)).toMatchObject({ kind: 'scan', range: { prefix: 'a', limit: 1 } });
+    expect(oneShot.answered({ kind: 'items', items: [], hasMore: false, appliedIdx: 8 })).toBe(
+      'sendAgain',
+    );
+  });
+
   it('leaves no doubt where an attempt that never left is lost', () => {
     const { oneShot } = begin();
     oneShot.attemptLost();
