@@ -122,6 +122,19 @@ describe('in a cluster from init --redis', () => {
     expect(await gatewayOf('status')).toMatchObject({ state: 'running' });
   });
 
+  it('the write of a client that has left is not sent once the cluster is back', async () => {
+    await cluster.ok('stop', '1');
+    const socket = connect(path);
+    socket.write('PING\nINCR abandoned\n');
+    await once(socket, 'data');
+    socket.destroy();
+    const isGone = async () =>
+      (await ask({ path }, 'INFO clients')).includes('connected_clients:1\r');
+    await until(isGone, 'the end of the connection');
+    await cluster.ok('start', '1');
+    expect(await ask({ path }, 'INCR abandoned')).toBe(':1\r\n');
+  });
+
   it('SIGTERM answers a write that is in progress', async () => {
     const { osPid } = await gatewayOf('status');
     await cluster.ok('pause', '1');

@@ -148,7 +148,7 @@ test('a write that a client gave up on is not resent when the cluster is back', 
   await patient.run('SET n 0');
   for (const pid of cluster.world.pids) cluster.world.kill(pid);
   const replies = Promise.all([impatient.send('INCRBY n 10'), patient.send('INCR n')]);
-  await cluster.pass(200);
+  await cluster.pass(600);
   impatient.end();
   await cluster.pass(1);
   for (const pid of cluster.world.pids) cluster.world.start(pid);

@@ -73,7 +73,7 @@ export class Subscriptions {
   #writing: Promise<void> | undefined;
   #heldResponse: (() => void) | undefined;
   /** The callers that wait for the next write of the counts. */
-  #afterWrite: ((sinceIdx: number | undefined) => void)[] = [];
+  readonly #afterWrite: ((sinceIdx: number | undefined) => void)[] = [];
   /** The callers that wait for the cursor to reach an index. */
   #afterDelivery: { readonly index: number; readonly resolve: () => void }[] = [];
   #renewal: Timer | undefined;

@@ -50,6 +50,9 @@ type Phase = 'open' | 'finishing' | 'flushing' | 'ending' | 'closed';
 /** Output is passed on at about this size, so that congestion shows within a series of replies. */
 const PIECE_BYTES = 64 * 1024;
 
+/** The first probe waits this long, so that a client can send its commands and leave at once. */
+const PROBE_MS = 100;
+
 export class RedisConnection implements Connection, ClientState, MemoryUser {
   readonly gateway: GatewayState;
   readonly id: number;
@@ -88,6 +91,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   #isAdvancing = false;
   #isQuitting = false;
   #timer: Timer | undefined;
+  #probeTimer: Timer | undefined;
   /** The size of each command that has no reply yet, from index `#answeredCount` on. */
   #commandSizes: number[] = [];
   #answeredCount = 0;
@@ -111,6 +115,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     socket.on('end', () => {
       this.#hasInputEnded = true;
       this.#pipeline.endInput();
+      this.#probeLater();
       this.#advance();
     });
     socket.on('error', () => this.destroy());
@@ -227,6 +232,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#pipeline.close();
     void this.gateway.subscriptions.remove(this);
     this.#cancelTimer();
+    this.#probeTimer?.cancel();
     this.#queue.clear();
     this.#socket.destroy();
     this.#context.budget.release(this);
@@ -241,6 +247,18 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#parser.feed(chunk.toString('latin1'));
     this.#hasUnparsedInput = true;
     this.#advance();
+  }
+
+  /**
+   * Finds out whether a client that has ended its input is gone. An empty write to a Unix socket then
+   * fails, which closes the connection and drops its commands. On TCP it does nothing.
+   */
+  #probeLater(): void {
+    this.#probeTimer = this.#context.scheduler.after(PROBE_MS, () => {
+      if (this.isClosing) return;
+      if (this.#socket.writableLength === 0) this.#socket.write('');
+      this.#probeLater();
+    });
   }
 
   #onDrain(): void {

@@ -40,9 +40,9 @@ const UNIT_TOO_LARGE =
  * The end of the input can mean that the client is gone, or that it still reads. A client that ends it
  * after waiting this long for a reply has probably timed out, and will send its commands again.
  */
-const GIVE_UP_MS = 100;
-/** A resend after this long is dropped once the input has ended, whenever that was. */
-const STALE_RESEND_MS = 2_000;
+const GIVE_UP_MS = 500;
+/** An attempt that is this much later than the first one follows a failure, and not just a redirect. */
+const RESEND_MS = 100;
 
 export class Pipeline<C extends Connection> implements Run {
   /** The run in progress. */
@@ -66,8 +66,7 @@ export class Pipeline<C extends Connection> implements Run {
   #isStarting = false;
   #isClosed = false;
   #mayBlock = true;
-  /** An attempt that is this much later than the first one drops the run. */
-  #dropAfterMs = Infinity;
+  #hasGivenUp = false;
 
   constructor(context: PipelineContext<C>, connection: C) {
     this.#context = context;
@@ -138,11 +137,10 @@ export class Pipeline<C extends Connection> implements Run {
     this.#waiter?.cancel();
   }
 
-  /** The client sends nothing more, and may be gone. Nothing is popped or resent late for it (G6). */
+  /** The client sends nothing more, and may be gone, so nothing is popped for it (G6). */
   endInput(): void {
     const waitedMs = this.#context.cluster.ports.clock.nowMs() - this.#startedAtMs;
-    const hasGivenUp = this.#running.length > 0 && waitedMs >= GIVE_UP_MS;
-    this.#dropAfterMs = hasGivenUp ? GIVE_UP_MS : STALE_RESEND_MS;
+    this.#hasGivenUp = this.#running.length > 0 && waitedMs >= GIVE_UP_MS;
     this.stopBlocking();
   }
 
@@ -159,7 +157,7 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   isDropped(delayMs: number): boolean {
-    if (this.#isClosed || delayMs > this.#dropAfterMs) return true;
+    if (this.#isClosed || (this.#hasGivenUp && delayMs > RESEND_MS)) return true;
     if (this.#mayBlock || this.units.length > 1) return false;
     const last = this.#running.at(-1);
     return typeof last === 'object' && last.mayBlock && !last.isRead;

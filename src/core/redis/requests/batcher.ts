@@ -147,7 +147,7 @@ export class Batcher {
     this.#cluster.submit(request, {
       resolve: (reply) => {
         release();
-        this.#deliver(runs, reply.kind === 'redisResults' ? tryDecode(reply.results) : undefined);
+        this.#deliver(runs, tryDecode(reply.results));
       },
       reject: (error) => {
         release();
@@ -189,7 +189,8 @@ export class Batcher {
         const answer = tryDecode(bytes);
         this.#deliver(waiting, answer && { ...answer, results: answer.results.slice(skipCount) });
       },
-      (error: OmnikvError) => {
+      (error: unknown) => {
+        if (!(error instanceof OmnikvError)) throw error;
         if (error.code === 'OMNIKV_HISTORY_GONE') this.#queueFirst(waiting);
         else if (error.code !== 'OMNIKV_TRANSACTION_TOO_LARGE') {
           for (const run of waiting) run.failed(error);
