@@ -1,3 +1,4 @@
-import { differentialTests } from '../redis/differential.js';
+/** Runs the comparisons with a real Redis at the size of a whole sweep. */
 
-differentialTests(100_000);
+import '../keyspace/differential.system.test.js';
+import '../redis/differential.system.test.js';

@@ -7,7 +7,13 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 
-import type { ScriptCase } from './random-commands.js';
+export interface ScriptCase {
+  readonly text: string;
+  readonly sha1: string;
+  /** One letter for each argument: `t` token, `m` ms, `s` seconds, `n` number, `b` 0 or 1. */
+  readonly parameters: string;
+  readonly maxKeys: number;
+}
 
 const PACKAGES = new URL('../redis-clients/node_modules/', import.meta.url);
 

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { Prng } from '../../../src/core/simulator/base/prng.js';
-import { Choices, KEYS, type Command, type Generator, type Normalizer } from './choices.js';
+import { Choices, KEYS, type Command, type Generator } from './choices.js';
 import type { Exchange, WireReply } from './exchange.js';
 import { GENERATORS } from './generators/index.js';
 
@@ -11,15 +11,12 @@ const STEPS_PER_BATCH = 200;
 const SHOWN_COMMANDS = 12;
 const SHOWN_LENGTH = 400;
 
-const NORMALIZERS = new Map<string, Normalizer>(
-  GENERATORS.flatMap(({ normalizers = {} }) => Object.entries(normalizers)),
-);
-
 export interface Comparison {
   readonly seed: string;
   readonly stepCount: number;
   /** The Unix time at the start, in whole seconds. */
   readonly startMs: number;
+  readonly generators?: readonly Generator[];
   /** Turns the commands of a step into those that are sent. */
   readonly wrap?: (step: Command[], choices: Choices) => Command[];
 }
@@ -33,20 +30,23 @@ export async function unixMsOf(redis: Exchange): Promise<number> {
 export async function firstDifference(
   omnikv: Exchange,
   redis: Exchange,
-  { seed, stepCount, startMs, wrap = (step) => step }: Comparison,
+  { seed, stepCount, startMs, generators = GENERATORS, wrap = (step) => step }: Comparison,
 ): Promise<string[]> {
+  const normalizers = new Map(generators.flatMap((each) => Object.entries(each.normalizers ?? {})));
+  const normalize = (command: Command, reply: WireReply): WireReply =>
+    normalizers.get(command[0]!.toLowerCase())?.(reply, command, startMs) ?? reply;
   const choices = new Choices(new Prng(seed), startMs);
   for (let count = 0; count < stepCount; count += STEPS_PER_BATCH) {
     // A batch that favours one type builds longer histories of its keys.
-    const favourite = choices.prng.pick(GENERATORS);
+    const favourite = choices.prng.pick(generators);
     const pick = (): Generator =>
-      choices.prng.chance(0.5) ? favourite : choices.prng.pick(GENERATORS);
+      choices.prng.chance(0.5) ? favourite : choices.prng.pick(generators);
     const commands = [
       ...Array.from({ length: STEPS_PER_BATCH }, () => wrap(pick().next(choices), choices)).flat(),
-      ...KEYS.flatMap((key) => GENERATORS.flatMap((generator) => generator.dump(key))),
+      ...KEYS.flatMap((key) => generators.flatMap((generator) => generator.dump(key))),
     ];
     const replies = await Promise.all([redis(commands), omnikv(commands)]);
-    const [theirs, ours] = replies.map((each) => normalizeAll(commands, each, startMs));
+    const [theirs, ours] = replies.map((each) => normalizeAll(commands, each, normalize));
     const at = ours!.findIndex((reply, i) => !isDeepStrictEqual(reply, theirs![i]));
     if (at < 0) continue;
     const show = (value: unknown) => JSON.stringify(value).slice(0, SHOWN_LENGTH);
@@ -63,10 +63,8 @@ export async function firstDifference(
 function normalizeAll(
   commands: readonly Command[],
   replies: WireReply[],
-  startMs: number,
+  normalize: (command: Command, reply: WireReply) => WireReply,
 ): WireReply[] {
-  const normalize = (command: Command, reply: WireReply): WireReply =>
-    NORMALIZERS.get(command[0]!.toLowerCase())?.(reply, command, startMs) ?? reply;
   let queued: Command[] = [];
   return replies.map((reply, at) => {
     const command = commands[at]!;

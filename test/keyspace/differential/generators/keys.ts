@@ -28,7 +28,7 @@ export const ANY_KEYS: Generator = {
   },
 };
 
-function slotOf(unitMs: number, isAbsolute: boolean): Normalizer {
+export function slotOf(unitMs: number, isAbsolute: boolean): Normalizer {
   return (reply, _, startMs) => {
     if (typeof reply !== 'string' || !/^:\d/.test(reply)) return reply;
     const timeMs = Number(reply.slice(1)) * unitMs - (isAbsolute ? startMs : 0);
