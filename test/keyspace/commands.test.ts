@@ -163,6 +163,14 @@ describe('random choices', () => {
     expect(seen).toEqual(new Set(names(0, 20)));
   });
 
+  test('of RANDOMKEY reach each key that is left after many deletions', () => {
+    const redis = new LocalRedis();
+    redis.run('MSET', ...names(0, 1_000).flatMap((name) => [name, '1']));
+    redis.run('DEL', ...names(3, 1_000));
+    const seen = Array.from({ length: 50 }, () => redis.run('RANDOMKEY').split('\r\n')[1]);
+    expect(new Set(seen)).toEqual(new Set(names(0, 3)));
+  });
+
   test('of SPOP remove exactly the members that they return', () => {
     const redis = withCollections(1_000);
     const popped = stringsOf(redis.run('SPOP', 'set', '300'));

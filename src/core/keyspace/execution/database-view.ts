@@ -35,6 +35,8 @@ const LISTED_KEY_UNITS = 15;
 const BYTES_PER_UNIT = 32;
 const MAX_PAGE_KEYS = 10_000;
 const RANDOM_KEY_ATTEMPTS = 16;
+/** A sample favours a native key that follows many free rows, so a small database is listed instead. */
+const MAX_LISTED_RANDOM_KEYS = 64;
 
 export class DatabaseView implements Database {
   readonly #owner: ViewOwner;
@@ -170,13 +172,18 @@ export class DatabaseView implements Database {
   }
 
   randomKey(): ByteString | undefined {
-    if (this.counts().keyCount === 0) return undefined;
-    for (let attempt = 0; attempt < RANDOM_KEY_ATTEMPTS; attempt++) {
+    const { keyCount } = this.counts();
+    if (keyCount === 0) return undefined;
+    const attemptCount = keyCount > MAX_LISTED_RANDOM_KEYS ? RANDOM_KEY_ATTEMPTS : 0;
+    for (let attempt = 0; attempt < attemptCount; attempt++) {
       const key = this.#owner.overlay.sampleKey(this.index, this.#owner.random());
       if (key !== undefined && this.has(key)) return key;
     }
-    for (const key of this.#allKeys()) if (this.has(key)) return key;
-    return undefined;
+    const keys: ByteString[] = [];
+    for (const key of this.#allKeys()) {
+      if (this.has(key) && keys.push(key) === MAX_LISTED_RANDOM_KEYS) break;
+    }
+    return keys[Math.floor(this.#owner.random() * keys.length)];
   }
 
   #find(key: ByteString): RedisEntry | undefined {
