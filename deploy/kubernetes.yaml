@@ -39,8 +39,12 @@ spec:
   serviceName: omnikv
   # --members must list exactly this many pods.
   replicas: 3
-  # No pod is ready without a quorum, so the pods cannot start one after another. Updates still do.
+  # No pod is ready without a quorum, so the pods cannot start one after another.
   podManagementPolicy: Parallel
+  # A rolling update would delete a pod even while another one is down, and so end the quorum. After
+  # you have applied a change, deploy/update-pods.sh replaces the pods within the disruption budget.
+  updateStrategy:
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: omnikv
@@ -126,10 +130,17 @@ spec:
             - name: token
               mountPath: /etc/omnikv
               readOnly: true
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: token
           secret:
             secretName: omnikv
+            # This is 0440: only root and the fsGroup can read the token.
+            defaultMode: 288
+        # Backup, restore and import keep their temporary files here, and not on the data volume.
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data
