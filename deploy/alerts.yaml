@@ -4,12 +4,26 @@ groups:
   - name: omnikv
     rules:
       - alert: OmnikvNoLeader
-        expr: sum by (job) (omnikv_is_leader) == 0
+        # A waiting node of version 0.2.0 answers without any series.
+        expr: >-
+          sum by (job) (omnikv_is_leader) == 0
+          or (max by (job) (up{job=~".*omnikv.*"}) == 1 unless on (job) omnikv_is_leader)
         for: 10s
         labels:
           severity: critical
         annotations:
           summary: No node of {{ $labels.job }} leads, so writes fail. Run omnikv why.
+
+      - alert: OmnikvClusterDown
+        # With service discovery, the targets of pods that are gone disappear, and so does their up.
+        expr: >-
+          (max by (job) (up{job=~".*omnikv.*"}) == 0 unless on (job) omnikv_is_leader)
+          or (max by (job) (max_over_time(up{job=~".*omnikv.*"}[1d])) unless on (job) up)
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of {{ $labels.job }} answers.
 
       - alert: OmnikvNodeDown
         expr: up{job=~".*omnikv.*"} == 0
@@ -75,3 +89,23 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.job }} uses {{ $value | humanizePercentage }} of its quota.'
+
+      - alert: OmnikvMemoryAlmostUsed
+        expr: >-
+          max by (job) (omnikv_memory_data_bytes / omnikv_memory_budget_bytes > 0.8
+          or omnikv_heap_data_bytes / omnikv_heap_budget_bytes > 0.8)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory budget. Run omnikv status.'
+
+      - alert: OmnikvMemoryFull
+        expr: >-
+          max by (job) (omnikv_memory_data_bytes / omnikv_memory_budget_bytes >= 1
+          or omnikv_heap_data_bytes / omnikv_heap_budget_bytes >= 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.job }} rejects writes for lack of memory. Run omnikv status.'

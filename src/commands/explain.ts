@@ -6,6 +6,7 @@ import type { GlossaryEntry } from '../cli/glossary.js';
 import { quoteForMessage, renderTable } from '../cli/terminal/output.js';
 import { SCREEN_WIDTH, wrapText } from '../cli/terminal/wrap-text.js';
 import { ERROR_IDS, OmnikvError, describeError, isErrorId } from '../core/errors.js';
+import { fitSuggestions, fitText, type Supervision } from '../core/supervision.js';
 import type { ErrorId } from '../core/errors.js';
 
 const PREFIX = 'OMNIKV_';
@@ -72,7 +73,12 @@ export default class Explain extends BaseCommand {
 
   #showError(id: ErrorId): void {
     const { exit, meaning, next } = describeError(id);
-    this.#paragraphs([`${id} (exit status ${exit})`, meaning, `Next: ${next}`]);
+    this.#paragraphs([
+      `${id} (exit status ${exit})`,
+      meaning,
+      `Next: ${next}`,
+      ...supervisedSteps(id),
+    ]);
     this.output.success({ id, exit, meaning, next });
   }
 
@@ -120,6 +126,19 @@ export default class Explain extends BaseCommand {
       ],
     });
   }
+}
+
+/** The next step for the shipped unit and manifest, if it differs from the usual one. */
+function supervisedSteps(code: ErrorId): readonly string[] {
+  const { next } = describeError(code);
+  const ways: Readonly<Record<string, Supervision>> = {
+    'Under systemd': { supervisor: 'systemd', name: 'omnikv', hasMembers: false },
+    'In a pod': { supervisor: 'kubernetes', name: 'omnikv-1', hasMembers: true },
+  };
+  return Object.entries(ways).flatMap(([label, way]) => {
+    const text = fitText(fitSuggestions({ code, suggestions: [next] }, way).join(' '), way);
+    return text === next ? [] : [`${label}: ${text}`];
+  });
 }
 
 function hasPrefix(text: string): boolean {

@@ -1,3 +1,4 @@
+import { constants, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 
@@ -19,6 +20,8 @@ import {
 } from '../core/founding/index.js';
 import { MAX_PID } from '../core/limits.js';
 import { streamLogger } from '../core/platform/node/file-logger.js';
+import type { Logger } from '../core/platform/ports/index.js';
+import { detectSupervision } from '../core/platform/supervisor.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Run extends ClusterCommand {
@@ -74,12 +77,20 @@ export default class Run extends ClusterCommand {
     checkDirectoryFlag(flags);
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const logger = streamLogger(process.stderr);
+    const fitAdvice = (pid?: number): void => {
+      this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
+    };
+    fitAdvice();
+    if (process.env.OMNIKV_NODE_OPTIONS !== undefined) {
+      logger.warn('variable-ignored', { variable: 'OMNIKV_NODE_OPTIONS', use: 'NODE_OPTIONS' });
+    }
     const makePrivate = (directory: string): void => {
       const count = removeGroupAccess(directory);
       if (count > 0) logger.info('group-access-removed', { count });
     };
     if (flags.members === undefined) {
       const cluster = this.findCluster(flags);
+      fitAdvice(args.node ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
       return await runHere(cluster, { pid: args.node, http: flags.http });
     }
@@ -88,7 +99,7 @@ export default class Run extends ClusterCommand {
     const own = findOwnEntry(members, { advertise: flags.advertise, hostName: hostname() });
     const address = formatEndpoint(own);
     const network = parseNetwork(flags.listen ?? formatEndpoint(defaultListen(own)), address);
-    const token = await readToken(flags['token-file']);
+    const token = await readToken(flags['token-file'], logger);
     // The parents are not searched, because an empty directory is to become a node.
     const directory = resolve(workingDirectory(), flags.dir ?? '');
     makePrivate(directory);
@@ -103,11 +114,17 @@ export default class Run extends ClusterCommand {
   }
 }
 
-async function readToken(file: string | undefined): Promise<string> {
+async function readToken(file: string | undefined, logger: Logger): Promise<string> {
   const inherited = process.env.OMNIKV_TOKEN;
   // No child process needs the token.
   delete process.env.OMNIKV_TOKEN;
-  if (file !== undefined) return new TextDecoder().decode(await readInput(file));
+  if (file !== undefined) {
+    const token = new TextDecoder().decode(await readInput(file));
+    const status = statSync(file, { throwIfNoEntry: false });
+    const isPublic = status?.isFile() === true && (status.mode & constants.S_IROTH) !== 0;
+    if (isPublic) logger.warn('token-readable-by-all', { file, remedy: 'chmod o-r' });
+    return token;
+  }
   if (inherited !== undefined) return inherited;
   throw usageError('run', '--members needs a token, in OMNIKV_TOKEN or --token-file');
 }

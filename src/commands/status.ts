@@ -63,7 +63,7 @@ export default class Status extends ClusterCommand {
       ...usageLines(status, flags.detail),
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
-    for (const line of lines) this.output.line(line);
+    for (const line of lines) this.output.line(this.output.fit(line));
     const gateway = await renderGatewayStatus(this.output, cluster);
     for (const note of statusNotes(status)) this.output.note(note);
     this.conclude(

@@ -50,7 +50,7 @@ export default class Why extends ClusterCommand {
     const readPast = await openPastEvents(cluster, flags.all ? Infinity : undefined);
     const past = readPast();
     const shownCount = flags.all ? Infinity : SHOWN_PAST;
-    for (const line of renderWhy(why)) this.output.prose(line, '    ');
+    for (const line of renderWhy(why)) this.output.prose(this.output.fit(line), '    ');
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
     const answer = flags['as-leader'] ? whyLeaderCommandToJson(why) : whyToJson(why);

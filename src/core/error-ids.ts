@@ -189,7 +189,7 @@ const registry = {
   OMNIKV_PORT_IN_USE: {
     exit: EXIT.alreadyExists,
     meaning: 'Another program listens on this port, or the port is reserved for root.',
-    next: 'Omit --port to use any free port.',
+    next: 'Stop the other program, or choose another port. omnikv dashboard uses a free one if you omit --port.',
   },
   OMNIKV_FORBIDDEN: {
     exit: EXIT.usage,
@@ -261,13 +261,13 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'No node reaches a quorum: nodes are down or paused, or links between them are cut. Nothing was proposed.',
-    next: 'omnikv why names the cause and the command that fixes it: recover, resume or heal. During an election, omnikv wait --for leader is enough.',
+    next: 'omnikv why names the cause and the command that fixes it. During an election, omnikv wait --for leader is enough.',
   },
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
     meaning:
       'The cluster has a leader, but some nodes are down, paused, cut off or out of disk space.',
-    next: 'omnikv status names the command that helps: recover for nodes that are down, resume for paused ones, heal for cut links.',
+    next: 'omnikv status names the nodes, and the command that helps.',
   },
   OMNIKV_NOT_LEADER: {
     exit: EXIT.unavailable,
@@ -328,7 +328,7 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'The node has reached its limit of client connections: 1,024, or fewer if `ulimit -n` is low.',
-    next: 'Close unused connections, or start the nodes with a higher ulimit -n.',
+    next: 'Close unused connections. If the limit is below 1,024, give the nodes more open files: ulimit -n, or LimitNOFILE under systemd.',
   },
   OMNIKV_SHUTTING_DOWN: {
     exit: EXIT.unavailable,
@@ -338,7 +338,7 @@ const registry = {
   OMNIKV_WRONG_CLUSTER: {
     exit: EXIT.unavailable,
     meaning: 'The other end of the socket belongs to another cluster, or is another node.',
-    next: 'Check the socket path and the cluster directory.',
+    next: 'Check the address or the cluster directory. A cluster that was restored or created again has a new id: programs must connect again, and clients on other hosts need a new invitation.',
   },
   OMNIKV_CERTIFICATE: {
     exit: EXIT.unavailable,
@@ -435,7 +435,7 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'The operation is new in this version, and a node may still run an older one. Nothing was changed.',
-    next: 'Upgrade the node that the message names with omnikv restart --rolling. If it is gone for good, remove it with omnikv member remove.',
+    next: 'Install this version for the node that the message names, and run omnikv restart --rolling. If it is gone for good, remove it with omnikv member remove.',
   },
   OMNIKV_HISTORY_GONE: {
     exit: EXIT.notFound,
@@ -473,7 +473,7 @@ const registry = {
     exit: EXIT.failed,
     meaning:
       'Nodes that have applied the same entries hold different states. This should never happen.',
-    next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, stop the other nodes, then omnikv member replace them.',
+    next: 'Keep a copy of the cluster directory, and report it. If a majority agrees, stop each node that differs. omnikv member replace NODE then replaces it.',
   },
   OMNIKV_NOT_LINEARIZABLE: {
     exit: EXIT.failed,

@@ -2,11 +2,20 @@
 
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  chmodSync,
+  copyFileSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { NODE_ARGUMENTS } from '../../src/core/cluster/processes/spawn-node.js';
 import { ROOT } from '../style/sources.js';
@@ -155,6 +164,37 @@ describe('deploy/', () => {
     const flags = NODE_ARGUMENTS.filter((flag) => !flag.startsWith('--interrupt-budget'));
     expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(flags);
   });
+
+  it('leaves it to the disruption budget when a pod is replaced', () => {
+    const manifest = readFileSync(deployed('kubernetes.yaml'), 'utf8');
+    expect(manifest).toMatch(/^ {2}updateStrategy:\n {4}type: OnDelete$/m);
+  });
+
+  it.skipIf(lacks('systemd'))(
+    'has a unit that always restarts, and that the boot does not wait for',
+    () => {
+      // In its test mode, systemd only prints the units and their order. It refuses to run as root.
+      const units = mkdtempSync(join(tmpdir(), 'omnikv-units-'));
+      onTestFinished(() => rmSync(units, { recursive: true }));
+      chmodSync(units, 0o755);
+      copyFileSync(deployed('omnikv.service'), join(units, 'omnikv.service'));
+      writeFileSync(join(units, 'boot.target'), '[Unit]\nWants=omnikv.service\n');
+      const { stdout } = spawnSync('systemd', ['--test', '--system', '--unit=boot.target'], {
+        env: { PATH: process.env.PATH, SYSTEMD_UNIT_PATH: `${units}:` },
+        uid: process.getuid?.() === 0 ? 65_534 : undefined,
+        encoding: 'utf8',
+        maxBuffer: Infinity,
+      });
+      const unit = stdout.split('-> Unit ').find((text) => text.startsWith('omnikv.service:'));
+      expect(unit).toMatch(/WantedBy: boot\.target/);
+      expect(unit).not.toMatch(/Before: boot\.target/);
+      expect(unit).toMatch(/Before: shutdown\.target/);
+      expect(unit).toMatch(/Type: notify/);
+      expect(readFileSync(deployed('omnikv.service'), 'utf8')).toMatch(
+        /^StartLimitIntervalSec=0$/m,
+      );
+    },
+  );
 
   it.skipIf(lacks('systemd-analyze'))('has a unit that systemd accepts without a warning', () => {
     const output = expectSuccess('systemd-analyze', ['verify', deployed('omnikv.service')]);

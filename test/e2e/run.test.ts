@@ -1,9 +1,19 @@
 /** `omnikv run` is a node in one foreground process, as systemd and container runtimes expect. */
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
+import { freePorts } from '../../bench/processes.js';
 import { OMNIKV, RunProcess, type RunOptions } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
@@ -58,6 +68,60 @@ describe('omnikv run', () => {
     expect(await cluster.ok('logs', '1')).toContain('stopped');
   });
 
+  it('gives advice for its supervisor, also through other commands, until omnikv start runs the node', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const environment = { KUBERNETES_SERVICE_HOST: 'set' };
+    const node = run([], { environment });
+    await node.logged('started');
+    await node.stop('SIGTERM');
+    for (const words of [['status'], ['why'], ['get', 'key']]) {
+      const { stdout, stderr } = await cluster.run(words);
+      expect(stderr).toContain('try: kubectl delete pod ');
+      expect(stdout + stderr).not.toMatch(/omnikv (?:start|recover)/);
+    }
+    await cluster.ok('start');
+    await cluster.ok('stop');
+    expect((await cluster.run(['status'])).stderr).toContain('try: omnikv start');
+
+    rmSync(cluster.path('data', 'node1', 'IDENTITY'));
+    const failed = run([], { environment: { NOTIFY_SOCKET: cluster.path('notify.sock') } });
+    expect(await failed.ended).toBe(65);
+    expect(failed.stderr).toMatch(/invite node --replace 1 .* sudo systemctl start omnikv/);
+  });
+
+  it('names the variable that raises its heap budget, which its metrics show', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const budget = async (): Promise<number> => {
+      return Number(/^omnikv_heap_budget_bytes (\d+)$/m.exec(await cluster.ok('metrics'))?.[1]);
+    };
+    const withHeap = async (megabytes: number): Promise<RunProcess> => {
+      const NODE_OPTIONS = `--max-semi-space-size=8 --max-old-space-size=${megabytes}`;
+      const node = run([], { environment: { NODE_OPTIONS } });
+      await node.logged('leader-ready');
+      return node;
+    };
+    const small = await withHeap(48);
+    const smallBytes = await budget();
+    const put = (key: string) => ['put', key, '--text', '-', '--timeout', '60s'];
+    let stderr = '';
+    for (let count = 0; stderr === '' && count < 30; count++) {
+      ({ stderr } = await cluster.run(put(`key${count}`), { input: 'x'.repeat(1_000_000) }));
+    }
+    expect(stderr).toContain('(NODE_OPTIONS=--max-old-space-size=MEGABYTES in the environment');
+    await small.stop('SIGTERM');
+    await withHeap(256);
+    expect(await budget()).toBeGreaterThan(smallBytes);
+    expect((await cluster.run(put('more'), { input: 'x'.repeat(1_000_000) })).status).toBe(0);
+  });
+
+  it('warns about a token that every user can read', async () => {
+    writeFileSync(cluster.path('token'), 'x'.repeat(32));
+    chmodSync(cluster.path('token'), 0o644);
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const node = run(['--members', address, '--advertise', address, '--token-file', 'token']);
+    expect(await node.logged('token-readable-by-all')).toMatchObject({ file: 'token' });
+  });
+
   it('says which node to name, and exits with the status of a node that cannot start', async () => {
     await cluster.ok('init', '--nodes', '3');
     const failures = [
@@ -79,6 +143,19 @@ describe('omnikv run', () => {
 });
 
 describe.skipIf(!isRoot)('omnikv run in a container', () => {
+  it('can be backed up and restored where only its own directory is writable', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    await run([]).logged('leader-ready');
+    await cluster.ok('put', 'key', 'kept', '--timeout', '60s');
+    mkdirSync(cluster.path('read-only'));
+    const script = `mount -t tmpfs -o ro none read-only; export TMPDIR=$PWD/read-only
+      "$@" backup - | gzip > state.gz; "$@" export state.gz; "$@" restore state.gz --dir restored`;
+    const words = ['--mount', 'sh', '-ec', script, 'sh', ...OMNIKV];
+    const options = { cwd: cluster.directory, encoding: 'utf8', stdio: 'pipe' } as const;
+    expect(execFileSync('unshare', words, options)).toContain('kept');
+    expect(readdirSync(cluster.directory).filter((name) => name.startsWith('.'))).toEqual([]);
+  });
+
   it('works as process 1, under a uid without a name, on a volume that an fsGroup has changed', async () => {
     const user = 54_321;
     chownSync(cluster.directory, 0, user);

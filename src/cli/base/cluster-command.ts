@@ -13,6 +13,7 @@ import {
   knownAddresses,
   locateCluster,
   reach,
+  supervisionOf,
   type Cluster,
   type LocalCluster,
   type ReachedCluster,
@@ -65,8 +66,10 @@ export abstract class ClusterCommand extends BaseCommand {
   /** Opens the cluster for a command that needs only a connection to it. */
   protected reachCluster(flags: DirectoryFlags): ReachedCluster {
     checkDirectoryFlag(flags);
-    this.#cluster = reach(locateCluster(this.clusterName(flags)));
-    return this.#cluster;
+    const cluster = reach(locateCluster(this.clusterName(flags)));
+    this.#cluster = cluster;
+    if (!isRemote(cluster)) this.output.findSupervision = () => supervisionOf(cluster);
+    return cluster;
   }
 
   /**

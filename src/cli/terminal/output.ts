@@ -10,6 +10,7 @@
 
 import { parseClusterUrl } from '../../core/cluster-url.js';
 import type { OmnikvError } from '../../core/errors.js';
+import { fitSuggestions, fitText, type Supervision } from '../../core/supervision.js';
 import { escapeControls, printable, shellQuote } from '../../core/text.js';
 import { wrapText } from './wrap-text.js';
 
@@ -61,6 +62,8 @@ export type Colour = keyof typeof COLOURS;
 
 export class Output {
   readonly isJson: boolean;
+  /** Returns how the cluster's node runs, if a supervisor runs it. Advice is fitted to that. */
+  findSupervision: () => Supervision | undefined = () => undefined;
   readonly #options: Required<Omit<OutputOptions, 'directory' | 'url'>>;
   /** The flag that named the cluster, with its value. */
   readonly #clusterFlag: string | undefined;
@@ -173,9 +176,10 @@ export class Output {
   }
 
   failure(error: OmnikvError, answer: JsonObject = {}): void {
+    const fitted = fitSuggestions(error, this.findSupervision());
+    const suggestions = [...new Set(fitted.map((text) => this.#advise(text)))];
     if (this.isJson) {
       const { code, message, exit } = error;
-      const suggestions = error.suggestions.map((text) => this.#advise(text));
       const described = { code, message, exit, suggestions };
       this.#json({ ok: false, error: described, ...answer, ...this.#notesField() });
       return;
@@ -185,9 +189,7 @@ export class Output {
     const lines = [text.replace(error.code, this.paint(error.code, 'red', stderr))];
     // Suggestions are never wrapped: if pasted, the first half of a command may be a different
     // command.
-    for (const suggestion of error.suggestions) {
-      lines.push(`  try: ${printable(this.#advise(suggestion))}`);
-    }
+    for (const suggestion of suggestions) lines.push(`  try: ${printable(suggestion)}`);
     stderr.write(`${lines.join('\n')}\n`);
   }
 
@@ -210,11 +212,21 @@ export class Output {
     return `\u001b[${COLOURS[colour]}m${text}\u001b[0m`;
   }
 
+  /** Replaces the commands in `text` that do not work under the node's supervisor. */
+  fit(text: string): string {
+    // The user's own command, as it is suggested for a retry, must stay as it was typed.
+    if (/ --request-id | -- /.test(text)) return text;
+    const supervision = this.findSupervision();
+    const parts = text.split(new RegExp(`(${QUOTED.source})`));
+    return parts.map((part, at) => (at % 2 === 0 ? fitText(part, supervision) : part)).join('');
+  }
+
   /**
    * Adds --dir or --url to the commands in `text`. Without it, a copied command could act on
    * another cluster. Text that already has one of these flags is unchanged.
    */
-  #advise(text: string): string {
+  #advise(advice: string): string {
+    const text = this.fit(advice);
     const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);
     if (this.#clusterFlag === undefined || /(?<!\S)--(?:dir|url)(?![\w-])/.test(flags)) return text;
     const command = `omnikv ${this.#clusterFlag} `;

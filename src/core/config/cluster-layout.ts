@@ -142,6 +142,11 @@ export class ClusterLayout {
     return join(this.runDirectory, `node${pid}.failure.json`);
   }
 
+  /** Exists if the node's last start was by `omnikv run`, and says what supervised it. */
+  supervisorFile(pid: number): string {
+    return join(this.runDirectory, `node${pid}.supervisor.json`);
+  }
+
   /**
    * The ids of the nodes in this directory, in ascending order. This includes a node that has lost
    * its configuration file but has data and a log file, because that node may still be running.

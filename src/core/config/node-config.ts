@@ -54,7 +54,7 @@ export interface LoadNodeConfigOptions {
 export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const { fileSystem, layout, pid } = options;
   const name = `config/node${pid}.toml`;
-  const ifMissing = `Restore the file, or start only the other nodes and run omnikv member replace ${pid}.`;
+  const ifMissing = `Restore the file. If it is lost, start only the other nodes and run omnikv member replace ${pid}.`;
   const path = layout.nodeConfigFile(pid);
   const file = readConfigFile({ fileSystem, path, name, ifMissing });
   const omniPaxos = new OmniPaxosConfig(file.options);

@@ -9,6 +9,7 @@
 import { EXIT, isErrorId } from '../errors.js';
 import type { ErrorId } from '../errors.js';
 import type { ProcessIdentity } from '../platform/ports/processes.js';
+import { SUPERVISORS, type Supervision } from '../supervision.js';
 
 /** Identifies a node's process from its spawn until the node writes its own run file. */
 export interface SpawnFile {
@@ -48,7 +49,9 @@ export interface FailureFile {
   readonly suggestions: readonly string[];
 }
 
-export function encodeRunDirectoryFile(file: RunFile | SpawnFile | FailureFile): Uint8Array {
+export function encodeRunDirectoryFile(
+  file: RunFile | SpawnFile | FailureFile | Supervision,
+): Uint8Array {
   return new TextEncoder().encode(`${JSON.stringify(file, null, 2)}\n`);
 }
 
@@ -99,6 +102,15 @@ export function parseFailureFile(bytes: Uint8Array): FailureFile | undefined {
     exit: typeof exit === 'number' ? exit : EXIT.failed,
     suggestions: Array.isArray(suggestions) ? suggestions.map(text) : [],
   };
+}
+
+export function parseSupervisorFile(bytes: Uint8Array): Supervision | undefined {
+  const { supervisor: kind, name, hasMembers, pid } = parseObject(bytes) ?? {};
+  const supervisor = SUPERVISORS.find((each) => each === kind);
+  // The name becomes a word of commands that the user is advised to run.
+  if (supervisor === undefined || !/^[\w@.-]+$/.test(text(name)) || !isNumber(pid, 1))
+    return undefined;
+  return { supervisor, name: text(name), hasMembers: hasMembers === true, pid };
 }
 
 function readProcess(fields: Readonly<Record<string, unknown>>): SpawnFile | undefined {

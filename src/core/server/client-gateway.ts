@@ -12,6 +12,7 @@ import { valueSizeBytes } from '../kv/model/value.js';
 import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
+import { fitText, hasAdviceInMessage, type Supervision } from '../supervision.js';
 import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
 import type { NewInvitation, Reconfiguration, ServerReplyBody } from '../wire/client-messages.js';
 import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
@@ -31,6 +32,8 @@ export interface ClientGatewayOptions {
   /** Rejects with an `OmnikvError` if no invitation was created. */
   readonly invite: (invitation: NewInvitation) => Promise<Invited>;
   readonly meter: RequestMeter;
+  /** Fits the advice in rejections to the way the node runs. */
+  readonly supervision?: Supervision | undefined;
   /** Returns the metrics in the Prometheus text format. */
   readonly metrics: () => string;
   /** Returns why writes are rejected while the node is founding a cluster (M14). */
@@ -233,8 +236,12 @@ export class ClientGateway {
       const isTooMuch = connection.areAllClogged && sizeOf(body) > LARGE_ANSWER_BYTES;
       if (isTooMuch || connection.isClogged) body = ANSWERS_WAIT;
     }
-    if (body.kind === 'refused') this.#options.meter.countRejection(body.code);
-    else if (body.kind === 'unknown') this.#options.meter.unknownCount += 1;
+    if (body.kind === 'refused') {
+      const { meter, supervision } = this.#options;
+      meter.countRejection(body.code);
+      if (hasAdviceInMessage(body.code))
+        body = { ...body, message: fitText(body.message, supervision) };
+    } else if (body.kind === 'unknown') this.#options.meter.unknownCount += 1;
     if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
     connection.queue({ id, body });
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.

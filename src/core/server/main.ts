@@ -19,6 +19,8 @@ import { machine } from '../platform/machine.js';
 import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { detectSupervision } from '../platform/supervisor.js';
+import { fitSuggestions, fitText, type Supervision } from '../supervision.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
 import { serveHealth } from '../transport/port/health-server.js';
@@ -30,15 +32,18 @@ import { ServerNode } from './server-node.js';
 import { readVersion } from '../package-path.js';
 import { requireOwner } from '../platform/node/ownership.js';
 
-let isSupervised = false;
+/** Undefined unless this process is `omnikv run`. */
+let supervision: Supervision | undefined;
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
 
 const fatal = new FatalHandler({
-  report(failure, error) {
+  report(reported, error) {
+    const fitted = fitSuggestions(reported, supervision).map((text) => fitText(text, supervision));
+    const failure = { ...reported, suggestions: fitted };
     process.stderr.write(`${failure.code}: ${failure.message}\n`);
     // Without a command that waits for the node, nothing else would show the advice.
-    if (isSupervised) for (const line of failure.suggestions) process.stderr.write(`  ${line}\n`);
+    if (supervision !== undefined) for (const line of fitted) process.stderr.write(`  ${line}\n`);
     logger?.error('fatal', { code: failure.code, exit: failure.exit, error });
     logger?.flushNow();
     runDirectory?.writeFailure(failure);
@@ -48,9 +53,9 @@ const fatal = new FatalHandler({
 
 async function run(): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
-  const { directory, pid } = args;
+  const { directory, pid, isSupervised } = args;
   const founding = args.members && takeFounding(args.members);
-  isSupervised = args.isSupervised;
+  if (isSupervised) supervision = detectSupervision(founding !== undefined, pid);
   // `omnikv run` has already started the threads that write the log, and its supervisor decides
   // what it inherits.
   if (!isSupervised) isolateSpawnedProcess();
@@ -66,6 +71,7 @@ async function run(): Promise<void> {
   }
   runDirectory = new RunDirectory(layout, pid);
   runDirectory.removeFailure();
+  runDirectory.recordSupervision(supervision);
   checkOpenFileLimit();
   const { clusterId, seeds = [] } = readClusterConfig({ fileSystem, path: layout.clusterFile });
   const config = loadNodeConfig({ fileSystem, layout, pid });
@@ -86,6 +92,7 @@ async function run(): Promise<void> {
     logger: events,
     onFatal: fatal.end,
     founding,
+    supervision,
     seeds: [
       ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),
       ...parseSeeds(seeds, layout.clusterFile),

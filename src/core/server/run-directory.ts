@@ -1,6 +1,6 @@
 /**
  * Writes a node's files in `run/`: its run file, through which CLI commands find its process (S5),
- * and the report of a fatal error.
+ * the record of its supervisor, and the report of a fatal error.
  *
  * Each file is replaced atomically by a rename. None is synced, as none has to survive a power cut.
  * The run file is valid only while the node holds its data directory.
@@ -11,6 +11,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import { encodeRunDirectoryFile, type FailureFile, type RunFile } from '../config/run-file.js';
 import { encodeSocketPointer, type SocketPointer } from '../config/socket-pointer.js';
+import type { Supervision } from '../supervision.js';
 
 export class RunDirectory {
   readonly #layout: ClusterLayout;
@@ -46,6 +47,17 @@ export class RunDirectory {
   /** Removes the failure report of an earlier run. */
   removeFailure(): void {
     rmSync(this.#layout.failureFile(this.#pid), { force: true });
+  }
+
+  /** Records how the node runs, for the advice of later commands. A full disk must not stop it. */
+  recordSupervision(supervision: Supervision | undefined): void {
+    const path = this.#layout.supervisorFile(this.#pid);
+    try {
+      if (supervision === undefined) rmSync(path, { force: true });
+      else this.#write(path, encodeRunDirectoryFile(supervision));
+    } catch {
+      // Commands then give the advice for nodes that `omnikv start` spawns.
+    }
   }
 
   /** Records where the sockets are, when they cannot be in `run/` (N2). */

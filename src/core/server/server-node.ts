@@ -21,6 +21,7 @@ import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { LoopDelay } from '../replica/loop-delay.js';
 import type { Replica } from '../replica/replica.js';
 import { readMembershipFile, type PersistentStorage } from '../storage/index.js';
+import { fitText, type Supervision } from '../supervision.js';
 import { tlsHandshakeLimit } from '../transport/connection-limits.js';
 import type { PskService } from '../transport/port/psk-service.js';
 import type { NodeStatus, RecoveredStatus, StoreStatus } from '../wire/node-status.js';
@@ -55,6 +56,8 @@ export interface ServerNodeOptions {
   readonly onFatal: (error: unknown) => never;
   /** Set if the node was started with `omnikv run --members`. */
   readonly founding: FoundingSettings | undefined;
+  /** Set if the node was started with `omnikv run`. */
+  readonly supervision: Supervision | undefined;
   /** Where to look for peers that do not answer at their known addresses. */
   readonly seeds: readonly TcpEndpoint[];
 }
@@ -78,6 +81,9 @@ export class ServerNode {
   readonly #watchdog: RunFileWatchdog;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
+  readonly #memoryBudget = trackMemoryBudget((member) => {
+    return nodeFileSystem.status(this.#options.layout.nodeDataDirectory(member)) !== undefined;
+  });
   readonly #loopDelay = new LoopDelay();
   readonly #startedAtMs = nodeClock.nowMs();
   readonly #recovered: RecoveredStatus | null;
@@ -187,9 +193,6 @@ export class ServerNode {
     const { config, layout, clusterId, logger } = this.#options;
     const { pid } = config.omniPaxos;
     const dataPath = layout.nodeDataDirectory(pid);
-    const memoryBudget = trackMemoryBudget((member) => {
-      return nodeFileSystem.status(layout.nodeDataDirectory(member)) !== undefined;
-    });
     return new NodeHost({
       clusterId,
       protocol: config.omniPaxos,
@@ -198,7 +201,7 @@ export class ServerNode {
       hasJoined: readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true,
       storage: this.#storage,
       stateMachine: this.#stateMachine,
-      memoryBudget: () => memoryBudget(this.#replica.configuration?.members),
+      memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
       socketPath: layout.socketPath(pid),
       hasPort: config.network !== undefined,
       endpointOf: (peer) => this.access.endpointOf(peer) ?? this.#watchdog.endpointOf(peer),
@@ -206,6 +209,7 @@ export class ServerNode {
       gate: (caller) => this.access.gate(caller),
       services: {
         meter: this.#requests,
+        supervision: this.#options.supervision,
         metrics: () => this.monitor.metrics(),
         whyWaiting: () => this.#founding?.whyWaiting,
         members: () => this.access.members(),
@@ -294,6 +298,7 @@ export class ServerNode {
       network: this.#network,
       founding: this.#founding,
       requests: this.#requests,
+      memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
       syncDurations,
     });
   }
@@ -381,7 +386,7 @@ export class ServerNode {
       whyNotListening,
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
-        ...this.#replica.warnings,
+        ...this.#replica.warnings.map((text) => fitText(text, this.#options.supervision)),
       ],
       loopDelay: this.#loopDelay.summary(),
       disk: this.#storage.diskSpace,

@@ -51,7 +51,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...named(configDirectory, /^redis\.toml(?:\.\d+\.tmp)?$/),
     ...named(runDirectory, /^redis\.(?:sock|json(?:\.\d+\.tmp)?)$/),
     ...named(logDirectory, /^(?:node\d+|redis)\.log(?:\.1)?$/),
-    ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.)?json.*)$/),
+    ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
     ...named(
       runDirectory,
       /^(?:links\.json|dashboard\.json|sockets)(?:\.\d+\.tmp)?$|^probe\d+\.sock$/,

@@ -9,11 +9,17 @@
  * file, and the node writes the run file once it has locked its data directory and listens.
  */
 
-import { parseRunFile, parseSpawnFile, type RunFile } from '../../config/run-file.js';
+import {
+  parseRunFile,
+  parseSpawnFile,
+  parseSupervisorFile,
+  type RunFile,
+} from '../../config/run-file.js';
 import { OmnikvError } from '../../errors.js';
 import { machine } from '../../platform/machine.js';
 import { nowMs, sleep } from '../../platform/node/real-time.js';
 import type { LivingProcess, ProcessIdentity } from '../../platform/ports/processes.js';
+import type { Supervision } from '../../supervision.js';
 import { hasCode, readIfThere, removeIfThere } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { untilChanged } from '../directory/file-cache.js';
@@ -191,9 +197,14 @@ export function forgetProcess(cluster: Cluster, pid: number, osPid: number): voi
   if (spawned?.osPid === osPid) removeIfThere(fileSystem, layout.spawnFile(pid));
 }
 
-/** Removes the run, spawn and failure files of a node that no longer exists. */
+/** Removes the files in `run/` of a node that no longer exists. */
 export function forgetNode({ fileSystem, layout }: Cluster, pid: number): void {
-  const paths = [layout.runFile(pid), layout.spawnFile(pid), layout.failureFile(pid)];
+  const paths = [
+    layout.runFile(pid),
+    layout.spawnFile(pid),
+    layout.failureFile(pid),
+    layout.supervisorFile(pid),
+  ];
   for (const path of paths) removeIfThere(fileSystem, path);
 }
 
@@ -205,6 +216,18 @@ export function forgetRunFile(cluster: Cluster, pid: number): void {
 export function readRunFile(cluster: Cluster, pid: number): RunFile | undefined {
   const runFile = readIfThere(cluster.fileSystem, cluster.layout.runFile(pid), parseRunFile);
   return runFile?.pid === pid ? runFile : undefined;
+}
+
+/** Undefined unless the directory holds one node, and `omnikv run` was the last to start it. */
+export function supervisionOf({ fileSystem, layout, pids }: Cluster): Supervision | undefined {
+  const [pid, ...others] = pids;
+  if (pid === undefined || others.length > 0) return undefined;
+  try {
+    return parseSupervisorFile(fileSystem.readFile(layout.supervisorFile(pid)));
+  } catch {
+    // The file only improves advice, so it must not replace the error that is being reported.
+    return undefined;
+  }
 }
 
 /** Returns evidence that the process does not serve this data directory, or undefined if none. */

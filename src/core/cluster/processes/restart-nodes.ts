@@ -69,7 +69,9 @@ async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): P
   const found = nodes.find(({ process }) => isLive(process) && process.isSupervised);
   if (found === undefined) return;
   throw new OmnikvError('OMNIKV_USAGE', `node ${found.pid} was started with omnikv run`, {
-    suggestions: ['Restart it where it was started, such as with systemctl restart omnikv.'],
+    suggestions: [
+      'Restart it where it was started, with systemctl restart omnikv, docker restart or kubectl delete pod.',
+    ],
   });
 }
 

@@ -84,7 +84,10 @@ async function requireAddress(cluster: Cluster, pid: number, address: string): P
   if (configured === address) return;
   const message = `config/node${pid}.toml gives the node ${configured ?? 'no address'}, but its entry in --members is ${address}`;
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-    suggestions: ['If the node has moved, set listen and advertise under [network] in that file.'],
+    suggestions: [
+      'Check that the node has its own volume or directory.',
+      'If the node has moved, set listen and advertise under [network] in that file.',
+    ],
   });
 }
 

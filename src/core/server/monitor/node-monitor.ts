@@ -8,6 +8,7 @@
 import type { KvStateMachine } from '../../kv/index.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
+import type { MemoryBudget } from '../../replica/requests/memory-guard.js';
 import type { PersistentStorage } from '../../storage/index.js';
 import type { HealthSource } from '../../transport/port/health-server.js';
 import type { PeerLinks } from '../../transport/peer-links.js';
@@ -34,6 +35,7 @@ export interface MonitoredNode {
   /** Undefined unless the node was started with `omnikv run --members`. */
   readonly founding: { readonly whyWaiting: string | undefined } | undefined;
   readonly requests: RequestMeter;
+  readonly memoryBudget: () => MemoryBudget;
   readonly syncDurations: Histogram;
 }
 
@@ -67,6 +69,7 @@ export class NodeMonitor implements HealthSource {
     this.#writeLinks(out);
     this.#writeRequests(out);
     this.#writeStore(out);
+    this.#writeMemory(out);
     this.#writeDisk(out);
     return out.toString();
   }
@@ -192,6 +195,17 @@ export class NodeMonitor implements HealthSource {
     out.gauge('omnikv_lock_tickets', 'Holders and waiters of all locks.', state?.store.ticketCount);
     out.gauge('omnikv_long_polls', 'Watches and lock waiters on this node.', replica.longPollCount);
     out.gauge('omnikv_feature_level', 'The feature level of the log.', state?.level);
+  }
+
+  /** The leader rejects writes that grow the data once either use has reached its budget (R12). */
+  #writeMemory(out: Exposition): void {
+    const { replica, stateMachine, memoryBudget } = this.#node;
+    const use = replica.isLoading ? undefined : stateMachine.memoryUse;
+    const { heapBytes, totalBytes } = memoryBudget();
+    out.gauge('omnikv_memory_data_bytes', 'The memory that the data takes.', use?.totalBytes);
+    out.gauge('omnikv_memory_budget_bytes', 'The memory that the data may take.', totalBytes);
+    out.gauge('omnikv_heap_data_bytes', 'The V8 heap that the data takes.', use?.heapBytes);
+    out.gauge('omnikv_heap_budget_bytes', 'The V8 heap that the data may take.', heapBytes);
   }
 
   #writeDisk(out: Exposition): void {

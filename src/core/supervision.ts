@@ -1,0 +1,167 @@
+/**
+ * Fits advice to a node that runs under `omnikv run`. This module is pure.
+ *
+ * Advice is written for nodes that `omnikv start` spawns. Under a supervisor, `omnikv start` or
+ * `omnikv member replace` would create a process that the supervisor does not know, and a pod that
+ * keeps failing has no shell in which to type them.
+ */
+
+import type { ErrorId } from './errors.js';
+
+export const SUPERVISORS = ['systemd', 'kubernetes', 'container', 'other'] as const;
+
+export interface Supervision {
+  readonly supervisor: (typeof SUPERVISORS)[number];
+  /** The name of the unit, the pod or the container. */
+  readonly name: string;
+  /** With `--members`, a node without data joins by itself. */
+  readonly hasMembers: boolean;
+  readonly pid?: number | undefined;
+}
+
+/** How each thing is done under one supervisor. */
+interface Ways {
+  readonly start: string;
+  readonly stop: string;
+  readonly restart: string;
+  readonly upgrade: string;
+  /** Sets a V8 flag, which only the process's own environment can do. */
+  setFlag(flag: string): string;
+  /** Gives a node with `--members` an empty directory. */
+  readonly empty: string;
+  readonly raiseLimits?: string;
+  readonly makeWritable?: string;
+}
+
+function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
+  switch (supervisor) {
+    case 'systemd':
+      return {
+        start: `sudo systemctl start ${name}`,
+        stop: `sudo systemctl stop ${name}`,
+        restart: `sudo systemctl restart ${name}`,
+        upgrade: `sudo systemctl restart ${name} (on one host after another)`,
+        // The variable replaces that of the unit, on whose young generation the heap budget relies.
+        setFlag: (flag) => `NODE_OPTIONS="--max-semi-space-size=8 ${flag}" in /etc/default/omnikv`,
+        empty: `move everything out of its cluster directory, and run sudo systemctl restart ${name}`,
+        raiseLimits: `Raise LimitNOFILE or LimitFSIZE with sudo systemctl edit ${name}, and start the unit again.`,
+        makeWritable: `The unit can write only to its own directory: add ReadWritePaths= with sudo systemctl edit ${name}.`,
+      };
+    case 'kubernetes':
+      return {
+        start: `kubectl delete pod ${name}`,
+        stop: `kubectl scale statefulset ${name.replace(/-\d+$/, '')} --replicas=0`,
+        restart: `kubectl delete pod ${name}`,
+        upgrade: 'deploy/update-pods.sh (after you have applied the new image)',
+        setFlag: (flag) => `NODE_OPTIONS=${flag} under env in the StatefulSet`,
+        empty: `run kubectl delete pvc data-${name} --wait=false, and then kubectl delete pod ${name}`,
+        raiseLimits: `Raise the limit in the container runtime of the pod's machine, and run kubectl delete pod ${name}.`,
+        makeWritable: 'Only the volumes of the pod are writable: use a path in one of them.',
+      };
+    case 'container':
+      return {
+        start: 'docker start CONTAINER',
+        stop: 'docker stop CONTAINER',
+        restart: 'docker restart CONTAINER',
+        upgrade: 'docker compose up --detach --wait SERVICE (for one node after another)',
+        setFlag: (flag) => `NODE_OPTIONS=${flag} in the environment of the containers`,
+        empty: 'remove its container and its volume, and create them again',
+        raiseLimits:
+          'Create the container again with --ulimit nofile=65536, or with ulimits in the Compose file.',
+        makeWritable: 'Only the volumes of the container are writable: use a path in one of them.',
+      };
+    case 'other': {
+      const start = hasMembers ? 'omnikv run --members LIST' : 'omnikv run';
+      return {
+        start,
+        stop: 'omnikv stop',
+        restart: `omnikv stop && ${start}`,
+        upgrade: `omnikv stop && ${start} (on one host after another)`,
+        setFlag: (flag) => `NODE_OPTIONS=${flag} in the environment of omnikv run`,
+        empty: 'move everything out of its cluster directory, and start it again',
+      };
+    }
+  }
+}
+
+/** A command that acts on the processes of nodes, and not on the Redis gateway or another directory. */
+const PROCESS_COMMAND =
+  /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
+const V8_FLAG = /OMNIKV_NODE_OPTIONS=(--[\w=-]+)(?: omnikv start)?/g;
+
+/** Replaces the commands and variables in a text that do not work under the supervisor. */
+export function fitText(text: string, supervision: Supervision | undefined): string {
+  if (supervision === undefined) return text;
+  const ways = waysOf(supervision);
+  return text
+    .replaceAll(V8_FLAG, (_, flag: string) => ways.setFlag(flag))
+    .replaceAll(PROCESS_COMMAND, (_, verb: string, rolling: string | undefined) => {
+      if (verb === 'restart') return rolling === undefined ? ways.restart : ways.upgrade;
+      return verb === 'stop' ? ways.stop : ways.start;
+    });
+}
+
+/** The errors whose message, which a node writes, contains advice and no text of a user. */
+export function hasAdviceInMessage(code: ErrorId): boolean {
+  return code === 'OMNIKV_DISK_FULL' || code === 'OMNIKV_UPGRADE_PENDING';
+}
+
+/** In the advice for these errors, `omnikv member replace` is the remedy for lost data. */
+const DATA_ERRORS: readonly ErrorId[] = [
+  'OMNIKV_CORRUPT_DATA',
+  'OMNIKV_DATA_MISSING',
+  'OMNIKV_DEGRADED',
+  'OMNIKV_INVALID_CONFIG',
+  'OMNIKV_NO_QUORUM',
+];
+const REPLACE_SENTENCE =
+  /(?:^|(?<=\. ))[^.]*(?:omnikv member replace|Replace this node)[^.]*(?:\. ?|$)/g;
+
+/** Replaces the advice that takes other steps under the supervisor. `fitText` does the rest. */
+export function fitSuggestions(
+  { code, suggestions }: { readonly code: ErrorId; readonly suggestions: readonly string[] },
+  supervision: Supervision | undefined,
+): readonly string[] {
+  if (supervision === undefined) return suggestions;
+  const { supervisor, hasMembers } = supervision;
+  const { empty, raiseLimits, makeWritable } = waysOf(supervision);
+  if (
+    DATA_ERRORS.includes(code) &&
+    suggestions.some((text) => text.search(REPLACE_SENTENCE) >= 0)
+  ) {
+    const others = suggestions.map((text) => text.replaceAll(REPLACE_SENTENCE, '').trim());
+    return [...others.filter((text) => text !== ''), replacement(supervision)];
+  }
+  if (code === 'OMNIKV_STATES_DIFFER') {
+    // The node that differs need not be the one on this host.
+    const how = hasMembers
+      ? 'start it with an empty directory'
+      : 'use omnikv invite node --replace';
+    return suggestions.map((text) => text.replaceAll(REPLACE_SENTENCE, `To replace it, ${how}.`));
+  }
+  if (code === 'OMNIKV_IDENTITY_MISMATCH') return [...suggestions, replacement(supervision)];
+  if (code === 'OMNIKV_NO_CREDENTIALS') return ['Restore the file.', replacement(supervision)];
+  if (code === 'OMNIKV_PROCESS_LIMIT' && raiseLimits !== undefined) return [raiseLimits];
+  if (code === 'OMNIKV_NODE_REMOVED' && hasMembers) {
+    return [`Take the node out of --members, and stop it. To let it join again instead, ${empty}.`];
+  }
+  if (code === 'OMNIKV_NETWORK_DISK' && supervisor === 'kubernetes') {
+    return ['Give the claims a storage class with block volumes, instead of NFS or SMB.'];
+  }
+  return suggestions.map((text) => {
+    if (text.startsWith('That file system is read-only'))
+      return `${text} ${makeWritable ?? ''}`.trim();
+    const isNodePort = code === 'OMNIKV_PORT_IN_USE' && text.includes("node's configuration");
+    return isNodePort && hasMembers
+      ? 'Stop the other program, or change the port in --members.'
+      : text;
+  });
+}
+
+function replacement(supervision: Supervision): string {
+  const { empty, start } = waysOf(supervision);
+  const steps = supervision.hasMembers
+    ? empty
+    : `run omnikv invite node --replace ${supervision.pid ?? 'NODE'} on another member, the printed omnikv join with --force here, and ${start}`;
+  return `To replace the node while a majority of the others runs, ${steps}. Without that majority, use omnikv restore.`;
+}
