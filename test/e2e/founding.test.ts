@@ -148,6 +148,18 @@ describe('three nodes with one list and one token', () => {
     expect(search).toThrow(expect.objectContaining({ status: 1 }));
   });
 
+  it('reject the directory of another entry, but follow a list in which all have moved', async () => {
+    await Promise.all([...running.values()].map((node) => node.stop()));
+    const [first, second, third] = addresses as [string, string, string];
+    addresses = [second, first, third];
+    expect(await start(0).ended).toBe(78);
+    // Two nodes take over the old address of another one.
+    addresses = [second, third, `127.0.0.1:${(await freePorts(1))[0]}`];
+    for (const host of [0, 1, 2]) start(host);
+    await allReady();
+    expect(await ask(1, 'get', 'key')).toBe('kept');
+  });
+
   it('do not mistake data without its cluster.toml for an empty directory', async () => {
     await running.get(1)!.stop();
     rmSync(`${directoryOf(1)}/config/cluster.toml`);

@@ -6,6 +6,7 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
+import { readAddressesFile } from '../config/addresses-file.js';
 import type { NetworkConfig } from '../config/network-config.js';
 import { loadNodeConfig } from '../config/node-config.js';
 import { withNetwork } from '../config/templates.js';
@@ -23,15 +24,19 @@ interface CommandLine {
 }
 
 /**
- * Changes nothing if the file has another entry of the list, because the volume then probably
- * belongs to another node. `runHere` reports that.
+ * Changes nothing if only this node's entry differs, and the list still has all known addresses. The
+ * volume then probably belongs to another node, which `runHere` reports.
  */
 export function followMove(cluster: Cluster, given: CommandLine): void {
   const { fileSystem, layout } = cluster;
   const [pid, ...others] = cluster.pids;
   if (pid === undefined || others.length > 0) return;
   const { network: stored } = loadNodeConfig({ fileSystem, layout, pid });
-  if (stored === undefined || !hasMoved(stored, given)) return;
+  const nodes = readAddressesFile(fileSystem, layout.addressesFile(pid))?.nodes ?? [];
+  const known = nodes.flatMap(({ address, standing }) =>
+    standing === 'member' ? (address ?? []) : [],
+  );
+  if (stored === undefined || !hasMoved(stored, known, given)) return;
   requireOwner(layout, [pid]);
   const path = layout.nodeConfigFile(pid);
   const text = new TextDecoder().decode(reading(path, () => fileSystem.readFile(path)));
@@ -46,11 +51,13 @@ export function followMove(cluster: Cluster, given: CommandLine): void {
 
 function hasMoved(
   stored: NetworkConfig,
+  known: readonly string[],
   { members, network, isListenGiven }: CommandLine,
 ): boolean {
   const address = formatEndpoint(stored.advertise);
   if (address !== formatEndpoint(network.advertise)) {
-    return !members.map(formatEndpoint).includes(address);
+    const listed = members.map(formatEndpoint);
+    return [address, ...known].some((each) => !listed.includes(each));
   }
   // The name is the same, but `--listen` may follow the IP address of a container.
   const isOther = formatEndpoint(stored.listen) !== formatEndpoint(network.listen);
