@@ -9,7 +9,7 @@ import { ALL_RIGHTS, type Rights } from '../../src/core/keyspace/execution/right
 import { findCommand } from '../../src/core/keyspace/commands/table.js';
 import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
 import { KvApplication } from '../../src/core/kv/kv-application.js';
-import { NO_OBSERVER } from '../../src/core/kv/model/state-observer.js';
+import { NO_OBSERVER } from '../../src/core/kv/state-observer.js';
 import { hashKey } from '../../src/core/kv/table/key-hash.js';
 import { DEFAULT_REDIS_WORK_LIMIT, MAX_REDIS_ALLOCATED_BYTES } from '../../src/core/limits.js';
 

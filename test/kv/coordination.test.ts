@@ -12,7 +12,7 @@ import {
   MAX_TICKETS,
   MAX_TRANSACTION_KEYS,
 } from '../../src/core/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../src/core/kv/model/state-observer.js';
+import { NO_OBSERVER } from '../../src/core/kv/state-observer.js';
 import { MAX_U64, type Value } from '../../src/core/kv/model/value.js';
 import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import type { Command, OperationReply } from '../../src/core/kv/operations/command.js';

@@ -18,7 +18,7 @@ import type { RowPage, RowRange, ScanBounds, ScanResult, StoredItem } from './mo
 import type { KeySpace } from './execute/key-space.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry, type TtlChange } from './model/expiry.js';
 import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
-import { NO_OBSERVER, type StateObserver } from './model/state-observer.js';
+import { NO_OBSERVER, type StateObserver } from './state-observer.js';
 import { ExpiryQueue } from './table/expiry-queue.js';
 
 /** With fewer keys than this, the whole store fits the CPU cache. */

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Page } from '../../../src/core/kv/redis/collection.js';
+import type { Page } from '../../../src/core/kv/redis/collections/collection.js';
 import type { CollectionOf, CollectionType, Edit } from '../../../src/core/kv/redis/effect.js';
 import { applyEdit, createCollection, patched } from '../../../src/core/kv/redis/values.js';
 import { Prng } from '../../../src/core/simulator/base/prng.js';

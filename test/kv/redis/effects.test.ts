@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { DecodeFailure } from '../../../src/core/codec/decode-failure.js';
 import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../../src/core/kv/model/state-observer.js';
+import { NO_OBSERVER } from '../../../src/core/kv/state-observer.js';
 import { readEffects } from '../../../src/core/kv/redis/effect-codec.js';
 import type { Effect } from '../../../src/core/kv/redis/effect.js';
 import { usageOf } from '../../../src/core/kv/redis/values.js';

@@ -1,7 +1,11 @@
 import { expect, it } from 'vitest';
 
-import { hashOfName, NameIndex, type Named } from '../../../src/core/kv/redis/name-index.js';
-import { Tree } from '../../../src/core/kv/redis/tree.js';
+import {
+  hashOfName,
+  NameIndex,
+  type Named,
+} from '../../../src/core/kv/redis/collections/name-index.js';
+import { Tree } from '../../../src/core/kv/redis/collections/tree.js';
 import { Prng } from '../../../src/core/simulator/base/prng.js';
 import { sweep } from '../../support/sweep.js';
 

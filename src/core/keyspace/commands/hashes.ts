@@ -1,7 +1,7 @@
 /** The commands on hashes. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Hash, HashField } from '../../kv/redis/collection.js';
+import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
 import {
   readCommand,
   writeCommand,

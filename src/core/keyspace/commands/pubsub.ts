@@ -6,7 +6,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Hash } from '../../kv/redis/collection.js';
+import type { Hash } from '../../kv/redis/collections/collection.js';
 import { integerOf } from '../model/arguments.js';
 import {
   NO_KEYS,

@@ -3,7 +3,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { isDue, NO_EXPIRY, timeLeftMs } from '../../kv/model/expiry.js';
 import { MAX_REDIS_KEY_BYTES, MAX_TTL_MS } from '../../kv/model/format-constants.js';
-import type { Page } from '../../kv/redis/collection.js';
+import type { Page } from '../../kv/redis/collections/collection.js';
 import type {
   Collection,
   CollectionOf,

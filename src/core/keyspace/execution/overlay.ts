@@ -11,7 +11,7 @@ import type { KvApplication } from '../../kv/kv-application.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
-import type { Page } from '../../kv/redis/collection.js';
+import type { Page } from '../../kv/redis/collections/collection.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
 import { bytesOfValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
 import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';

@@ -1,7 +1,7 @@
 /** What a Redis command declares, and what it can use while the leader executes it. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Page } from '../../kv/redis/collection.js';
+import type { Page } from '../../kv/redis/collections/collection.js';
 import type { CollectionOf, CollectionType, Edit, RedisValue } from '../../kv/redis/effect.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 

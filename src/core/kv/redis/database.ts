@@ -2,10 +2,10 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import type { Page } from './collection.js';
+import type { Page } from './collections/collection.js';
 import type { Collection, Edit, RedisValue } from './effect.js';
-import { hashOfName, NameIndex, type Named } from './name-index.js';
-import { Tree } from './tree.js';
+import { hashOfName, NameIndex, type Named } from './collections/name-index.js';
+import { Tree } from './collections/tree.js';
 import { applyEdit, createCollection, isDroppedWhenEmpty, typeOfEdit, usageOf } from './values.js';
 
 export interface RedisEntry {

@@ -13,7 +13,7 @@ import type {
   SetEdit,
   SortedSet,
   SortedSetEdit,
-} from './collection.js';
+} from './collections/collection.js';
 import type { StreamEdit } from './stream/edit.js';
 import type { Stream } from './stream/stream.js';
 

@@ -2,13 +2,13 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
-import type { Editable } from './collection.js';
+import type { Editable } from './collections/collection.js';
 import { EDIT_FORMATS } from './edit-codec.js';
 import type { Collection, CollectionOf, CollectionType, Edit, RedisValue } from './effect.js';
-import { StoredHash } from './hash.js';
-import { StoredList } from './list.js';
-import { StoredSet } from './member-set.js';
-import { StoredSortedSet } from './sorted-set.js';
+import { StoredHash } from './collections/hash.js';
+import { StoredList } from './collections/list.js';
+import { StoredSet } from './collections/member-set.js';
+import { StoredSortedSet } from './collections/sorted-set.js';
 import { Stream } from './stream/stream.js';
 
 interface TypeRules<Type extends CollectionType> {

@@ -2,7 +2,7 @@
 
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ChangeLog } from '../../keyspace/execution/change-log.js';
-import type { StateObserver } from '../../kv/model/state-observer.js';
+import type { StateObserver } from '../../kv/state-observer.js';
 import { DEFAULT_REDIS_WORK_LIMIT } from '../../limits.js';
 import type { ReplicaOptions } from '../replica-options.js';
 import type { Refusal } from '../requests/request.js';

@@ -1,7 +1,7 @@
 /** What SCAN, HSCAN, SSCAN and ZSCAN share. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { Page } from '../../../kv/redis/collection.js';
+import type { Page } from '../../../kv/redis/collections/collection.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../limits.js';
 import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
 import type { Arguments, Context, Meter } from '../../model/command.js';

@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
-import type { List, MemberSet, SortedSet } from '../../../kv/redis/collection.js';
+import type { List, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
 import {
   readCommand,

@@ -1,7 +1,7 @@
 /** The commands that add, read, find and remove the elements of a list. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { List } from '../../../kv/redis/collection.js';
+import type { List } from '../../../kv/redis/collections/collection.js';
 import { integerFrom, integerOf, optionOf, signedCountOf } from '../../model/arguments.js';
 import {
   readCommand,

@@ -1,7 +1,7 @@
 /** The commands that take elements from an end of a list, with and without blocking. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { List } from '../../../kv/redis/collection.js';
+import type { List } from '../../../kv/redis/collections/collection.js';
 import { countOf, optionOf } from '../../model/arguments.js';
 import {
   NO_KEYS,

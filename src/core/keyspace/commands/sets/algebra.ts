@@ -1,7 +1,7 @@
 /** The intersection, union and difference of sets. A missing key is an empty set. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { MemberSet } from '../../../kv/redis/collection.js';
+import type { MemberSet } from '../../../kv/redis/collections/collection.js';
 import { integerFrom, optionOf } from '../../model/arguments.js';
 import {
   ALL_KEYS,

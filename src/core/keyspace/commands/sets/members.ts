@@ -1,7 +1,7 @@
 /** The commands on the members of one set. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { MemberSet } from '../../../kv/redis/collection.js';
+import type { MemberSet } from '../../../kv/redis/collections/collection.js';
 import { countOf, signedCountOf } from '../../model/arguments.js';
 import {
   readCommand,

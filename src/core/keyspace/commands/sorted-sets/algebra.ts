@@ -4,7 +4,11 @@
  */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { MemberSet, ScoredMember, SortedSet } from '../../../kv/redis/collection.js';
+import type {
+  MemberSet,
+  ScoredMember,
+  SortedSet,
+} from '../../../kv/redis/collections/collection.js';
 import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
 import {
   NO_KEYS,

@@ -1,7 +1,7 @@
 /** Parses the intervals of sorted sets, and finds the ranks that they cover. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collection.js';
+import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import { integerOf } from '../../model/arguments.js';
 import type { Meter } from '../../model/command.js';
 import { parseBound } from '../../model/double.js';

@@ -1,7 +1,7 @@
 /** The commands on single members of a sorted set. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collection.js';
+import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import { optionOf } from '../../model/arguments.js';
 import {
   readCommand,

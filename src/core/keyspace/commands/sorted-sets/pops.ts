@@ -1,7 +1,7 @@
 /** The commands that take the lowest or highest members of a sorted set, with and without blocking. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collection.js';
+import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import { countOf, optionOf } from '../../model/arguments.js';
 import {
   NO_KEYS,

@@ -1,6 +1,6 @@
 /** The commands that read, count, copy and remove a range of a sorted set. */
 
-import type { ScoredMember } from '../../../kv/redis/collection.js';
+import type { ScoredMember } from '../../../kv/redis/collections/collection.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
 import {
   readCommand,

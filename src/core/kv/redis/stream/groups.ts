@@ -4,8 +4,8 @@
  */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import { Tree } from '../tree.js';
-import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../usage.js';
+import { Tree } from '../collections/tree.js';
+import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.js';
 import type { Consumer, Group, GroupEdit, Pending } from './edit.js';
 import { MAX_ID, MIN_ID, type StreamId } from './id.js';
 

@@ -1,8 +1,8 @@
 /** A Redis stream: its entries in the order of their ids, its counters and its consumer groups. */
 
-import type { Editable } from '../collection.js';
-import { Tree } from '../tree.js';
-import { ELEMENT_BYTES, STREAM_BYTES } from '../usage.js';
+import type { Editable } from '../collections/collection.js';
+import { Tree } from '../collections/tree.js';
+import { ELEMENT_BYTES, STREAM_BYTES } from '../collections/usage.js';
 import type { StreamCounters, StreamEdit } from './edit.js';
 import { idOfEntry, type StreamEntry } from './entry.js';
 import { Groups, type ReadonlyGroups } from './groups.js';

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { List, ListEdit } from './collection.js';
 import { Tree } from './tree.js';
 import { ELEMENT_BYTES, LIST_BYTES } from './usage.js';

@@ -1,5 +1,5 @@
-import type { Effect } from '../redis/effect.js';
-import type { Value } from './value.js';
+import type { Effect } from './redis/effect.js';
+import type { Value } from './model/value.js';
 
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being

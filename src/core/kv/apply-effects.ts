@@ -6,14 +6,14 @@
  * most once, and a key that exists before and after keeps its row.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { expiryOfTtl, NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import type { Store } from '../store.js';
-import { readEffects } from './effect-codec.js';
-import type { Effect, KeyEffect } from './effect.js';
-import { bytesOfValue, nativeKeyOf, valueOfBytes } from './native-keys.js';
-import type { RedisData } from './redis-data.js';
-import { patched } from './values.js';
+import type { ByteString } from '../codec/byte-string.js';
+import { expiryOfTtl, NO_EXPIRY, type Expiry } from './model/expiry.js';
+import type { Store } from './store.js';
+import { readEffects } from './redis/effect-codec.js';
+import type { Effect, KeyEffect } from './redis/effect.js';
+import { bytesOfValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
+import type { RedisData } from './redis/redis-data.js';
+import { patched } from './redis/values.js';
 
 type NativeChange =
   /** `value` is undefined if only the expiry has changed. */

@@ -6,7 +6,7 @@
  * Clients can observe this order, so the hash function belongs to the format (O3).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { Page } from './collection.js';
 import { Tree } from './tree.js';
 

@@ -1,6 +1,6 @@
 /** A set is a sorted flat array while it is small, and an index otherwise. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { MemberSet, Page, SetEdit } from './collection.js';
 import { MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
 import { hashOfName, NameIndex, type Named } from './name-index.js';

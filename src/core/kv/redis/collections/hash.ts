@@ -3,7 +3,7 @@
  * that shrinks becomes flat again, so that a hash from a snapshot continues in the same order.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { Hash, HashEdit, HashField, Page } from './collection.js';
 import { MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
 import { hashOfName, NameIndex, type Named } from './name-index.js';
