@@ -2,7 +2,7 @@
  * The blocked commands of one gateway. The leader holds no waiters, so the gateway tries a command
  * again when one of its keys has changed.
  *
- * Waiters stand in lines, in order of arrival. All waiters of a line want the same thing from the same
+ * Waiters are queued in lines, in order of arrival. All waiters of a line want the same thing from the same
  * key, so an attempt that finds nothing speaks for the whole line. A change wakes the first two; while
  * all attempts succeed, the next wave is twice as large.
  *

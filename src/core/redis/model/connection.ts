@@ -4,8 +4,6 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments, CommandSignature } from '../../keyspace/model/command.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
-export type { Arguments };
-
 /** The state of a connection that decides how the leader executes its commands. */
 export interface Caller {
   readonly protocol: ProtocolVersion;
