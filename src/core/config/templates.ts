@@ -70,7 +70,8 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
  * Returns the timing, batch and storage settings that differ from the defaults. `leader_priority`,
  * `logger_file_path`, `flexible_quorum` and `buffer_size` are never copied.
  */
-function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed }: NodeConfig) {
+function settingsOf(config: NodeConfig) {
+  const { omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed, redisWorkLimit } = config;
   const { electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout, batchSize } =
     omniPaxos;
   return {
@@ -84,6 +85,7 @@ function settingsOf({ omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowe
     segment_bytes: changed(segmentBytes, DEFAULT_SEGMENT_BYTES),
     sync: sync === 'always' ? undefined : `"${sync}"`,
     allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
+    work_limit: redisWorkLimit?.toString(),
   };
 }
 

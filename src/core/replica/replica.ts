@@ -12,6 +12,7 @@
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import {
   DEADLINE_CHECK_TICKS,
+  DEFAULT_REDIS_WORK_LIMIT,
   KEY_SORT_SLICE,
   HAND_OVER_ROUND_TRIPS,
   MAX_LEADERLESS_TICKS,
@@ -527,8 +528,19 @@ export class Replica {
   }
 
   #buildRedis(): RedisService {
+    const { pid, consensus, stateMachine, ports, handlers, memoryBudget } = this.#options;
+    const { wallMs = () => 0, redisWorkLimit = DEFAULT_REDIS_WORK_LIMIT } = this.#options;
     return new RedisService({
-      ...this.#options,
+      pid,
+      consensus,
+      stateMachine,
+      memoryBudget,
+      wallMs,
+      workLimit: redisWorkLimit,
+      clock: ports.clock,
+      logger: ports.logger,
+      firstId: this.#options.firstRelayId,
+      send: (to, notice) => handlers.onRelay(to, notice),
       connected: this.#connected,
       levels: this.#levels,
       logClock: this.#logClock,

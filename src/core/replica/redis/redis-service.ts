@@ -3,21 +3,22 @@
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ChangeLog } from '../../keyspace/execution/change-log.js';
 import type { StateObserver } from '../../kv/state-observer.js';
-import { DEFAULT_REDIS_WORK_LIMIT } from '../../limits.js';
-import type { ReplicaOptions } from '../replica-options.js';
 import type { Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
-import { ClockHold } from './clock-hold.js';
+import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 
-export type RedisServiceOptions = ReplicaOptions &
-  Pick<RoundsOptions, 'levels' | 'logClock' | 'memoryGuard' | 'diskRoom'> &
-  Pick<BatchRunnerOptions, 'authorizer'> & {
-    readonly connected: ReadonlySet<number>;
-    readonly isLoading: () => boolean;
-  };
+export interface RedisServiceOptions
+  extends
+    Omit<RoundsOptions, 'runner' | 'clockHold'>,
+    Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
+    Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send'> {
+  /** A number that is far from those of other nodes, and of this node's earlier runs. */
+  readonly firstId: number;
+  readonly isLoading: () => boolean;
+}
 
 /** The part of an observer that concerns native keys and locks. */
 type NativeObserver = Pick<StateObserver, 'onPut' | 'onDelete' | 'onTicket' | 'onLoaded'>;
@@ -32,23 +33,17 @@ export class RedisService {
   #changeLog: ChangeLog | undefined;
 
   constructor(options: RedisServiceOptions) {
-    const { stateMachine, ports, handlers, firstRelayId } = options;
-    const workLimit = options.redisWorkLimit ?? DEFAULT_REDIS_WORK_LIMIT;
+    const { stateMachine, firstId } = options;
     this.#options = options;
-    const { clock, logger } = ports;
-    this.clockHold = new ClockHold({ ...options, clock, workLimit, send: handlers.onRelay });
+    this.clockHold = new ClockHold(options);
     const runner = new BatchRunner({
       ...options,
       clockHold: this.clockHold,
       changeLog: () => this.#changes,
-      wallMs: options.wallMs ?? ((): number => 0),
-      memoryBudget: options.memoryBudget,
-      workLimit,
-      seed: firstRelayId % 2 ** 31,
-      logger,
+      seed: firstId % 2 ** 31,
     });
     this.rounds = new Rounds({ ...options, runner, clockHold: this.clockHold });
-    this.reads = new Reads({ stateMachine, runner, firstId: firstRelayId });
+    this.reads = new Reads({ stateMachine, runner, firstId });
     this.events = new EventFeed({
       stateMachine,
       prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
