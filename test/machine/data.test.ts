@@ -4,13 +4,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { runQuery } from '../../src/core/embedded/calls.js';
-import { decodeData, encodeData, NotData } from '../../src/core/machine/data-codec.js';
+import { decodeData, encodeData, type Purpose } from '../../src/core/machine/data-codec.js';
+import { NotData } from '../../src/core/machine/not-data.js';
 
 const copyOf = <T>(value: T): T => decodeData(encodeData(value)) as T;
 
-function problemOf(value: unknown): string {
+function problemOf(value: unknown, purpose?: Purpose): string {
   try {
-    return encodeData(value);
+    return encodeData(value, purpose);
   } catch (error) {
     if (error instanceof NotData) return error.describe('value');
     throw error;
@@ -84,6 +85,58 @@ describe('the codec', () => {
     let deep = {};
     for (let i = 0; i < 100_000; i++) deep = { deep };
     expect(problemOf(deep)).toMatch(/\.\.\. is nested more than 500 levels deep$/);
+  });
+});
+
+describe('a state', () => {
+  it('keeps its holes and its frozen objects, in a text that snapshots store', () => {
+    const seats: unknown[] = [];
+    seats[1] = undefined;
+    seats[4e9] = seats;
+    seats.length = 4e9 + 2;
+    const state = [
+      seats,
+      Object.freeze([1]),
+      Object.seal({ a: 1 }),
+      Object.preventExtensions({ b: 1 }),
+    ];
+    const text =
+      '[{"$":"Sparse","v":[4000000002,1,{"$":"undefined"},4000000000,{"$":"ref","v":1}]},' +
+      '{"$":"frozen","v":[1]},{"$":"sealed","v":{"a":1}},{"$":"fixed","v":{"b":1}}]';
+    expect(encodeData(state, 'state')).toBe(text);
+    expect(encodeData(decodeData(text), 'state')).toBe(text);
+    expect(Object.keys(runQuery((all) => all[0] as unknown[], state))).toEqual(['1', '4000000000']);
+  });
+
+  const define = (target: object, key: string, property: PropertyDescriptor) =>
+    Object.defineProperty(target, key, { enumerable: true, configurable: true, ...property });
+  const bytes = Uint8Array.of(1, 2, 3);
+
+  it.each<[object, string]>([
+    [Object.assign([1], { total: 1 }), '.total is an extra property of an array'],
+    [Object.assign(new Array(3), { '-1': 1 }), '["-1"] is an extra property of an array'],
+    [/a/.exec('a')!, '.index is an extra property of an array'],
+    [Object.assign(new Map(), { a: 1 }), '.a is an extra property of a Map'],
+    [Object.assign(new Date(0), { zone: 1 }), '.zone is an extra property of a Date'],
+    [Object.assign(Buffer.of(1), { type: 1 }), '.type is an extra property of a Buffer'],
+    [define({}, 'sum', { get: () => 1 }), '.sum is a getter or a setter'],
+    [define([0], '0', { get: () => 1 }), '[0] is a getter or a setter'],
+    [define({}, 'a', { value: 1, enumerable: false }), '.a is a property that is not enumerable'],
+    [define({}, 'a', { value: 1 }), '.a is a read-only property'],
+    [{ [Symbol('id')]: 1 }, '[Symbol(id)] is a property whose key is a symbol'],
+    [new Proxy({}, {}), ' is a Proxy'],
+    [
+      [bytes, bytes.subarray(1)],
+      ' is an object with two byte arrays that share memory; copy one of them',
+    ],
+  ])('is rejected if a snapshot would change it: %#', (value, problem) => {
+    expect(problemOf(value, 'state')).toBe(`value${problem}`);
+    expect(problemOf(value, 'initial')).toBe(`value${problem}`);
+  });
+
+  it('has stricter rules than a result, whose rules decide how an old log is replayed', () => {
+    expect(encodeData([/a/.exec('a'), define({}, 'a', { get: () => 1 })])).toBe('[["a"],{"a":1}]');
+    expect(problemOf([Buffer.from('a'), Buffer.from('b')], 'state')).toMatch(/^\[/);
   });
 });
 

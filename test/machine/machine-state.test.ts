@@ -49,6 +49,27 @@ describe('a definition', () => {
   });
 });
 
+describe('a checkpoint', () => {
+  const machine = defineMachine({
+    name: 'seats/1',
+    initial: () => Object.freeze({ seats: Object.freeze([]) as unknown as string[] }),
+    apply: (state, seat: number) => void (state.seats[seat] = 'ada'),
+  });
+
+  it('keeps the holes of an array, also if the initial state was frozen', () => {
+    const state = new MachineState(machine);
+    expect(state.run('5', CONTEXT).kind).toBe('applied');
+    const { seats } = new MachineState(machine, state.checkpoint()).current as { seats: string[] };
+    expect([seats.length, Object.entries(seats)]).toEqual([6, [['5', 'ada']]]);
+  });
+
+  it('reports a property that it would drop', () => {
+    expect(() => new MachineState(machine).run('-1', CONTEXT)).toThrow(
+      'state.seats["-1"] is an extra property of an array',
+    );
+  });
+});
+
 describe('a command that fails', () => {
   it.each([
     ['throw', 'half done'],

@@ -49,7 +49,7 @@ export async function spawnGuard(unstarted: Job): Promise<JobGuard> {
   shell.stdin.on('error', () => undefined);
   return {
     watch: (job, target) => void shell.stdin.write(`${target} ${JSON.stringify(job)}\n`),
-    // The first line stands in for the job, in case the command never started.
+    // If the command never started, the shell expects two more lines.
     dismiss: () => void shell.stdin.end('\n\n'),
   };
 }

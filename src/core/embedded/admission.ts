@@ -86,7 +86,7 @@ async function enroll(
   const connector = connectorOf(settings, (peer) =>
     endpointOf(settings, peer, admission.addresses?.[peer]),
   );
-  const client = clientOf(connector, () => admission.peers, deadlineMs);
+  const client = clientOf(connector, () => admission.peers, { deadlineMs });
   const operation = {
     kind: 'enroll',
     pid,

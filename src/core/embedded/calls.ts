@@ -2,8 +2,9 @@
 
 import { wrongCall } from '../client/kv/program-error.js';
 import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../errors.js';
-import { decodeData, encodeData, NotData } from '../machine/data-codec.js';
+import { decodeData, encodeData, type Purpose } from '../machine/data-codec.js';
 import { isThenable } from '../machine/machine-state.js';
+import { NotData } from '../machine/not-data.js';
 import { readOnlyView } from '../machine/read-only-view.js';
 
 const WAIT_FOR_MAJORITY = 'Call again once a majority of the nodes runs.';
@@ -23,7 +24,7 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
 };
 
 export function encodeCommand(command: unknown): string {
-  return encodeNamed('command', command);
+  return encodeNamed('command', command, 'logged');
 }
 
 /** Returns a copy of the query's value, which later commands cannot change. */
@@ -34,7 +35,7 @@ export function runQuery<State, Value>(query: (state: State) => Value, state: St
     throw wrongCall('the query of a read must be synchronous, because the state changes meanwhile');
   }
   if (typeof value !== 'object' && typeof value !== 'function') return value;
-  return decodeData(encodeNamed('query(state)', value)) as Value;
+  return decodeData(encodeNamed('query(state)', value, 'copy')) as Value;
 }
 
 /**
@@ -59,9 +60,9 @@ function optionsOf({ code, suggestions, cause }: OmnikvError) {
   return { cause, suggestions: step === undefined ? suggestions : [step] };
 }
 
-function encodeNamed(root: string, value: unknown): string {
+function encodeNamed(root: string, value: unknown, purpose: Purpose): string {
   try {
-    return encodeData(value);
+    return encodeData(value, purpose);
   } catch (error) {
     if (!(error instanceof NotData)) throw error;
     const message = `${error.describe(root)}, which cannot be copied as data`;

@@ -99,7 +99,10 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       pid === this.id
         ? new LocalConnection(this.#host.replica, handlers)
         : this.#sockets(pid, handlers);
-    this.#client = clientOf(connector, () => this.#knownNodes(), settings.deadlineMs);
+    this.#client = clientOf(connector, () => this.#knownNodes(), {
+      deadlineMs: settings.deadlineMs,
+      isPersistent: true,
+    });
   }
 
   get members(): readonly number[] {

@@ -74,11 +74,11 @@ export function connectorOf(
 export function clientOf(
   connector: Connector,
   findNodes: () => readonly number[],
-  deadlineMs: number,
+  defaults: { readonly deadlineMs: number; readonly isPersistent?: boolean },
 ): Client {
   const maxSessions = MAX_CLIENT_SESSIONS;
   return new Client(
-    new CallbackClient({ findNodes, connector, ports: realPorts, maxSessions, deadlineMs }),
+    new CallbackClient({ findNodes, connector, ports: realPorts, maxSessions, ...defaults }),
   );
 }
 

@@ -14,6 +14,9 @@
  *     Map                keys and values, alternating
  *     Object             as Map, for an object that has a property named `$`
  *     Dictionary         as Map, for an object without a prototype
+ *     Sparse             an array with holes: its length, then indices and elements, alternating
+ *     frozen, sealed,    the object on which `Object.freeze`, `seal` or `preventExtensions` was
+ *       fixed            called
  *     ref                the number of an earlier object, counted from 0 in order of appearance
  *
  * Decoding keeps the order of keys, shared references and cycles. Otherwise a node that has loaded
@@ -21,27 +24,37 @@
  */
 
 import { MAX_MACHINE_DATA_DEPTH } from '../limits.js';
+import { isIndexOf, LossCheck } from './loss-check.js';
+import { NotData, stepOf } from './not-data.js';
 
-/** The value contains something that is not data. */
-export class NotData extends Error {
-  /** The property accesses that lead to the offending value, such as `.users[3].onChange`. */
-  path = '';
+/**
+ * The rules for a command or a result must never change. They decide whether a command takes effect,
+ * and every version that replays the log must decide the same.
+ *
+ * | purpose   | holes    | what the text cannot hold, such as a getter | frozen objects |
+ * |-----------|----------|---------------------------------------------|----------------|
+ * | `logged`  | rejected | copied or left out                          | thawed         |
+ * | `copy`    | kept     | copied or left out                          | thawed         |
+ * | `initial` | kept     | rejected                                    | thawed         |
+ * | `state`   | kept     | rejected                                    | kept           |
+ */
+export type Purpose = 'logged' | 'copy' | 'initial' | 'state';
 
-  /** `root` names the whole value. */
-  describe(root: string): string {
-    const path = this.path.length > 200 ? `${this.path.slice(0, 200)}...` : this.path;
-    return `${root}${path} is ${this.message}`;
-  }
+interface Encoding {
+  readonly purpose: Purpose;
+  /** The number of each object that has been written. */
+  readonly seen: Map<object, number>;
+  /** Undefined if a copy may differ from the value. */
+  readonly check: LossCheck | undefined;
 }
 
-/** The number of each object that has been written. */
-type Seen = Map<object, number>;
-
 /** Throws `NotData`, or whatever a getter of the value throws. */
-export function encodeData(value: unknown): string {
-  return typeof value === 'object' && value !== null
-    ? encodeObject(value, new Map(), 0)
-    : encodePrimitive(value);
+export function encodeData(value: unknown, purpose: Purpose = 'logged'): string {
+  if (typeof value !== 'object' || value === null) return encodePrimitive(value);
+  const check = purpose === 'state' || purpose === 'initial' ? new LossCheck() : undefined;
+  const text = encodeObject(value, { purpose, seen: new Map(), check }, 0);
+  check?.finish();
+  return text;
 }
 
 export function decodeData(text: string): unknown {
@@ -88,23 +101,18 @@ function encodePrimitive(value: unknown): string {
 }
 
 /** `key` is the value's place in its parent, for the error message. */
-function encodeChild(value: unknown, key: unknown, seen: Seen, depth: number): string {
+function encodeChild(value: unknown, key: unknown, encoding: Encoding, depth: number): string {
   try {
     if (typeof value !== 'object' || value === null) return encodePrimitive(value);
-    return encodeObject(value, seen, depth + 1);
+    return encodeObject(value, encoding, depth + 1);
   } catch (error) {
     if (error instanceof NotData) error.path = stepOf(key) + error.path;
     throw error;
   }
 }
 
-function stepOf(key: unknown): string {
-  if (typeof key === 'number' || typeof key === 'bigint') return `[${key}]`;
-  if (typeof key !== 'string') return '[key]';
-  return /^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
-}
-
-function encodeObject(value: object, seen: Seen, depth: number): string {
+function encodeObject(value: object, encoding: Encoding, depth: number): string {
+  const { seen, check, purpose } = encoding;
   const number = seen.get(value);
   if (number !== undefined) return tagged('ref', String(number));
   if (depth >= MAX_MACHINE_DATA_DEPTH) {
@@ -112,20 +120,26 @@ function encodeObject(value: object, seen: Seen, depth: number): string {
   }
   seen.set(value, seen.size);
   const name = classOf(value);
+  const integrity = check?.inspect(value, name);
+  const text = encodeContent(value, name, encoding, depth);
+  return integrity !== undefined && purpose === 'state' ? tagged(integrity, text) : text;
+}
+
+function encodeContent(value: object, name: string, encoding: Encoding, depth: number): string {
   switch (name) {
     case 'Object':
-      if (!Object.hasOwn(value, '$')) return encodeProperties(value, seen, depth);
-      return tagged(name, encodePairs(Object.entries(value), seen, depth));
+      if (!Object.hasOwn(value, '$')) return encodeProperties(value, encoding, depth);
+      return tagged(name, encodePairs(Object.entries(value), encoding, depth));
     case 'Dictionary':
-      return tagged(name, encodePairs(Object.entries(value), seen, depth));
+      return tagged(name, encodePairs(Object.entries(value), encoding, depth));
     case 'Array':
       // `forEach` and `map` skip a hole, but would visit the `undefined` that replaced it.
-      if (hasHoles(value as unknown[])) throw new NotData('an array with holes');
-      return encodeElements(value as unknown[], seen, depth);
+      if (hasHoles(value as unknown[])) return encodeSparse(value as unknown[], encoding, depth);
+      return encodeElements(value as unknown[], encoding, depth);
     case 'Map':
-      return tagged(name, encodePairs(value as Map<unknown, unknown>, seen, depth));
+      return tagged(name, encodePairs(value as Map<unknown, unknown>, encoding, depth));
     case 'Set':
-      return tagged(name, encodeElements(value as Set<unknown>, seen, depth));
+      return tagged(name, encodeElements(value as Set<unknown>, encoding, depth));
     case 'Date':
       return tagged(name, encodePrimitive((value as Date).getTime()));
     case 'Uint8Array':
@@ -143,25 +157,42 @@ function hasHoles(array: readonly unknown[]): boolean {
   return false;
 }
 
-function encodeProperties(object: object, seen: Seen, depth: number): string {
+function encodeSparse(array: readonly unknown[], encoding: Encoding, depth: number): string {
+  if (encoding.purpose === 'logged') throw new NotData('an array with holes');
+  // The length may be billions, so only the elements that exist are visited.
+  const indices = Object.keys(array)
+    .filter((key) => isIndexOf(array, key))
+    .map(Number);
+  const parts = indices.map((at) => `,${at},${encodeChild(array[at], at, encoding, depth)}`);
+  return tagged('Sparse', `[${array.length}${parts.join('')}]`);
+}
+
+function encodeProperties(object: object, encoding: Encoding, depth: number): string {
   let text = '';
   for (const key of Object.keys(object)) {
-    const child = encodeChild((object as Record<string, unknown>)[key], key, seen, depth);
+    const child = encodeChild((object as Record<string, unknown>)[key], key, encoding, depth);
     text += `${text === '' ? '' : ','}${JSON.stringify(key)}:${child}`;
   }
   return `{${text}}`;
 }
 
-function encodeElements(elements: Iterable<unknown>, seen: Seen, depth: number): string {
+function encodeElements(elements: Iterable<unknown>, encoding: Encoding, depth: number): string {
   const parts: string[] = [];
-  for (const element of elements) parts.push(encodeChild(element, parts.length, seen, depth));
+  for (const element of elements) parts.push(encodeChild(element, parts.length, encoding, depth));
   return `[${parts.join(',')}]`;
 }
 
-function encodePairs(pairs: Iterable<[unknown, unknown]>, seen: Seen, depth: number): string {
+function encodePairs(
+  pairs: Iterable<[unknown, unknown]>,
+  encoding: Encoding,
+  depth: number,
+): string {
   const parts: string[] = [];
   for (const [key, value] of pairs) {
-    parts.push(encodeChild(key, undefined, seen, depth), encodeChild(value, key, seen, depth));
+    parts.push(
+      encodeChild(key, undefined, encoding, depth),
+      encodeChild(value, key, encoding, depth),
+    );
   }
   return `[${parts.join(',')}]`;
 }
@@ -199,6 +230,19 @@ function reviveTag(tag: unknown, content: unknown, objects: object[]): unknown {
       return numbered(Buffer.from(content as string, 'base64'));
     case 'Uint8Array':
       return numbered(new Uint8Array(Buffer.from(content as string, 'base64')));
+    case 'frozen':
+      return Object.freeze(revive(content, objects));
+    case 'sealed':
+      return Object.seal(revive(content, objects));
+    case 'fixed':
+      return Object.preventExtensions(revive(content, objects));
+    case 'Sparse': {
+      const array = numbered<unknown[]>([]);
+      const [length, ...pairs] = content as unknown[];
+      revivePairs(pairs, objects, (at, value) => (array[at as number] = value));
+      array.length = length as number;
+      return array;
+    }
     case 'Set': {
       const set = numbered(new Set());
       for (const element of content as unknown[]) set.add(revive(element, objects));

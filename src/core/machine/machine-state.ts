@@ -12,8 +12,9 @@
 import { OmnikvError, reasonOf } from '../errors.js';
 import { MAX_MACHINE_MESSAGE_LENGTH, checkMachineData } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
-import { decodeData, encodeData, NotData } from './data-codec.js';
+import { decodeData, encodeData, type Purpose } from './data-codec.js';
 import type { AnyMachine, ApplyContext } from './machine.js';
+import { NotData } from './not-data.js';
 
 export type Outcome = Extract<OperationReply, { kind: 'applied' | 'threw' }>;
 
@@ -38,7 +39,12 @@ export class MachineState {
   /** Starts from an encoded state, or else from the initial one. Throws `OMNIKV_INVALID_MACHINE`. */
   constructor(machine: AnyMachine, encoded?: string) {
     this.#machine = machine;
-    this.#checkpoint = encoded ?? this.#encode(this.#create('initial', () => machine.initial()));
+    this.#checkpoint =
+      encoded ??
+      this.#encode(
+        this.#create('initial', () => machine.initial()),
+        'initial',
+      );
     // The initial state is decoded too, so that nodes in one process never share an object.
     this.#state = this.#decode();
   }
@@ -55,7 +61,7 @@ export class MachineState {
 
   /** Encodes the current state. Throws `OMNIKV_INVALID_MACHINE`. */
   encode(): string {
-    return this.#encode(this.#state);
+    return this.#encode(this.#state, 'state');
   }
 
   /** Like `encode`, but also shortens the next rollback. */
@@ -106,10 +112,10 @@ export class MachineState {
     this.checkpoint();
   }
 
-  #encode(state: object): string {
+  #encode(state: object, purpose: Purpose): string {
     const machine = this.#machine;
     try {
-      return encodeData(machine.save === undefined ? state : machine.save(state));
+      return encodeData(machine.save === undefined ? state : machine.save(state), purpose);
     } catch (cause) {
       const root = machine.save === undefined ? 'state' : 'save(state)';
       const reason = cause instanceof NotData ? cause.describe(root) : reasonOf(cause);
