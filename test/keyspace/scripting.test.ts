@@ -65,6 +65,13 @@ describe('a script', () => {
     expect(new LocalRedis().run('EVAL', body, '0')).toMatch(expected);
   });
 
+  test('can return a verbatim string', () => {
+    const redis = new LocalRedis();
+    redis.protocol = 3;
+    const body = "return {verbatim_string = {format = 'md', string = 'text'}}";
+    expect(redis.run('EVAL', body, '0')).toBe('=8\r\nmd :text\r\n');
+  });
+
   test('draws other random numbers in each run', () => {
     const redis = new LocalRedis();
     const draw = (): string => redis.run('EVAL', 'return math.random(1e9)', '0');

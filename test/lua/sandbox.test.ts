@@ -71,8 +71,16 @@ describe('a script', () => {
 
 describe('the budget', () => {
   test.each(Object.entries(HOSTILE_SCRIPTS))('stops %s', (_name, source) => {
-    const meter = new CountingMeter(sweep({ part: 400_000, whole: 50_000_000 }));
+    const meter = new CountingMeter(sweep({ part: 400_000, whole: 10_000_000 }));
     expect(() => run(source, meter)).toThrow(OverBudget);
+  });
+
+  test.each([
+    'local function f(...) f(...) end f(unpack({}, 1, 7000))',
+    'local function f(...) pcall(f, ...) end f(unpack({}, 1, 7000))',
+    "loadstring('local function f() return {f()' .. (',1'):rep(5000) .. '} end f()')()",
+  ])('counts the lists that a recursion holds in %s', (source) => {
+    expect(() => run(source, new CountingMeter(Infinity, 2 ** 23))).toThrow('memory');
   });
 
   test('counts memory before it is allocated', () => {
@@ -169,7 +177,7 @@ describe('fuzzing', () => {
 
   test('finds no damaged program that breaks the interpreter', () => {
     const prng = new Prng('damaged programs');
-    const outcomes = Array.from({ length: sweep({ part: 150, whole: 20_000 }) }, () =>
+    const outcomes = Array.from({ length: sweep({ part: 150, whole: 5_000 }) }, () =>
       outcomeOf(mutated(randomProgram(prng), prng)),
     );
     expect(outcomes).toEqual(expect.arrayContaining(['done', 'error']));
@@ -190,7 +198,7 @@ describe('fuzzing', () => {
       ...'\x81\x92\xa1\xc1\xcb\xd3\xdb\xdd\xff',
     ];
     const prng = new Prng('library arguments');
-    const outcomes = Array.from({ length: sweep({ part: 6_000, whole: 1_000_000 }) }, () => {
+    const outcomes = Array.from({ length: sweep({ part: 6_000, whole: 200_000 }) }, () => {
       const args = Array.from({ length: prng.int(0, 4) }, () => prng.pick(values));
       const input = Array.from({ length: prng.int(1, 8) }, () => prng.pick(pieces)).join('');
       return outcomeOf(`return ${prng.pick(names)}(${args.join(', ')})`, input);

@@ -73,6 +73,8 @@ export class Sandbox {
     environment.globals = this.globals;
     environment.stringMetatable = this.stringMetatable;
     this.options = options;
+    // The host may have printed a value since the last run, which gave it an address.
+    clearRunState();
     for (const name in options.globals) this.globals.set(name, options.globals[name]);
     try {
       return guarded(options.meter, () => firstOf(call(script, [], NATIVE_SITE)));

@@ -42,6 +42,8 @@ const CONNECTION_COMMANDS = new Set(
 );
 /** No command has a longer name, so a longer one need not be converted to lower case. */
 const MAX_NAME_LENGTH = 64;
+/** The work of creating an `Error` with its stack trace, and of throwing it. */
+const EXCEPTION_UNITS = 700;
 
 const UNKNOWN_COMMAND = 'ERR Unknown Redis command called from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
@@ -91,6 +93,11 @@ function integerOf(value: Value): number {
   return Math.trunc(toNumber(value) ?? 0);
 }
 
+function isUpTo(max: number, value: Value): boolean {
+  const integer = integerOf(value);
+  return integer >= 0 && integer <= max;
+}
+
 /** Scripts for Redis 6 expect the error of `redis.call` as a string, so `pcall` unwraps it. */
 function pcallWithMessage(args: Value[]): Result {
   const results = pcall(args);
@@ -116,7 +123,9 @@ function callCommand(
   const value = valueOfReply(reply, context);
   const isError =
     typeof reply === 'object' && reply !== null && 'kind' in reply && reply.kind === 'error';
-  return isError ? onError(value) : value;
+  if (!isError) return value;
+  context.charge(EXCEPTION_UNITS);
+  return onError(value);
 }
 
 /** Returns the text of an error if the values are no command. */
@@ -158,7 +167,7 @@ function commandOf(args: Arguments, context: Context): Command | ByteString {
 function errorReplyOf(args: Value[], context: Context): LuaTable {
   const [argument] = args;
   if (args.length !== 1 || typeof argument !== 'string') return errorTable(WRONG_ARGUMENTS);
-  context.charge(20 + (argument.length >> 2));
+  context.charge(40 + (argument.length >> 2));
   context.allocate(128 + argument.length);
   const text = beforeZero(argument.startsWith('-') ? argument.slice(1) : argument);
   const space = text.indexOf(' ');
@@ -167,6 +176,7 @@ function errorReplyOf(args: Value[], context: Context): LuaTable {
 }
 
 function isPermitted(values: Value[], context: Context): boolean {
+  context.charge(20);
   const args = argumentsOf(values, context);
   if (typeof args === 'string') raise(errorTable(args));
   const command = commandOf(args, context);
@@ -181,8 +191,7 @@ function isPermitted(values: Value[], context: Context): boolean {
     return true;
   } catch (error) {
     if (!(error instanceof DiscardError)) throw error;
-    // Creating and throwing the error took this long.
-    context.charge(1_000);
+    context.charge(EXCEPTION_UNITS);
     return false;
   }
 }
@@ -191,14 +200,14 @@ function isPermitted(values: Value[], context: Context): boolean {
 function log(args: Value[]): Result {
   if (args.length < 2) fail('redis.log() requires two arguments or more.');
   if (toNumber(args[0]) === undefined) fail('First argument must be a number (log level).');
-  if (!Object.values(LOG_LEVELS).includes(integerOf(args[0]))) fail('Invalid debug level.');
+  if (!isUpTo(LOG_LEVELS.LOG_WARNING, args[0])) fail('Invalid debug level.');
   return NO_VALUES;
 }
 
 /** Only checks the flags, because every write of a script is replicated. */
 function setReplication(args: Value[]): Result {
   if (args.length !== 1) fail('redis.set_repl() requires two arguments.');
-  if (!Object.values(REPLICATION).includes(integerOf(args[0]))) {
+  if (!isUpTo(REPLICATION.REPL_ALL, args[0])) {
     fail('Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
   }
   return NO_VALUES;

@@ -47,7 +47,9 @@ export function compileScript(body: ByteString, outer?: Meter): Script {
 
 function intentOf(shebang: ByteString, meter: Meter): Script['intent'] {
   meter.charge(4 * shebang.length);
-  const words = shebang.match(/[^\t-\r ]+/g)!.map((word) => word.replace(/(["'])(.*)\1$/, '$2'));
+  const words = shebang
+    .match(/[^\t-\r ]+/g)!
+    .map((word) => word.replace(/(["'])([^"']*)\1$/, '$2'));
   if (words.some((word) => /["']/.test(word))) {
     throw new CommandError('ERR Invalid engine in script shebang');
   }

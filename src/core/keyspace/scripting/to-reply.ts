@@ -45,7 +45,7 @@ export function replyOfValue(value: Value, context: Context, depth = 0): Reply {
   }
   if (!(value instanceof LuaTable)) return null;
   if (depth === MAX_SCRIPT_REPLY_DEPTH) return TOO_DEEP;
-  context.charge(2 * ITEM_UNITS);
+  context.charge(5 * ITEM_UNITS);
   context.allocate(4 * ITEM_BYTES);
   return scalarOf(value, context) ?? aggregateOf(value, context, depth + 1);
 }
@@ -108,7 +108,9 @@ export function withoutFinalBreaks(text: ByteString, context: Context): ByteStri
 
 /** Replaces line breaks, with which a script could forge further replies. */
 function lineOf(text: ByteString, context: Context): ByteString {
-  context.charge(4 + 2 * text.length);
+  context.charge(4 + (text.length >> 2));
+  if (!/[\r\n]/.test(text)) return text;
+  context.charge(16 * text.length);
   context.allocate(32 + text.length);
   return text.replace(/[\r\n]/g, ' ');
 }

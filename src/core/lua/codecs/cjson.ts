@@ -86,7 +86,7 @@ function cjsonLibrary(current: () => Settings): Members {
 }
 
 function onlyArgument(args: Value[]): Value[] {
-  charge(6);
+  charge(40);
   return args.length === 1 ? args : failOnArgument(0, 'expected 1 argument');
 }
 

@@ -1,5 +1,6 @@
 /** Compiles declarations and assignments. */
 
+import { chargeList } from '../runtime/meter.js';
 import { assign, environment } from '../runtime/operators.js';
 import { LuaTable, type Value } from '../runtime/values.js';
 import type { Assignment, Declaration, Expression, Index, Target } from '../syntax/tree.js';
@@ -114,6 +115,7 @@ function compileParallel({ targets, values, line }: Assignment, context: Context
   const list = compileList(values, context);
   context.nodeCount += 4;
   return (frame) => {
+    chargeList(operands.length);
     const places: Value[] = [];
     for (const operand of operands) places.push(operand(frame));
     const results = list(frame);

@@ -9,7 +9,7 @@ import {
   TailCall,
   VARARGS_SLOT,
 } from '../runtime/calls.js';
-import { charge } from '../runtime/meter.js';
+import { chargeList } from '../runtime/meter.js';
 import { index } from '../runtime/operators.js';
 import type { Site } from '../runtime/stack.js';
 import { firstOf, type Frame, LuaFunction, type Result, type Value } from '../runtime/values.js';
@@ -48,6 +48,7 @@ export function compileList(nodes: readonly Expression[], context: Context): Eva
   context.ascend();
   if (tail === undefined) return listOfFixedLength(heads);
   return (frame) => {
+    chargeList(heads.length);
     const values = new Array<Value>(heads.length + 1);
     for (let i = 0; i < heads.length; i++) values[i] = heads[i]!(frame);
     const rest = tail(frame);
@@ -55,7 +56,7 @@ export function compileList(nodes: readonly Expression[], context: Context): Eva
       values[heads.length] = rest;
       return values;
     }
-    charge(4 + rest.length);
+    chargeList(rest.length);
     values.pop();
     return appended(values, rest);
   };
@@ -72,6 +73,7 @@ function listOfFixedLength(items: readonly Evaluate[]): EvaluateList {
   if (items.length === 2) return (frame) => [a(frame), b(frame)];
   if (items.length === 3) return (frame) => [a(frame), b(frame), c(frame)];
   return (frame) => {
+    chargeList(items.length);
     const values = new Array<Value>(items.length);
     for (let i = 0; i < items.length; i++) values[i] = items[i]!(frame);
     return values;

@@ -26,7 +26,7 @@ const COMPILER_FRAMES = 2_000;
 
 /** Raises a Lua error if the source is invalid. */
 export function compileChunk(source: string, name: string): LuaFunction {
-  charge(100);
+  charge(500);
   allocate(1_024);
   occupy(COMPILER_FRAMES);
   const chunk = { name, label: labelOf(name) };

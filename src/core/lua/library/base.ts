@@ -13,7 +13,7 @@ import {
 } from '../runtime/arguments.js';
 import { call, protect } from '../runtime/calls.js';
 import { NEXT, NEXT_ELEMENT } from '../runtime/iterators.js';
-import { allocateString, charge } from '../runtime/meter.js';
+import { allocateString, charge, chargeList } from '../runtime/meter.js';
 import { endsAt, skipSpaces, toNumber, toText } from '../runtime/numbers.js';
 import {
   checkKey,
@@ -139,7 +139,7 @@ function loaded(compile: () => LuaFunction): Result {
 
 export function pcall(args: Value[]): Value[] {
   const callee = anyArgument(args, 0);
-  charge(4 + args.length);
+  chargeList(args.length);
   const outcome = protect(() => call(callee, args.slice(1), NATIVE_SITE));
   return outcome instanceof LuaError ? [false, outcome.value] : succeeded(outcome);
 }
@@ -200,7 +200,7 @@ function unpack(args: Value[]): Result {
   const last = args[2] === undefined ? table.length() : intArgument(args, 2);
   const count = Math.max(0, last - first + 1);
   if (count + args.length > MAX_VALUES) fail('too many results to unpack');
-  charge(2 + count);
+  chargeList(count);
   const values = new Array<Value>(count);
   for (let i = 0; i < count; i++) values[i] = table.get(first + i);
   return values;

@@ -68,7 +68,7 @@ export const TABLE: Members = {
     const length = table.length();
     if (length > 1) checkWritable(table);
     sortRange(table, 1, length, (a, b) => {
-      charge(3);
+      charge(5);
       if (order === undefined) return isLess(a, b, COMPARISON_SITE);
       return isTruthy(firstOf(call(order, [a, b], COMPARISON_SITE)));
     });

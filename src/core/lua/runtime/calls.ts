@@ -3,7 +3,7 @@
  * and then the local variables, starting with the parameters.
  */
 
-import { charge } from './meter.js';
+import { charge, chargeList } from './meter.js';
 import { enter, failAt, leave, LuaError, NATIVE_SITE, type Site, stack } from './stack.js';
 import {
   fieldOf,
@@ -36,7 +36,7 @@ export function call(callee: Value, args: Value[], site: Site, variable?: string
   if (!(callee instanceof LuaFunction)) {
     const handler = callee instanceof LuaTable ? callee.metatable?.getField(CALL) : undefined;
     if (!(handler instanceof LuaFunction)) failOnType(site, 'call', callee, variable);
-    charge(4 + args.length);
+    chargeList(args.length);
     return call(handler, [callee, ...args], site);
   }
   const { code } = callee;
@@ -62,7 +62,7 @@ export function frameWith(callee: LuaFunction, prototype: Prototype, args: Value
   const count = Math.min(parameterCount, args.length);
   for (let i = 0; i < count; i++) frame[FIRST_LOCAL_SLOT + i] = args[i];
   if (prototype.isVararg) {
-    charge(2 + args.length);
+    chargeList(args.length);
     frame[VARARGS_SLOT] = parameterCount === 0 ? args : args.slice(parameterCount);
   }
   return frame;

@@ -1,7 +1,7 @@
 /**
  * Counts the work and the memory of the running script. A unit of work stands for 10 to 20 ns of CPU
- * time. Memory is counted before it is allocated, and is never refunded. Frames and lists of
- * arguments cost only work, because the depth of the stack bounds them.
+ * time. Memory is counted before it is allocated, and is never refunded. Frames and short lists
+ * of arguments cost only work, because the depth of the stack bounds them.
  */
 
 /** Both methods receive positive integers, and throw when a budget ends. No script can catch that. */
@@ -18,6 +18,7 @@ const MAX_UNPAID_BYTES = 4_096;
 export const STRING_BYTES = 32;
 /** An element of an array, and the boxed number that it may refer to. */
 export const SLOT_BYTES = 24;
+const MAX_SHORT_LIST = 32;
 
 // A script runs synchronously, so one account serves all compiled code.
 const account = { meter: undefined as Meter | undefined, units: 0, bytes: 0 };
@@ -50,6 +51,12 @@ export function allocate(bytes: number): void {
 export function allocateString(length: number): void {
   charge(2);
   allocate(STRING_BYTES + length);
+}
+
+/** Charges for a list of arguments or results, which each call on the stack may hold a copy of. */
+export function chargeList(length: number): void {
+  charge(2 + length);
+  if (length > MAX_SHORT_LIST) allocate(12 * length);
 }
 
 /** Charges for bytes that the engine compares or searches with native code. */
