@@ -1,7 +1,7 @@
 /** A Lua 5.1 interpreter that counts its work, and gives a script nothing but what its host adds. */
 
 export { pcall, textOf } from './library/base.js';
-export { type Members, readOnlyTableOf, tableOf } from './library/define.js';
+export { type Members, readOnlyTableOf } from './library/define.js';
 export { type Meter, withMeter } from './runtime/meter.js';
 export { formatNumber, toInteger, toNumber, toText } from './runtime/numbers.js';
 export { type LuaError, raise } from './runtime/stack.js';

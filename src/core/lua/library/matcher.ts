@@ -10,7 +10,7 @@ const MAX_CAPTURES = 32;
 const MAX_DEPTH = 200;
 
 export const NO_MATCH = -1;
-// These stand in for the length of a capture.
+// A capture that has no length stores one of these instead.
 const UNFINISHED = -1;
 const POSITION = -2;
 
