@@ -40,6 +40,8 @@ export class Postponed extends Error {
 }
 
 const COMMAND_UNITS = 30;
+/** The work of creating an `Error` with its stack trace, and of throwing it. */
+const EXCEPTION_UNITS = 400;
 const EFFECT_UNITS = 70;
 const ITEM_UNITS = 8;
 /** The memory of one item of a reply besides its bytes. */
@@ -161,8 +163,9 @@ export class UnitContext implements Context, ViewOwner {
     try {
       return command.run(args, this);
     } catch (error) {
-      if (error instanceof CommandError) return error.reply;
-      throw error;
+      if (!(error instanceof CommandError)) throw error;
+      this.#budget.charge(EXCEPTION_UNITS);
+      return error.reply;
     } finally {
       this.#depth -= 1;
     }

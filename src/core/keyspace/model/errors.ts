@@ -3,26 +3,13 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { errorReply, type ErrorReply } from './reply.js';
 
-/**
- * A command fails with this reply. It has had no effect, unless the reply says otherwise, as that
- * of a partly completed DEL or FLUSHDB does.
- */
+/** A command fails with this reply. The rest of its EXEC or script goes on, as in Redis. */
 export class CommandError extends Error {
   readonly reply: ErrorReply;
 
   constructor(text: ByteString) {
     super(text);
     this.reply = errorReply(text);
-  }
-}
-
-/**
- * Redis would have executed the command, but omnikv cannot. Inside MULTI this discards the whole
- * transaction, because the program does not expect the other commands to run without this one.
- */
-export class LimitError extends CommandError {
-  constructor(readonly reason: ByteString) {
-    super(`ERR ${reason}`);
   }
 }
 
