@@ -74,6 +74,16 @@ describe('a stream', () => {
     expect(redis.run('XRANGE', 's', '-', '+').length).toBe(MAX_VALUE_BYTES + 40);
   });
 
+  it.each(['XRANGE s - +', 'XREAD STREAMS s 0', 'XINFO STREAM s'])(
+    'charges %s for every field',
+    (command) => {
+      const redis = new LocalRedis();
+      redis.run('XADD', 's', '1', ...Array<string>(20_000).fill(''));
+      redis.limits = { ...redis.limits, workUnits: 30_000 };
+      expect(redis.run(...words(command))).toMatch(/^-ERR/);
+    },
+  );
+
   it('keeps few large entries beyond an approximate MAXLEN', () => {
     const redis = new LocalRedis();
     const add = [...words('XADD s MAXLEN ~ 3 * f'), 'v'.repeat(5_000)];

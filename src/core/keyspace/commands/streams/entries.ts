@@ -24,7 +24,7 @@ import {
 import { CommandError, DiscardError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, OK, type Reply } from '../../model/reply.js';
 import { endArgument, idArgument, startArgument, storedCounter } from './arguments.js';
-import { RECORD_UNITS, entryReply, noSuchKey } from './replies.js';
+import { RECORD_UNITS, chargedEntryReply, entryReply, noSuchKey } from './replies.js';
 import { Trimming } from './trimming.js';
 
 /** The id that XADD asks for. A missing `id` stands for `*`. */
@@ -132,11 +132,15 @@ function xrange(args: Arguments, context: Context, isReversed: boolean): Reply {
   const entries = isReversed
     ? stream.range(to - length, to, true)
     : stream.range(from, from + length);
-  return context.items('array', length, entryReplies(entries));
-}
-
-function* entryReplies(entries: Iterable<StreamEntry>): Iterable<Reply> {
-  for (const entry of entries) yield entryReply(entry);
+  // Items that are built after this command has returned are sent in parts, outside its budget.
+  let isRunning = true;
+  const replies = function* (): Iterable<Reply> {
+    for (const entry of entries)
+      yield isRunning ? chargedEntryReply(entry, context) : entryReply(entry);
+  };
+  const reply = context.items('array', length, replies());
+  isRunning = false;
+  return reply;
 }
 
 function xdel(args: Arguments, context: Context): Reply {
