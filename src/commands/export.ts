@@ -8,14 +8,20 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
-import { errorIdOf } from '../core/errors.js';
+import { errorIdOf, OmnikvError } from '../core/errors.js';
 import { isStandardOutput, writeOutput } from '../core/files/index.js';
-import { EXPORT_FORMATS, writeRecords, type ExportFormat } from '../core/formats/index.js';
+import {
+  EXPORT_FORMATS,
+  writePieces,
+  writeRecords,
+  type ExportFormat,
+} from '../core/formats/index.js';
 import { printable } from '../core/text.js';
 
 interface ExportFlags extends DirectoryFlags {
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
+  readonly 'native-only': boolean;
 }
 
 export default class Export extends ClusterCommand {
@@ -24,7 +30,8 @@ export default class Export extends ClusterCommand {
   static override description =
     'The export is one consistent state, in key order: that of the running cluster, or of a backup. ' +
     'omnikv import restores every key, value, kind and remaining TTL from either format. The TTLs ' +
-    'in a backup are shortened by its age, and keys that have expired since then are left out.';
+    'in a backup are shortened by its age, and keys that have expired since then are left out. ' +
+    'Only JSON Lines can hold the data types, databases and binary keys of Redis.';
   static override examples = [
     '<%= config.bin %> export > data.ndjson',
     '<%= config.bin %> export --format csv',
@@ -45,6 +52,7 @@ export default class Export extends ClusterCommand {
       helpValue: 'FILE',
     }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
+    'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -105,13 +113,22 @@ export default class Export extends ClusterCommand {
     // which stops while it has no leader.
     const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : Date.now();
     const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
-    const { sorter } = sorted;
+    const { sorter, pieces, redisKeyCount } = sorted;
     try {
       noteAgeing(this.output, sorted, 'will not be exported');
       this.#keyCount = sorter.count;
+      const redisKeys = counted(redisKeyCount, 'Redis key');
+      if (redisKeyCount > 0 && flags['native-only']) this.output.note(`left out ${redisKeys}`);
+      else if (redisKeyCount > 0) {
+        if (format !== 'jsonl') throw cannotHold(redisKeys);
+        this.#keyCount += redisKeyCount;
+        // These lines come first, so that `import` sees at once that this is no list of operations.
+        yield* writePieces(pieces.sorted());
+      }
       yield* writeRecords(sorter.sorted(), format);
     } finally {
       sorter.close();
+      pieces.close();
     }
   }
 
@@ -120,4 +137,11 @@ export default class Export extends ClusterCommand {
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
     return await openNewSnapshot(this.reachCluster(flags), options);
   }
+}
+
+function cannotHold(redisKeys: string): OmnikvError {
+  const message = `the data has ${redisKeys} with a type, database or name that CSV cannot hold`;
+  return new OmnikvError('OMNIKV_USAGE', `${message}; nothing was exported`, {
+    suggestions: ['--format jsonl exports everything', '--native-only leaves those keys out'],
+  });
 }

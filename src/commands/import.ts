@@ -1,5 +1,5 @@
 /**
- * omnikv import: stores the keys of a JSON, CSV, .env, etcd or Consul file.
+ * omnikv import: stores the keys of a JSON, CSV, .env, etcd or Consul file, or of a running Redis.
  *
  * A list of operations runs line by line, as in `batch`, unless --prefix, --dry-run or --encoding
  * is given. All other input is validated completely before the first key is written.
@@ -16,9 +16,12 @@ import {
   putOf,
   recordsOfLine,
 } from '../cli/operations/import-lines.js';
+import { RedisImport } from '../cli/operations/import-redis.js';
 import { runOperation } from '../cli/operations/operation-outcome.js';
 import { counted } from '../cli/terminal/counted.js';
 import { progressBar } from '../cli/terminal/progress-bar.js';
+import type { Client } from '../core/client/index.js';
+import { bytesOfText } from '../core/codec/byte-string.js';
 import { OmnikvError } from '../core/errors.js';
 import { Input, rejectOtherKind } from '../core/files/index.js';
 import {
@@ -30,24 +33,53 @@ import {
   type StagedImport,
 } from '../core/formats/index.js';
 import { printable } from '../core/text.js';
+import { isRedisUrl, KeyWriter } from '../core/transfer/index.js';
 
 const PROGRESS_MS = 100;
 const REPEAT = 'Run the same import again: storing a key twice does no harm.';
+const FILE_FLAGS = [
+  'format',
+  'encoding',
+  'delimiter',
+  'quoting',
+  'header',
+  'key-column',
+  'value-column',
+] as const;
+const REDIS_FLAGS = ['password-file', 'redis-ca', 'skip-unsupported'] as const;
+
+interface RedisFlags extends BatchFlags {
+  readonly prefix: string | undefined;
+  readonly 'dry-run': boolean | undefined;
+  readonly 'password-file': string | undefined;
+  readonly 'redis-ca': string | undefined;
+  readonly 'skip-unsupported': boolean;
+}
+
+interface Stored {
+  readonly imported: number;
+  readonly error?: OmnikvError | undefined;
+}
 
 export default class Import extends BatchCommand {
-  static override summary = 'Store the keys of a JSON, CSV, .env, etcd or Consul file.';
+  static override summary = 'Store the keys of a JSON, CSV or .env file, of etcd, Consul or Redis.';
   static override description =
     'The format is detected: JSON Lines, a JSON array or object, CSV, TSV, .env, etcdctl get -w json ' +
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +
     'and existing keys are overwritten. A list of operations, such as the default output of omnikv ' +
-    'export, runs line by line as in omnikv batch; --format jsonl validates an export first.';
+    'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
+    'A redis:// or rediss:// URL copies a running Redis, with all its types, databases and TTLs. ' +
+    'If something cannot be copied, the command names it and writes nothing.';
   static override examples = [
     '<%= config.bin %> import data.ndjson --dir other',
     "printf 'key,value\\ncity,Berlin\\n' | <%= config.bin %> import --prefix places/",
     "printf 'DB_PORT=5432\\n' | <%= config.bin %> import --dry-run",
   ];
   static override args = {
-    file: stringArgument({ description: 'a file, or - for standard input (-)', ignoreStdin: true }),
+    file: stringArgument({
+      description: 'a file, a Redis URL, or - for standard input (-)',
+      ignoreStdin: true,
+    }),
   };
   static override flags = {
     format: option({ options: IMPORT_FORMATS })({
@@ -68,12 +100,29 @@ export default class Import extends BatchCommand {
       description: 'the column or field with the values',
       helpValue: 'NAME',
     }),
+    'password-file': string({
+      description: 'a file with the password of the Redis (REDISCLI_AUTH)',
+      helpValue: 'FILE',
+    }),
+    'redis-ca': string({ description: 'the authority to trust for rediss://', helpValue: 'FILE' }),
+    'skip-unsupported': boolean({ description: 'copy a Redis without what cannot be copied' }),
     ...batchFlags('import'),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
     const { prefix, encoding, 'dry-run': isDryRun } = flags;
+    const isRedis = isRedisUrl(args.file ?? '');
+    const misplaced = (isRedis ? FILE_FLAGS : REDIS_FLAGS).find(
+      (name) => flags[name] !== undefined,
+    );
+    if (misplaced !== undefined) {
+      throw usageError('import', `--${misplaced} is only for a ${isRedis ? 'file' : 'Redis URL'}`);
+    }
+    if (isRedis) {
+      await this.#importRedis(args.file!, flags);
+      return;
+    }
     const delimiter = ['tab', '\\t'].includes(flags.delimiter ?? '') ? '\t' : flags.delimiter;
     if (delimiter !== undefined && !/^[^"\r\n]+$/.test(delimiter)) {
       throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
@@ -138,20 +187,33 @@ export default class Import extends BatchCommand {
     this.conclude(answer, error);
   }
 
-  /** Stops at the first put that fails. */
-  async #store(
+  /** Stops at the first write that fails. */
+  async #store(staged: StagedImport, flags: BatchFlags): Promise<Stored> {
+    const { signal } = this.interruption;
+    const puts = { count: 0 };
+    return await this.#write(flags, staged, puts, async (client, writer) => {
+      await this.#putRecords(staged, client, flags, puts);
+      for (const piece of staged.pieces()) {
+        signal.throwIfAborted();
+        await writer.write(piece);
+      }
+      await writer.flush();
+    });
+  }
+
+  async #putRecords(
     staged: StagedImport,
+    client: Client,
     flags: BatchFlags,
-  ): Promise<{ readonly imported: number; readonly error?: OmnikvError | undefined }> {
-    const client = await this.openClient(flags);
+    puts: { count: number },
+  ): Promise<void> {
     const options = { deadlineMs: flags.timeout, changesAs: 'sessions' } as const;
-    let imported = 0;
     let failure: OmnikvError | undefined;
     const batch: BatchRun = new BatchRun({
       concurrency: flags.concurrency,
       run: async (operation) => {
         const outcome = await runOperation(client, operation, options);
-        if (outcome.kind === 'ok') imported += 1;
+        if (outcome.kind === 'ok') puts.count += 1;
         else {
           // An unknown outcome decides the exit status, as it does in a batch.
           if (failure === undefined || outcome.kind === 'unknown') failure = outcome.error;
@@ -162,26 +224,95 @@ export default class Import extends BatchCommand {
       write: () => undefined,
       onStop: () => undefined,
     });
-    const puts = function* () {
+    const lines = function* () {
       for (const record of staged.records()) {
         yield { line: 0, parsed: { kind: 'operation', operation: putOf(record) } } as const;
       }
     };
+    const { signal } = this.interruption;
+    signal.addEventListener('abort', () => batch.stop('the import was interrupted'));
+    await batch.run(lines());
+    if (failure !== undefined) throw failure;
+    signal.throwIfAborted();
+  }
+
+  async #importRedis(url: string, flags: RedisFlags): Promise<void> {
+    const isDryRun = flags['dry-run'] === true;
+    if (!isDryRun) this.reachCluster(flags);
+    const source = await RedisImport.open(url, {
+      passwordFile: flags['password-file'],
+      authorityFile: flags['redis-ca'],
+      prefix: bytesOfText(flags.prefix ?? ''),
+      signal: this.interruption.signal,
+      note: (text) => {
+        this.output.endLine();
+        this.output.note(text);
+      },
+    });
+    try {
+      await this.#withProgress('checking', () => source.surveyedShare, source.survey());
+      const isAccepted = (): boolean => source.obstacleCount === 0 || flags['skip-unsupported'];
+      const mayCopy = isAccepted() && !isDryRun;
+      const { imported, error } = mayCopy ? await this.#copy(source, flags) : { imported: 0 };
+      const { keyCount: keys, obstacleCount: skipped } = source;
+      const failure = error ?? (isAccepted() ? undefined : cannotCopy(skipped, imported));
+      if (failure === undefined) {
+        const done = isDryRun
+          ? `would import ${counted(keys, 'key')}`
+          : `imported ${counted(imported, 'key')}`;
+        this.output.line(`${done} (redis${skipped > 0 ? `, ${skipped} skipped` : ''})`);
+      }
+      this.conclude({ format: 'redis', keys, imported, skipped, dryRun: isDryRun }, failure);
+    } finally {
+      source.close();
+    }
+  }
+
+  async #copy(source: RedisImport, flags: BatchFlags): Promise<Stored> {
+    let count = 0;
+    const stored = await this.#write(flags, source, { count: 0 }, async (_client, writer) => {
+      const hasChanged = await source.copy(writer);
+      count = writer.keyCount;
+      if (!hasChanged) return;
+      this.output.endLine();
+      this.output.warn(
+        'the Redis accepted writes meanwhile, and the copy may lack them; stop its clients and import again',
+      );
+    });
+    return stored.error === undefined ? { imported: count } : stored;
+  }
+
+  /** Runs `work` with a progress bar. If it fails or is interrupted, the error says how far it got. */
+  async #write(
+    flags: BatchFlags,
+    total: { readonly keyCount: number; readonly work: number },
+    puts: { readonly count: number },
+    work: (client: Client, writer: KeyWriter) => Promise<void>,
+  ): Promise<Stored> {
+    const client = await this.openClient(flags);
+    const writer = new KeyWriter(client, { deadlineMs: flags.timeout });
     const { interruption } = this;
-    interruption.signal.addEventListener('abort', () => batch.stop('the import was interrupted'));
     interruption.begin();
     try {
-      await this.#withProgress('importing', () => imported / staged.keyCount, batch.run(puts()));
+      const share = (): number => (puts.count + writer.doneWork) / total.work;
+      await this.#withProgress('importing', share, work(client, writer));
+      return { imported: total.keyCount };
+    } catch (cause) {
+      await writer.settle();
+      const imported = Math.min(puts.count + writer.keyCount, total.keyCount);
+      const done = `${imported} of ${counted(total.keyCount, 'key')} imported`;
+      const isOwn = cause instanceof OmnikvError;
+      // An interruption closes the connection to a Redis, which is no failure of that server.
+      if (interruption.isInterrupted && (!isOwn || cause.code === 'OMNIKV_UNREACHABLE')) {
+        return { imported, error: interruption.error(done, [REPEAT]) };
+      }
+      if (!isOwn) throw cause;
+      const advice = { suggestions: [...cause.suggestions, REPEAT], cause };
+      return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, advice) };
     } finally {
       interruption.end();
       client.close();
     }
-    if (imported === staged.keyCount) return { imported };
-    const done = `${imported} of ${counted(staged.keyCount, 'key')} imported`;
-    if (failure === undefined) return { imported, error: interruption.error(done, [REPEAT]) };
-    const { code, message, suggestions } = failure;
-    const advice = { suggestions: [...suggestions, REPEAT], cause: failure };
-    return { imported, error: new OmnikvError(code, `${done}: ${message}`, advice) };
   }
 
   /** `share` is how much is done, from 0 to 1, or undefined if the total is not known. */
@@ -198,4 +329,12 @@ export default class Import extends BatchCommand {
       return await work.finally(() => clearInterval(timer));
     });
   }
+}
+
+function cannotCopy(obstacleCount: number, imported: number): OmnikvError {
+  const outcome = imported === 0 ? 'nothing was imported' : `${counted(imported, 'key')} imported`;
+  const message = `${counted(obstacleCount, 'item')} of the Redis cannot be copied; ${outcome}`;
+  return new OmnikvError('OMNIKV_INVALID_VALUE', message, {
+    suggestions: ['Change or delete them in Redis, or add --skip-unsupported to copy the rest.'],
+  });
 }

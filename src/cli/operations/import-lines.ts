@@ -3,7 +3,13 @@
  * value is any JSON, and the summary line that ends the output of `export --json`.
  */
 
-import { FormatError, readJsonLine, type KeyRecord } from '../../core/formats/index.js';
+import { OmnikvError } from '../../core/errors.js';
+import {
+  FormatError,
+  readJsonLine,
+  RedisRecordError,
+  type KeyRecord,
+} from '../../core/formats/index.js';
 import type { KeyOperation } from '../verbs/index.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 
@@ -28,6 +34,12 @@ export function parseImportLine(line: string): ParsedOperation | undefined {
     if (second !== undefined) return parsed;
     return record && { kind: 'operation', operation: putOf(record) };
   } catch (error) {
+    if (error instanceof RedisRecordError) {
+      const rejection = new OmnikvError('OMNIKV_USAGE', error.message, {
+        suggestions: [...error.advice],
+      });
+      return { kind: 'bad', column: 1, error: rejection };
+    }
     if (error instanceof FormatError) return parsed;
     throw error;
   }

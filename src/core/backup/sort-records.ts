@@ -1,6 +1,6 @@
 /** Sorts the keys and values of a snapshot by key, without holding the whole state in memory. */
 
-import { RecordSorter, type KeyRecord } from '../formats/index.js';
+import { PieceSorter, RecordSorter, type KeyRecord } from '../formats/index.js';
 import { isDue, NO_EXPIRY, timeLeftMs } from '../kv/model/expiry.js';
 import type { RowsPart } from '../kv/table/frozen-rows.js';
 import { Rows } from '../kv/table/rows.js';
@@ -8,6 +8,7 @@ import type { FileHandle } from '../platform/ports/index.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import { nextTurn } from './ended.js';
 import { readOpenSnapshot } from './read-snapshot.js';
+import { SnapshotPieces } from './redis-pieces.js';
 
 export interface SortOptions {
   readonly signal?: AbortSignal | undefined;
@@ -19,8 +20,11 @@ export interface SortOptions {
 }
 
 export interface SortedRecords {
-  /** The caller must close the sorter. */
+  /** The native keys. The caller must close both sorters. */
   readonly sorter: RecordSorter;
+  /** The keys that only Redis clients see. */
+  readonly pieces: PieceSorter;
+  readonly redisKeyCount: number;
   readonly ageing: Ageing;
   /** The keys that have a TTL, including the overdue ones. */
   readonly expiringKeyCount: number;
@@ -38,9 +42,21 @@ export async function sortRecords(
   let ageing = NO_AGEING;
   let expiringKeyCount = 0;
   let overdueKeyCount = 0;
+  let redisKeyCount = 0;
+  const pieces = new PieceSorter();
+  const redis = new SnapshotPieces(({ expiry, ...piece }) => {
+    const keyCount = Number(piece.isLast);
+    if (expiry !== NO_EXPIRY) expiringKeyCount += keyCount;
+    if (isDue(expiry, ageing.logMs)) overdueKeyCount += keyCount;
+    else {
+      redisKeyCount += keyCount;
+      pieces.add({ ...piece, ttlMs: piece.isLast ? timeLeftMs(expiry, ageing.logMs) : undefined });
+    }
+  });
   try {
     for (const { part } of readOpenSnapshot(file, name)) {
       if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
+      if (part.kind === 'redisKeys') redis.add(part);
       for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
         if (expiry !== NO_EXPIRY) expiringKeyCount += 1;
         if (isDue(expiry, ageing.logMs)) overdueKeyCount += 1;
@@ -49,9 +65,11 @@ export async function sortRecords(
       await nextTurn();
       signal?.throwIfAborted();
     }
-    return { sorter, ageing, expiringKeyCount, overdueKeyCount };
+    redis.end();
+    return { sorter, pieces, redisKeyCount, ageing, expiringKeyCount, overdueKeyCount };
   } catch (error) {
     sorter.close();
+    pieces.close();
     throw error;
   }
 }

@@ -18,6 +18,7 @@ import {
   type KeyRecord,
   type RecordSink,
 } from './record.js';
+import { pieceOfJson } from './redis-record.js';
 import type { TextChunks } from './text-input.js';
 
 /** The shape `json` means records with a key field and a value field. */
@@ -43,6 +44,8 @@ const RECORD_ADVICE = [
   '--format json-object stores each member of an object under its name',
 ];
 
+export class RedisRecordError extends FormatError {}
+
 /** Returns the shape that was found. */
 export async function readJson(
   chunks: TextChunks,
@@ -66,6 +69,13 @@ export function readJsonLine(text: string): readonly KeyRecord[] {
   const records: KeyRecord[] = [];
   const sink: RecordSink = {
     add: (record) => records.push(record),
+    addPiece: () => {
+      throw new RedisRecordError(
+        1,
+        'a Redis record cannot be part of a list of operations',
+        'omnikv import --format jsonl reads an export that has Redis keys',
+      );
+    },
     note: (note) => {
       throw new FormatError(1, note);
     },
@@ -175,6 +185,11 @@ class JsonReader implements JsonHandler {
 
   #addRecord(members: readonly JsonMember[], line: number): void {
     const op = fieldOf(members, 'op');
+    if (op?.text === '"redis"') {
+      const fields = members.map(({ name, node }) => [name, JSON.parse(node.text) as unknown]);
+      this.#sink.addPiece(pieceOfJson(Object.fromEntries(fields), line), line);
+      return;
+    }
     const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
     const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
     const chosen = [keyColumn.toLowerCase(), valueColumn.toLowerCase()];

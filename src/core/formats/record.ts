@@ -5,6 +5,7 @@
 
 import { MAX_TTL_MS } from '../kv/model/format-constants.js';
 import { parseU64, type Value } from '../kv/model/value.js';
+import type { KeyPiece } from '../transfer/key-piece.js';
 
 export interface KeyRecord {
   readonly key: string;
@@ -16,6 +17,7 @@ export interface KeyRecord {
 /** Where a reader delivers what it finds. */
 export interface RecordSink {
   add(record: KeyRecord, line: number): void;
+  addPiece(piece: KeyPiece, line: number): void;
   /** Reports something that was left out or assumed. A repeated note is shown once. */
   note(text: string): void;
 }

@@ -6,11 +6,15 @@
  * once.
  */
 
+import { bytesOfText } from '../codec/byte-string.js';
 import { OmnikvError } from '../errors.js';
 import { nameOfInput, type Input } from '../files/index.js';
 import { checkKey, checkValue } from '../kv/model/validate.js';
+import { describeKey, exceededLimit, workOf, type KeyPiece } from '../transfer/key-piece.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
+import { PieceSequence } from './piece-sequence.js';
+import { PieceSorter } from './piece-sorter.js';
 import { readCsv } from './read-csv.js';
 import { readEnv } from './read-env.js';
 import { readJson } from './read-json.js';
@@ -31,13 +35,17 @@ export interface StageOptions extends CsvChoice {
 
 export interface StagedImport {
   readonly format: ImportFormat;
-  /** Distinct keys. */
+  /** Distinct keys, including those of Redis records. */
   readonly keyCount: number;
+  /** The number of `records`, plus `workOf` for each of the `pieces`. */
+  readonly work: number;
   /** Records that a later record with the same key replaces. */
   readonly duplicateCount: number;
   readonly notes: readonly string[];
   /** In key order, with the last value of each key. */
   records(): Iterable<KeyRecord>;
+  /** The Redis records. Of a key that occurs twice, the later pieces replace the earlier ones. */
+  pieces(): Iterable<KeyPiece>;
   close(): void;
 }
 
@@ -48,41 +56,76 @@ const MAX_NOTES = 20;
  * the line if there is one. Errors of the input or the temporary file pass through.
  */
 export async function stageImport(input: Input, options: StageOptions): Promise<StagedImport> {
-  const sorter = new RecordSorter();
-  const notes = new Set<string>();
-  const { prefix = '' } = options;
-  const sink: RecordSink = {
-    add: (record, line) => {
-      const key = record.key === '' ? '' : prefix + record.key;
-      const violation = checkKey(key) ?? checkValue(record.value);
-      if (violation !== undefined) {
-        throw new OmnikvError(violation.code, rejection(input, line, violation.message));
-      }
-      sorter.add({ ...record, key });
-    },
-    note: (text) => {
-      if (notes.size < MAX_NOTES) notes.add(text);
-    },
+  const stage = new Stage(input, options.prefix ?? '');
+  const { sorter, pieces, notes } = stage;
+  const close = (): void => {
+    sorter.close();
+    pieces.close();
   };
   try {
-    const format = await readRecords(input, options, sink);
-    const { keyCount, duplicateCount, example } = countKeys(sorter.sorted());
+    const format = await readRecords(input, options, stage);
+    stage.sequence.end();
+    const native = countKeys(sorter.sorted(), (a, b) => a.key === b.key);
+    const redis = countKeys(
+      firstPieces(pieces.sorted()),
+      (a, b) => a.db === b.db && a.key === b.key,
+    );
+    const example =
+      (native.example && quoted(native.example.key)) ??
+      (redis.example && describeKey(redis.example));
     if (example !== undefined) {
-      notes.add(
-        `some keys occur more than once, such as ${quoted(example)}; the last value counts`,
-      );
+      notes.add(`some keys occur more than once, such as ${example}; the last value counts`);
     }
     return {
       format,
-      keyCount,
-      duplicateCount,
+      keyCount: native.keyCount + redis.keyCount,
+      work: native.keyCount + stage.pieceWork,
+      duplicateCount: native.duplicateCount + redis.duplicateCount,
       notes: [...notes],
       records: () => lastOfEachKey(sorter.sorted()),
-      close: () => sorter.close(),
+      pieces: () => pieces.sorted(),
+      close,
     };
   } catch (error) {
-    sorter.close();
+    close();
     throw importError(input, error);
+  }
+}
+
+class Stage implements RecordSink {
+  readonly sorter = new RecordSorter();
+  readonly pieces = new PieceSorter();
+  readonly sequence = new PieceSequence();
+  readonly notes = new Set<string>();
+  pieceWork = 0;
+  readonly #input: Input;
+  readonly #prefix: string;
+
+  constructor(input: Input, prefix: string) {
+    this.#input = input;
+    this.#prefix = prefix;
+  }
+
+  add(record: KeyRecord, line: number): void {
+    const key = record.key === '' ? '' : this.#prefix + record.key;
+    const violation = checkKey(key) ?? checkValue(record.value);
+    if (violation !== undefined) {
+      throw new OmnikvError(violation.code, rejection(this.#input, line, violation.message));
+    }
+    this.sorter.add({ ...record, key });
+  }
+
+  addPiece(found: KeyPiece, line: number): void {
+    this.sequence.add(found, line);
+    const piece = { ...found, key: bytesOfText(this.#prefix) + found.key };
+    const reason = exceededLimit(piece);
+    if (reason !== undefined) throw new FormatError(line, `${describeKey(piece)}: ${reason}`);
+    this.pieces.add(piece);
+    this.pieceWork += workOf(piece);
+  }
+
+  note(text: string): void {
+    if (this.notes.size < MAX_NOTES) this.notes.add(text);
   }
 }
 
@@ -146,19 +189,23 @@ async function readRecords(
   }
 }
 
-function countKeys(sorted: Iterable<KeyRecord>) {
+function countKeys<Item>(sorted: Iterable<Item>, hasSameKey: (a: Item, b: Item) => boolean) {
   let keyCount = 0;
   let duplicateCount = 0;
-  let previous: string | undefined;
-  let example: string | undefined;
-  for (const { key } of sorted) {
-    if (key === previous) {
+  let previous: Item | undefined;
+  let example: Item | undefined;
+  for (const item of sorted) {
+    if (previous !== undefined && hasSameKey(previous, item)) {
       duplicateCount += 1;
-      example ??= key;
+      example ??= item;
     } else keyCount += 1;
-    previous = key;
+    previous = item;
   }
   return { keyCount, duplicateCount, example };
+}
+
+function* firstPieces(pieces: Iterable<KeyPiece>): Generator<KeyPiece, void> {
+  for (const piece of pieces) if (piece.part === 0) yield piece;
 }
 
 function* lastOfEachKey(sorted: Iterable<KeyRecord>): Generator<KeyRecord, void> {

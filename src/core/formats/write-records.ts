@@ -2,8 +2,10 @@
  * The formats of `omnikv export`.
  */
 
+import type { KeyPiece } from '../transfer/key-piece.js';
 import { escapeFormulas } from './formula-escape.js';
 import { textOfValue, type KeyRecord } from './record.js';
+import { lineOfPiece } from './redis-record.js';
 
 interface RecordWriter {
   readonly header: string;
@@ -31,11 +33,24 @@ export const EXPORT_FORMATS = Object.keys(WRITERS) as readonly ExportFormat[];
 const CHUNK_LENGTH = 64 * 1024;
 
 /** Yields whole lines, many at a time. */
-export function* writeRecords(
+export function writeRecords(
   records: Iterable<KeyRecord>,
   format: ExportFormat,
 ): Generator<string, void> {
   const { header, line }: RecordWriter = WRITERS[format];
+  return chunksOf(records, line, header);
+}
+
+/** Only JSON Lines can hold Redis keys. */
+export function writePieces(pieces: Iterable<KeyPiece>): Generator<string, void> {
+  return chunksOf(pieces, lineOfPiece, '');
+}
+
+function* chunksOf<Item>(
+  records: Iterable<Item>,
+  line: (record: Item) => string,
+  header: string,
+): Generator<string, void> {
   let text = header;
   for (const record of records) {
     text += line(record);

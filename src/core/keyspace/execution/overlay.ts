@@ -58,7 +58,7 @@ interface Layer {
  * A scan of database 0 walks the native rows first. From this cursor on it walks the other keys, in
  * the order of their 30-bit hashes (G4).
  */
-const FIRST_HASH_CURSOR = 2 ** 30;
+export const FIRST_HASH_CURSOR = 2 ** 30;
 const MAX_U64_DIGITS = 20;
 
 export class Overlay {

@@ -1,0 +1,152 @@
+/**
+ * A piece of a Redis key as a JSON record, such as
+ * `{"op":"redis","db":0,"key":"tags","type":"set","value":["a",{"base64":"/w=="}]}`.
+ * Bytes are a JSON string if they are valid UTF-8. An older omnikv rejects the `op`.
+ */
+
+import * as z from 'zod/mini';
+
+import { bytesOfText, textOfBytes, type ByteString } from '../codec/byte-string.js';
+import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+import { utf8ByteLength } from '../text.js';
+import type { Content, KeyPiece } from '../transfer/key-piece.js';
+import { FormatError } from './record.js';
+
+export function lineOfPiece({ db, key, part, isLast, ttlMs, content }: KeyPiece): string {
+  const record = {
+    op: 'redis',
+    db,
+    key: jsonOf(key),
+    type: content.type,
+    part: part === 0 && isLast ? undefined : part,
+    more: isLast ? undefined : true,
+    value: jsonOf(content.value),
+    ttlMs,
+  };
+  return `${JSON.stringify(record)}\n`;
+}
+
+/** Encodes every string in a value. Ids, scores and kinds are ASCII, so they stay as they are. */
+function jsonOf(value: unknown): unknown {
+  if (typeof value === 'string') return textOfBytes(value) ?? { base64: btoa(value) };
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(jsonOf);
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, jsonOf(part)]));
+}
+
+const bytes = z.pipe(
+  z.union(
+    [
+      z.string().check(z.refine((text) => utf8ByteLength(text) >= 0, 'must be valid Unicode')),
+      z.strictObject({ base64: z.base64('must be base64') }),
+    ],
+    'must be a string or {"base64":"…"}',
+  ),
+  z.transform((json): ByteString => {
+    return typeof json === 'string' ? bytesOfText(json) : atob(json.base64);
+  }),
+);
+
+function matching(isValid: (text: string) => boolean, message: string) {
+  return z.string(message).check(z.refine(isValid, message));
+}
+
+function wholeNumber(min: number, max = Number.MAX_SAFE_INTEGER) {
+  const message = `must be a whole number from ${min} to ${max}`;
+  const isValid = (number: number): boolean =>
+    Number.isInteger(number) && number >= min && number <= max;
+  return z.number(message).check(z.refine(isValid, message));
+}
+
+function listOf<Item extends z.ZodMiniType>(item: Item) {
+  return z.array(item, 'must be an array');
+}
+
+function isId(text: string): boolean {
+  return /^\d{1,20}-\d{1,20}$/.test(text) && text.split('-').every((n) => BigInt(n) < 2n ** 64n);
+}
+
+/** As in Redis, a number must neither overflow nor underflow. */
+function isScore(text: string): boolean {
+  if (/^[+-]?inf$/.test(text)) return true;
+  if (Number(text) === 0 && /^[^eE]*[1-9]/.test(text)) return false;
+  return /^[+-]?\d{1,400}(?:\.\d{1,400})?(?:e[+-]?\d{1,3})?$/i.test(text) && Number.isFinite(+text);
+}
+
+const id = matching(isId, 'must be an id such as "1700000000000-0"');
+const score = matching(isScore, 'must be a number in a string, such as "1.5" or "-inf"');
+const counter = wholeNumber(0);
+const fields = listOf(bytes).check(
+  z.refine(({ length }) => length > 0 && length % 2 === 0, 'must hold fields and their values'),
+);
+
+const streamItem = z.discriminatedUnion(
+  'kind',
+  [
+    z.strictObject({
+      kind: z.literal('group'),
+      group: bytes,
+      lastId: id,
+      entriesRead: z.optional(counter),
+    }),
+    z.strictObject({ kind: z.literal('consumer'), group: bytes, consumer: bytes }),
+    z.strictObject({
+      kind: z.literal('pending'),
+      group: bytes,
+      consumer: bytes,
+      id,
+      deliveredMs: counter,
+      deliveryCount: counter,
+    }),
+    z.strictObject({ kind: z.literal('entry'), id, fields }),
+    z.strictObject({
+      kind: z.literal('counters'),
+      lastId: id,
+      entriesAdded: counter,
+      maxDeletedId: id,
+    }),
+  ],
+  'must be group, consumer, pending, entry or counters',
+);
+
+function recordOf<Type extends string, Value extends z.ZodMiniType>(type: Type, value: Value) {
+  return z.strictObject({
+    op: z.literal('redis'),
+    db: wholeNumber(0, REDIS_DATABASES - 1),
+    key: bytes,
+    type: z.literal(type),
+    part: z.optional(counter),
+    more: z.optional(z.boolean('must be true or false')),
+    value,
+    ttlMs: z.optional(wholeNumber(1)),
+  });
+}
+
+const RECORD = z.discriminatedUnion(
+  'type',
+  [
+    recordOf('string', bytes),
+    recordOf('list', listOf(bytes)),
+    recordOf('set', listOf(bytes)),
+    recordOf('hash', listOf(z.tuple([bytes, bytes], 'must be a field and its value'))),
+    recordOf('zset', listOf(z.tuple([bytes, score], 'must be a member and its score'))),
+    recordOf('stream', listOf(streamItem)),
+  ],
+  'must be string, list, set, hash, zset or stream',
+);
+
+/** Throws FormatError. */
+export function pieceOfJson(json: unknown, line: number): KeyPiece {
+  const result = RECORD.safeParse(json);
+  if (result.success) {
+    const { db, key, type, value, part = 0, more, ttlMs } = result.data;
+    return { db, key, part, isLast: more !== true, ttlMs, content: { type, value } as Content };
+  }
+  const issue = result.error.issues[0]!;
+  const [path, problem] =
+    issue.code === 'unrecognized_keys'
+      ? [[...issue.path, issue.keys[0]!.slice(0, 60)], 'is not known']
+      : [issue.path, issue.message];
+  const field = JSON.stringify(path.join('.'));
+  throw new FormatError(line, `the field ${field} of a Redis record ${problem}`);
+}

@@ -1,0 +1,80 @@
+/** Runs Redis commands at a cluster's leader, without a gateway. */
+
+import type { Client, SendOptions } from '../client/index.js';
+import { errorIdOf } from '../errors.js';
+import { encodeBatch, type Unit } from '../keyspace/batch/batch.js';
+import { decodeResults, type UnitResult } from '../keyspace/batch/results.js';
+import { FIRST_HASH_CURSOR } from '../keyspace/execution/overlay.js';
+import type { Arguments } from '../keyspace/model/command.js';
+import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
+
+type Sender = Pick<Client, 'send'>;
+
+const MAX_READ_ATTEMPTS = 3;
+
+/** Several commands form one transaction. */
+export function unitOf(db: number, commands: readonly Arguments[]): Unit {
+  const isTransaction = commands.length > 1;
+  return { commands, isTransaction, isRetry: false, protocol: 2, db, user: 0, watches: [] };
+}
+
+/** The cursor at which a cluster's SCAN begins if it is to skip the native keys. */
+export function firstRedisCursor(db: number): number {
+  return db === 0 ? FIRST_HASH_CURSOR : 0;
+}
+
+/** The reads are linearizable, but not one atomic step. */
+export function clusterExchange(client: Sender, options: SendOptions): Exchange {
+  return async (db, commands) => {
+    const units = commands.map((args) => unitOf(db, [args]));
+    return await runAll(units, (batch) => read(client, batch, options));
+  };
+}
+
+/** Runs the units in order, each exactly once. A unit that fails does not stop the later ones. */
+export async function runWrites(
+  client: Sender,
+  units: readonly Unit[],
+  options: SendOptions,
+): Promise<readonly Answer[]> {
+  return await runAll(units, async (batch) => {
+    return (await client.send({ kind: 'redis', batch }, options)).results;
+  });
+}
+
+/** The leader may answer only the first units of a batch. The others had no effect. */
+async function runAll(
+  units: readonly Unit[],
+  send: (batch: Uint8Array) => Promise<Uint8Array>,
+): Promise<readonly Answer[]> {
+  const answers: Answer[] = [];
+  while (answers.length < units.length) {
+    const { results } = decodeResults(await send(encodeBatch(units.slice(answers.length))));
+    for (const result of results) answers.push(answerOf(result));
+  }
+  return answers;
+}
+
+function answerOf(result: UnitResult): Answer {
+  if (result.kind === 'discarded') return new RejectionError(result.error);
+  if (result.kind === 'transaction') return result.replies.map(parseAnswer);
+  // A unit without commands has no reply.
+  return result.reply === '' ? null : parseAnswer(result.reply);
+}
+
+async function read(client: Sender, batch: Uint8Array, options: SendOptions): Promise<Uint8Array> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      let part = await client.send({ kind: 'redisRead', batch }, options);
+      const parts = [part.bytes];
+      while (part.nextId !== 0) {
+        part = await client.send({ kind: 'redisMore', id: part.nextId }, options);
+        parts.push(part.bytes);
+      }
+      return Buffer.concat(parts);
+    } catch (error) {
+      // A new leader does not have the rest of its predecessor's answer.
+      if (errorIdOf(error) !== 'OMNIKV_HISTORY_GONE' || attempt === MAX_READ_ATTEMPTS) throw error;
+    }
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Sends read commands to one database. The commands of one turn of the event loop share a round
+ * trip, so code that reads one key step by step can run for many keys at once.
+ */
+
+import type { ByteString } from '../codec/byte-string.js';
+import type { Arguments } from '../keyspace/model/command.js';
+import { RejectionError, type Answer, type Exchange } from './exchange.js';
+
+export interface KeyFacts {
+  readonly key: ByteString;
+  /** As TYPE names it. A module's type has a name of its own. */
+  readonly type: string;
+  readonly ttlMs: number | undefined;
+  /** The server's estimate, or undefined if it does not allow MEMORY USAGE. */
+  readonly memoryBytes: number | undefined;
+}
+
+interface Call {
+  readonly args: Arguments;
+  readonly resolve: (answer: Answer) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class DatabaseReader {
+  readonly db: number;
+  readonly #exchange: Exchange;
+  #waiting: Call[] = [];
+
+  constructor(exchange: Exchange, db: number) {
+    this.#exchange = exchange;
+    this.db = db;
+  }
+
+  /** `Result` is the shape that Redis documents for the reply. Rejects with `RejectionError`. */
+  call<Result = Answer>(...args: Arguments): Promise<Result> {
+    return new Promise<Answer>((resolve, reject) => {
+      if (this.#waiting.push({ args, resolve, reject }) === 1)
+        setImmediate(() => void this.#send());
+    }) as Promise<Result>;
+  }
+
+  /** Returns undefined for a key that no longer exists. */
+  async factsOf(keys: readonly ByteString[]): Promise<readonly (KeyFacts | undefined)[]> {
+    const commands = keys.flatMap((key) => [
+      ['TYPE', key],
+      ['PTTL', key],
+      ['MEMORY', 'USAGE', key],
+    ]);
+    const answers = keys.length === 0 ? [] : await this.#exchange(this.db, commands);
+    return keys.map((key, at) => {
+      const [type, ttlMs, memoryBytes] = answers.slice(3 * at, 3 * at + 3);
+      for (const answer of [type, ttlMs]) if (answer instanceof RejectionError) throw answer;
+      if (type === 'none' || ttlMs === -2) return undefined;
+      return {
+        key,
+        type: type as string,
+        ttlMs: ttlMs === -1 ? undefined : (ttlMs as number),
+        memoryBytes: typeof memoryBytes === 'number' ? memoryBytes : undefined,
+      };
+    });
+  }
+
+  async #send(): Promise<void> {
+    const calls = this.#waiting;
+    this.#waiting = [];
+    try {
+      const commands = calls.map(({ args }) => args);
+      const answers = await this.#exchange(this.db, commands);
+      for (const [at, { resolve, reject }] of calls.entries()) {
+        const answer = answers[at]!;
+        if (answer instanceof RejectionError) reject(answer);
+        else resolve(answer);
+      }
+    } catch (error) {
+      for (const { reject } of calls) reject(error);
+    }
+  }
+}

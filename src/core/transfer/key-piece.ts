@@ -1,0 +1,140 @@
+/**
+ * A Redis key outside a store, as exports and copies carry it. A large key is a sequence of pieces,
+ * so no step has to hold it whole.
+ */
+
+import { textOfBytes, type ByteString } from '../codec/byte-string.js';
+import {
+  MAX_REDIS_KEY_BYTES,
+  MAX_STREAM_ENTRY_BYTES,
+  MAX_TTL_MS,
+} from '../kv/model/format-constants.js';
+import { MAX_VALUE_BYTES } from '../limits.js';
+
+export interface KeyPiece {
+  readonly db: number;
+  readonly key: ByteString;
+  /** Counts the pieces of the key from 0. */
+  readonly part: number;
+  readonly isLast: boolean;
+  /** Only the last piece has the TTL, so that a key cannot expire while it is being written. */
+  readonly ttlMs: number | undefined;
+  readonly content: Content;
+}
+
+export type Pair = readonly [ByteString, ByteString];
+
+export type Content =
+  | { readonly type: 'string'; readonly value: ByteString }
+  | { readonly type: 'list' | 'set'; readonly value: readonly ByteString[] }
+  /** A pair is a field and its value, or a member and its score. */
+  | { readonly type: 'hash' | 'zset'; readonly value: readonly Pair[] }
+  | { readonly type: 'stream'; readonly value: readonly StreamItem[] };
+
+export type KeyType = Content['type'];
+
+/**
+ * A stream consists of its groups with their consumers and pending entries, then its entries, and
+ * at last its counters. An id is written as `MS-SEQUENCE`.
+ */
+export type StreamItem =
+  | {
+      readonly kind: 'group';
+      readonly group: ByteString;
+      readonly lastId: string;
+      readonly entriesRead?: number | undefined;
+    }
+  | { readonly kind: 'consumer'; readonly group: ByteString; readonly consumer: ByteString }
+  | {
+      readonly kind: 'pending';
+      readonly group: ByteString;
+      readonly consumer: ByteString;
+      readonly id: string;
+      /** The Unix time of the last delivery. */
+      readonly deliveredMs: number;
+      readonly deliveryCount: number;
+    }
+  /** Fields and values alternate. */
+  | { readonly kind: 'entry'; readonly id: string; readonly fields: readonly ByteString[] }
+  | {
+      readonly kind: 'counters';
+      readonly lastId: string;
+      readonly entriesAdded: number;
+      readonly maxDeletedId: string;
+    };
+
+/** The most that an entry's id, or the length of one field, takes in a stored entry. */
+const ENTRY_ID_BYTES = 16;
+const FIELD_LENGTH_BYTES = 3;
+const SHOWN_KEY_LENGTH = 80;
+
+/** Returns a number that sorts like the id. */
+export function rankOfId(id: string): bigint {
+  const [ms = '', sequence = ''] = id.split('-');
+  return (BigInt(ms) << 64n) + BigInt(sequence);
+}
+
+/** The total length of the strings in a value, and a little for each. */
+export function bytesIn(value: unknown): number {
+  if (typeof value === 'string') return value.length + 4;
+  if (typeof value !== 'object' || value === null) return 4;
+  let sum = 0;
+  for (const part of Array.isArray(value) ? value : Object.values(value)) sum += bytesIn(part);
+  return sum;
+}
+
+/** The measure of progress: a piece counts once, and once more for each element. */
+export function workOf({ content }: KeyPiece): number {
+  return 1 + (content.type === 'string' ? 0 : content.value.length);
+}
+
+/** Says which of omnikv's limits the piece exceeds, if any. */
+export function exceededLimit({ key, ttlMs, content }: KeyPiece): string | undefined {
+  if (ttlMs !== undefined && ttlMs > MAX_TTL_MS) return 'its TTL is longer than 3650 days';
+  return (
+    tooLong('its name', [key], MAX_REDIS_KEY_BYTES) ??
+    (content.type === 'stream'
+      ? content.value.map(exceededByItem).find((reason) => reason !== undefined)
+      : tooLong('a value', [content.value].flat(2), MAX_VALUE_BYTES))
+  );
+}
+
+function exceededByItem(item: StreamItem): string | undefined {
+  if (item.kind === 'entry') {
+    const sizeBytes = item.fields.reduce(
+      (sum, { length }) => sum + FIELD_LENGTH_BYTES + length,
+      ENTRY_ID_BYTES,
+    );
+    return (
+      tooLong('a value', item.fields, MAX_VALUE_BYTES) ??
+      tooLong('an entry', [{ length: sizeBytes }], MAX_STREAM_ENTRY_BYTES)
+    );
+  }
+  const parts = Object.values(item) as readonly (string | number | undefined)[];
+  if (parts.some((part) => typeof part === 'number' && part > Number.MAX_SAFE_INTEGER)) {
+    return `a counter is above ${Number.MAX_SAFE_INTEGER}`;
+  }
+  const names = parts.filter((part) => typeof part === 'string');
+  return tooLong('the name of a group or consumer', names, MAX_REDIS_KEY_BYTES);
+}
+
+export function tooLong(
+  what: string,
+  strings: readonly { readonly length: number }[],
+  maxBytes: number,
+): string | undefined {
+  const long = strings.find(({ length }) => length > maxBytes);
+  return long && `${what} has ${long.length} bytes, and the limit is ${maxBytes}`;
+}
+
+/** Names a key in a message. Bytes that are not UTF-8 appear as `\xff`, as in redis-cli. */
+export function describeKey({ db, key }: Pick<KeyPiece, 'db' | 'key'>): string {
+  const text = textOfBytes(key);
+  const whole = text ?? key;
+  const quoted = JSON.stringify(
+    whole.length > SHOWN_KEY_LENGTH ? `${whole.slice(0, SHOWN_KEY_LENGTH)}…` : whole,
+  );
+  const escape = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16)}`;
+  const shown = text === undefined ? quoted.replace(/[\x80-\xff]/g, escape) : quoted;
+  return `the key ${shown} in database ${db}`;
+}

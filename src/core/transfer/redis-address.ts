@@ -1,0 +1,57 @@
+/** Parses the URL of a Redis server. No error repeats the URL, because it may hold a password. */
+
+import { OmnikvError } from '../errors.js';
+
+export interface RedisAddress {
+  readonly host: string;
+  readonly port: number;
+  readonly isTls: boolean;
+  readonly username: string | undefined;
+  readonly password: string | undefined;
+  /** The database in the URL's path. Undefined stands for all databases. */
+  readonly db: number | undefined;
+  /** The URL without the user and the password, for messages. */
+  readonly name: string;
+}
+
+const DEFAULT_PORT = 6379;
+
+export function isRedisUrl(text: string): boolean {
+  return /^rediss?:\/\//i.test(text);
+}
+
+export function parseRedisUrl(text: string): RedisAddress {
+  if (!URL.canParse(text)) throw invalid('cannot be parsed');
+  const url = new URL(text);
+  if (url.hostname === '') throw invalid('has no host');
+  if (url.search !== '' || url.hash !== '') throw invalid('must not have a query or a fragment');
+  const path = /^(?:\/(\d{1,9})?)?$/.exec(url.pathname);
+  if (path === null) throw invalid('has a path that is not the number of a database');
+  const port = url.port === '' ? DEFAULT_PORT : Number(url.port);
+  return {
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    port,
+    isTls: url.protocol === 'rediss:',
+    username: decoded(url.username),
+    password: decoded(url.password),
+    db: path[1] === undefined ? undefined : Number(path[1]),
+    name: `${url.protocol}//${url.hostname}:${port}`,
+  };
+}
+
+function decoded(text: string): string | undefined {
+  try {
+    return text === '' ? undefined : decodeURIComponent(text);
+  } catch {
+    throw invalid('has an invalid percent escape');
+  }
+}
+
+function invalid(problem: string): OmnikvError {
+  return new OmnikvError('OMNIKV_USAGE', `the Redis URL ${problem}`, {
+    suggestions: [
+      'The form is redis://[USER@]HOST[:PORT][/DATABASE], or rediss:// for TLS.',
+      'Give the password with --password-file, or in the variable REDISCLI_AUTH.',
+    ],
+  });
+}

@@ -1,0 +1,104 @@
+/** A running Redis as the source of an import: what it holds, and what of that cannot be copied. */
+
+import type { ByteString } from '../codec/byte-string.js';
+import { OmnikvError } from '../errors.js';
+import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+import { DatabaseReader } from './database-reader.js';
+import { RejectionError, type Exchange } from './exchange.js';
+import { readDatabase, type Finding } from './read-database.js';
+import type { RedisAddress } from './redis-address.js';
+
+export interface Overview {
+  /** The databases to copy. */
+  readonly databases: readonly number[];
+  /** The number of keys in them, as the server counts. */
+  readonly keyCount: number;
+  /** What cannot be copied, apart from single keys. */
+  readonly obstacles: readonly string[];
+  readonly notes: readonly string[];
+  /** Differs between two overviews if the server has accepted writes in between. */
+  readonly changeMark: string | undefined;
+}
+
+export class RedisSource {
+  readonly #exchange: Exchange;
+  readonly #address: Pick<RedisAddress, 'db' | 'name'>;
+
+  constructor(exchange: Exchange, address: Pick<RedisAddress, 'db' | 'name'>) {
+    this.#exchange = exchange;
+    this.#address = address;
+  }
+
+  async overview(): Promise<Overview> {
+    const text = await new DatabaseReader(this.#exchange, 0)
+      .call<ByteString>('INFO')
+      .catch((error: unknown) => {
+        throw this.#explained(error);
+      });
+    const info = new Map(Array.from(text.matchAll(/^(\w+):(.*?)\r?$/gm), ([, a, b]) => [a!, b!]));
+    const { name, db: onlyDb } = this.#address;
+    if ((info.get('redis_mode') ?? info.get('server_mode')) === 'sentinel') {
+      throw new OmnikvError('OMNIKV_USAGE', `${name} is a Sentinel, which holds no data`, {
+        suggestions: ['SENTINEL get-master-addr-by-name NAME returns the address to import from.'],
+      });
+    }
+    const databases: number[] = [];
+    const obstacles = obstaclesOfServer(info);
+    const notes: string[] = [];
+    let keyCount = 0;
+    for (const [field, counts] of info) {
+      if (!/^db\d+$/.test(field)) continue;
+      const db = Number(field.slice(2));
+      const keys = Number(/\bkeys=(\d+)/.exec(counts)?.[1] ?? 0);
+      const subject = `database ${db}, which has ${keys === 1 ? '1 key' : `${keys} keys`}`;
+      if (onlyDb !== undefined && db !== onlyDb) notes.push(`the URL leaves out ${subject}`);
+      else if (db >= REDIS_DATABASES) {
+        obstacles.push(`${subject}: omnikv has the databases 0 to ${REDIS_DATABASES - 1}`);
+      } else {
+        databases.push(db);
+        keyCount += keys;
+        if (/\bsubexpiry=[1-9]/.test(counts)) {
+          obstacles.push(
+            `the TTLs of hash fields in database ${db}: those fields would not expire`,
+          );
+        }
+      }
+    }
+    const changeMark = info.get('rdb_changes_since_last_save');
+    return { databases, keyCount, obstacles, notes, changeMark };
+  }
+
+  /** Reads every key of the databases. This is not one consistent state if the server is in use. */
+  async *read(databases: readonly number[]): AsyncGenerator<readonly Finding[], void> {
+    try {
+      for (const db of databases) yield* readDatabase(new DatabaseReader(this.#exchange, db));
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  #explained(error: unknown): unknown {
+    if (!(error instanceof RejectionError)) return error;
+    const message = `${this.#address.name} answered: ${error.message}`;
+    if (!/^(?:NOAUTH|NOPERM|DENIED)/.test(error.message)) {
+      const suggestions = ['The server must be ready, and must allow INFO, SELECT and SCAN.'];
+      return new OmnikvError('OMNIKV_UNREACHABLE', message, { suggestions });
+    }
+    return new OmnikvError('OMNIKV_NOT_ALLOWED', message, {
+      suggestions: [
+        'Give the password with --password-file, or in the variable REDISCLI_AUTH.',
+        'A user needs the rights ~* +@read +info +select.',
+      ],
+    });
+  }
+}
+
+function obstaclesOfServer(info: ReadonlyMap<string, string>): string[] {
+  return [
+    info.get('cluster_enabled') === '1' &&
+      'the keys on the other nodes of this Redis Cluster: import each primary in turn',
+    info.get('master_link_status') === 'down' &&
+      'what this replica has not received: its link to the primary is down',
+    Number(info.get('number_of_libraries')) > 0 && 'the function libraries: omnikv has no FCALL',
+  ].filter((obstacle) => obstacle !== false);
+}

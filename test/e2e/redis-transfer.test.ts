@@ -1,0 +1,131 @@
+/** Redis data moves from a real Redis into a cluster, and through an export into another one. */
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { TempCluster } from '../support/temp-cluster.js';
+import { SAMPLE_KEY_COUNT, sampleCommands } from '../transfer/sample-data.js';
+import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
+
+const HAS_OPENSSL = spawnSync('openssl', ['version']).status === 0;
+const PASSWORD = 'p@ss/wörd';
+
+describe.skipIf(!HAS_REDIS)('Redis data', () => {
+  let redis: SourceRedis;
+  let first: TempCluster;
+  let second: TempCluster;
+  let expected: string[];
+
+  beforeAll(async () => {
+    [redis, first, second] = [new SourceRedis(), new TempCluster(), new TempCluster()];
+    await redis.start();
+    await redis.run(sampleCommands(5_000));
+    expected = await redis.dump();
+    for (const cluster of [first, second]) await cluster.startWithSteadyLeader(1);
+  });
+
+  afterAll(async () => {
+    await Promise.all([redis, first, second].map(async (each) => await each.dispose()));
+  });
+
+  it('is not written by a dry run, or while anything cannot be copied', async () => {
+    const dryRun = await first.json('import', redis.url, '--dry-run');
+    expect(dryRun).toMatchObject({ ok: true, keys: SAMPLE_KEY_COUNT, imported: 0 });
+    const large = 'v'.repeat(2 ** 20 + 1);
+    await redis.run([
+      ['SET', 'bad\xff\x1b', large],
+      ['RPUSH', 'bad-list', ...Array.from({ length: 100 }, String), large],
+      ['SET', 'bad-ttl', 'v', 'EX', '400000000'],
+      ['SET', 'b'.repeat(2 ** 16 + 1), 'v'],
+      ['SELECT', '17'],
+      ['SET', 'far', 'v'],
+      ['SELECT', '0'],
+    ]);
+    const { status, stderr } = await first.run(['import', redis.url]);
+    expect(status).toBe(64);
+    for (const text of [
+      '"bad\\xff\\u001b" in database 0: its value has 1048577 bytes, and the limit is 1048576',
+      '"bad-list" in database 0: a value has 1048577 bytes',
+      '"bad-ttl" in database 0: its TTL is longer than 3650 days',
+      'b…" in database 0: its name has 65537 bytes',
+      'cannot copy database 17, which has 1 key',
+      '5 items of the Redis cannot be copied; nothing was imported',
+    ]) {
+      expect(stderr).toContain(text);
+    }
+    expect(await redis.dumpCluster(first.directory)).toEqual([]);
+  });
+
+  it('is copied in part if the connection breaks, and the error says so', async () => {
+    let scanCount = 0;
+    // The survey and the copy each begin database 15 once.
+    redis.onRequest = (bytes) => !/select\r\n\$2\r\n15/i.test(String(bytes)) || ++scanCount < 2;
+    const result = await first.json('import', redis.url, '--skip-unsupported');
+    redis.onRequest = () => true;
+    expect(result.error).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+    expect(result.error?.message).toMatch(/^\d+ of 16 keys imported: the connection to redis:/);
+  });
+
+  it('equals its source after an import, which names what it skips', async () => {
+    const result = await first.json('import', redis.url, '--skip-unsupported');
+    expect(result).toMatchObject({ ok: true, imported: SAMPLE_KEY_COUNT, skipped: 5 });
+    expect(result.notes).toHaveLength(5);
+    expect(await redis.dumpCluster(first.directory)).toEqual(expected);
+    expect(await first.ok('get', 'native')).toBe('41');
+  });
+
+  it('survives an export and an import, also when they are repeated', async () => {
+    const path = first.path('all.jsonl');
+    expect(await first.ok('export', '--output', path)).toBe(`${path}: ${SAMPLE_KEY_COUNT} keys`);
+    await second.ok('put', 'hash', 'is replaced');
+    for (let round = 0; round < 2; round++) {
+      expect(await second.ok('import', path)).toBe(`imported ${SAMPLE_KEY_COUNT} keys (json)`);
+    }
+    expect(await redis.dumpCluster(second.directory)).toEqual(expected);
+    expect(readFileSync(path, 'utf8')).toContain(
+      '{"op":"redis","db":15,"key":"native","type":"string","value":"other"}\n',
+    );
+  });
+
+  it('is never left out of a CSV file or a list of operations silently', async () => {
+    const refused = await first.run(['export', '--format', 'csv']);
+    expect(refused).toMatchObject({ status: 64, stdout: '' });
+    expect(refused.stderr).toContain('15 Redis keys with a type, database or name that CSV cannot');
+    const native = await first.run(['export', '--format', 'csv', '--native-only']);
+    expect(native.stdout).toBe('key,value,kind,ttlMs\nnative,41,u64,\n');
+    expect(native.stderr).toContain('left out 15 Redis keys');
+    const input = 'put a 1\n{"op":"redis","db":1,"key":"k","type":"string","value":"v"}\n';
+    const mixed = await second.run(['import'], { input });
+    expect(mixed.status).not.toBe(0);
+    expect(mixed.stdout).toContain('a Redis record cannot be part of a list of operations');
+  });
+
+  it.skipIf(!HAS_OPENSSL)('is read over TLS, and its password stays secret', async () => {
+    const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=redis';
+    const files = '-addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out ca.pem';
+    execFileSync('openssl', `${request} ${files}`.split(' '), {
+      cwd: first.directory,
+      stdio: 'ignore',
+    });
+    const [key, cert] = ['key.pem', 'ca.pem'].map((name) => readFileSync(first.path(name)));
+    const url = `rediss://copier@127.0.0.1:${await redis.listen({ key, cert })}/15`;
+    const password = Buffer.from(PASSWORD).toString('latin1');
+    await redis.run([
+      ['ACL', 'SETUSER', 'copier', 'on', `>${password}`, '~*', '+@read', '+info', '+select'],
+    ]);
+    const trusting = ['import', url, '--dry-run', '--redis-ca', 'ca.pem'];
+    const withFile = await first.run([...trusting, '--password-file', '-'], {
+      input: `${PASSWORD}\n`,
+    });
+    expect(withFile.stdout).toBe('would import 6 keys (redis)\n');
+    expect(withFile.stderr).toContain('the URL leaves out database 0, which has 14 keys');
+    const environment = { REDISCLI_AUTH: PASSWORD };
+    expect((await first.run(trusting, { environment })).status).toBe(0);
+    const untrusted = await first.run(trusting.slice(0, 3), { environment });
+    expect(untrusted.stderr).toContain('OMNIKV_CERTIFICATE');
+    const wrong = await first.run(trusting.with(1, url.replace('@', ':secret@')));
+    expect(wrong.stderr).toContain('OMNIKV_NOT_ALLOWED');
+    expect(wrong.stderr).not.toContain('secret');
+  });
+});

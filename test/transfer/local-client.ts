@@ -1,0 +1,24 @@
+import type { Client, Request } from '../../src/core/client/index.js';
+import { ByteWriter } from '../../src/core/codec/byte-writer.js';
+import { BatchReader, type Unit } from '../../src/core/keyspace/batch/batch.js';
+import { beginResults, endResults, writeResult } from '../../src/core/keyspace/batch/results.js';
+import type { LocalRedis } from '../keyspace/local-redis.js';
+
+/** Answers a `redis` or `redisRead` request from a `LocalRedis`. Like a busy leader, it runs few units. */
+export function answerBatch(redis: LocalRedis, request: Request): object {
+  if (request.kind !== 'redis' && request.kind !== 'redisRead') throw new Error(request.kind);
+  const reader = new BatchReader(request.batch);
+  const units: Unit[] = [];
+  for (let unit = reader.next(); unit && units.length < 100; unit = reader.next()) units.push(unit);
+  const { results } = request.kind === 'redis' ? redis.round(units)[0]! : redis.read(...units);
+  const writer = new ByteWriter(new Uint8Array(0));
+  beginResults(writer, 0);
+  for (const result of results) writeResult(writer, result);
+  endResults(writer, 'none');
+  return { results: writer.finish(), bytes: writer.finish(), nextId: 0 };
+}
+
+export function localClient(redis: LocalRedis): Pick<Client, 'send'> {
+  const send = async (request: Request) => answerBatch(redis, await Promise.resolve(request));
+  return { send: send as Client['send'] };
+}

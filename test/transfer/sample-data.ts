@@ -1,0 +1,118 @@
+/** Redis data of every type with awkward contents, and a way to compare two copies of it. */
+
+import { createHash } from 'node:crypto';
+
+import type { Arguments } from '../../src/core/keyspace/model/command.js';
+import type { Exchange } from '../../src/core/transfer/index.js';
+
+const HOUR_MS = 3_600_000;
+const BINARY = '\xff\0\r\n\xc3';
+
+const range = (length: number) => Array.from({ length }, (_, at) => String(at));
+const words = (text: string) => text.split(' ');
+
+/** The collections named `large:…` have `size` elements, which is several pages. */
+export function* sampleCommands(size: number): Generator<Arguments> {
+  yield* [
+    words('SET native 41'),
+    ['SET', BINARY, BINARY, 'PX', String(HOUR_MS)],
+    ['SET', '', ''],
+    ['HSET', 'hash', 'z', '1', BINARY, '\xc3\xa9', '', '\xef\xbb\xbfbom'],
+    ['PEXPIRE', 'hash', String(2 * HOUR_MS)],
+    ['RPUSH', 'list', 'b', 'a', 'b', '', '\x01'.repeat(2 ** 20)],
+    ['SADD', 'k'.repeat(2 ** 16), ...range(300)],
+    words('ZADD zset -inf low inf high 0.1 a 1e300 b 5e-324 c 7 d'),
+    words('XGROUP CREATE empty idle $ MKSTREAM'),
+    ...range(6).map((at) => ['XADD', 'stream', `${+at + 1}-7`, 'f', at, 'f', BINARY]),
+    words('XGROUP CREATE stream first 0'),
+    ['XGROUP', 'CREATE', 'stream', BINARY, '2-7', 'ENTRIESREAD', '2'],
+    words('XREADGROUP GROUP first ann COUNT 4 STREAMS stream >'),
+    ['XREADGROUP', 'GROUP', BINARY, BINARY, ...words('COUNT 1 STREAMS stream >')],
+    words(`XCLAIM stream first bob 0 2-7 IDLE ${3 * HOUR_MS} RETRYCOUNT 9`),
+    words('XGROUP CREATECONSUMER stream first unused'),
+    // Two pending entries lose their entry, and the last id is above every entry.
+    words('XDEL stream 3-7 6-7'),
+    words('XTRIM stream MINID 2'),
+    words('XADD rewound 18446744073709551615-18446744073709551615 f v'),
+    words('XDEL rewound 18446744073709551615-18446744073709551615'),
+    words('XSETID rewound 5'),
+    words('SELECT 15'),
+    words('SET native other'),
+    words('XGROUP CREATE large:stream g 0 MKSTREAM'),
+  ];
+  for (let from = 0; from < size; from += 500) {
+    const names = range(500).map((at) => `e${from + +at}`);
+    yield ['RPUSH', 'large:list', ...names];
+    yield ['SADD', 'large:set', ...names];
+    yield ['HSET', 'large:hash', ...names.flatMap((name) => [name, `${name}!`])];
+    yield ['ZADD', 'large:zset', ...names.flatMap((name, at) => [`${at / 7}`, name])];
+    for (const name of names) yield ['XADD', 'large:stream', '1-*', 'name', name];
+  }
+  yield [
+    'XREADGROUP',
+    'GROUP',
+    'g',
+    'c',
+    'COUNT',
+    String(size / 2),
+    'STREAMS',
+    'large:stream',
+    '>',
+  ];
+  yield ['PEXPIRE', 'large:list', String(5 * HOUR_MS)];
+  yield words('SELECT 0');
+}
+
+/** The keys that `sampleCommands` creates. */
+export const SAMPLE_KEY_COUNT = 16;
+
+const READS: Readonly<Record<string, (key: string) => Arguments>> = {
+  string: (key) => ['GET', key],
+  list: (key) => ['LRANGE', key, '0', '-1'],
+  set: (key) => ['SMEMBERS', key],
+  hash: (key) => ['HGETALL', key],
+  zset: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
+  stream: (key) => ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'],
+};
+
+/**
+ * Reads every key whole, with other commands than the copy uses. Returns one sorted line for each
+ * key, with its TTL in hours and a digest of its content. `startMs` is the Unix time of the test.
+ */
+export async function dump(exchange: Exchange, startMs: number): Promise<string[]> {
+  const lines: string[] = [];
+  for (let db = 0; db < 16; db++) {
+    const [all] = (await exchange(db, [['KEYS', '*']])) as [string[]];
+    for (let from = 0; from < all.length; from += 2_000) {
+      const keys = all.slice(from, from + 2_000);
+      const ask = (command: (key: string, at: number) => Arguments) =>
+        exchange(db, keys.map(command));
+      const types = (await ask((key) => ['TYPE', key])) as string[];
+      const ttls = (await ask((key) => ['PTTL', key])) as number[];
+      const values = await ask((key, at) => READS[types[at]!]!(key));
+      for (const [at, key] of keys.entries()) {
+        const ttl = ttls[at] === -1 ? 'never' : Math.round(ttls[at]! / HOUR_MS);
+        const content = JSON.stringify([key, comparable(types[at]!, values[at], startMs)]);
+        const digest = createHash('sha1').update(content).digest('base64');
+        lines.push(`${db} ${JSON.stringify(key.slice(0, 20))} ${types[at]} ${ttl} ${digest}`);
+      }
+    }
+  }
+  return lines.sort();
+}
+
+function comparable(type: string, value: unknown, startMs: number): unknown {
+  const items = value as string[];
+  if (type === 'set') return items.toSorted();
+  if (type === 'hash')
+    return items.flatMap((f, at) => (at % 2 ? [] : `${f}=${items[at + 1]}`)).sort();
+  return type === 'stream' ? withoutClocks(value, startMs) : value;
+}
+
+function withoutClocks(value: unknown, startMs: number, label?: unknown): unknown {
+  if (Array.isArray(value))
+    return value.map((each, at) => withoutClocks(each, startMs, value[at - 1]));
+  if (typeof value !== 'number') return value;
+  if (typeof label === 'string' && label.startsWith('radix-tree')) return 0;
+  return value > 1e12 ? Math.round((value - startMs) / HOUR_MS) : value;
+}

@@ -1,0 +1,96 @@
+/** A real redis-server behind a loopback port, as the source of an import. */
+
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
+
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
+import type { Arguments } from '../../src/core/keyspace/model/command.js';
+import { clusterExchange, parseRedisUrl, RedisConnection } from '../../src/core/transfer/index.js';
+import { SocketExchange } from '../keyspace/differential/exchange.js';
+import { untilListening } from '../support/until.js';
+import { dump } from './sample-data.js';
+
+/** The comparison needs the counters of streams, which Redis has since version 7.0. */
+export const HAS_REDIS = /v=7\.0\./.test(String(spawnSync('redis-server', ['--version']).stdout));
+
+export class SourceRedis {
+  url = '';
+  /** Sees the bytes that clients send. Returning false closes the connection instead. */
+  onRequest: (bytes: Buffer) => boolean = () => true;
+  readonly #directory = mkdtempSync(join(tmpdir(), 'omnikv-redis-'));
+  readonly #path = join(this.#directory, 'redis.sock');
+  readonly #listeners: Server[] = [];
+  #process: ChildProcess | undefined;
+  #admin: SocketExchange | undefined;
+  #startMs = 0;
+
+  async start(): Promise<void> {
+    const settings = ['--unixsocket', this.#path, '--dir', this.#directory, '--databases', '20'];
+    this.#process = spawn('redis-server', ['--port', '0', '--save', '', ...settings], {
+      stdio: 'ignore',
+    });
+    await untilListening(this.#path);
+    this.#admin = await SocketExchange.open(this.#path, 2);
+    const [[, seconds]] = (await this.#admin.exchange([['TIME']])) as [string[]];
+    this.#startMs = Number(seconds!.slice(1)) * 1_000;
+    this.url = `redis://127.0.0.1:${await this.listen()}`;
+  }
+
+  /** Opens a port that forwards to the server, which cannot choose a free one itself. */
+  async listen(tls?: TlsOptions): Promise<number> {
+    const forward = (near: Socket): void => {
+      const far = connect(this.#path);
+      for (const [one, other] of [
+        [near, far],
+        [far, near],
+      ] as const) {
+        one.on('error', () => undefined).on('close', () => other.destroy());
+      }
+      near
+        .setNoDelay()
+        .on('data', (bytes) => (this.onRequest(bytes) ? far.write(bytes) : far.destroy()));
+      far.pipe(near);
+    };
+    const listener = tls ? createTlsServer(tls, forward) : createServer(forward);
+    this.#listeners.push(listener);
+    await once(listener.listen(0, '127.0.0.1'), 'listening');
+    return (listener.address() as AddressInfo).port;
+  }
+
+  /** Throws if a command fails. */
+  async run(commands: Iterable<Arguments>): Promise<void> {
+    const batch: Arguments[] = [];
+    const send = async () => {
+      const replies = await this.#admin!.exchange(batch.splice(0));
+      const error = replies.find((reply) => typeof reply === 'string' && reply.startsWith('-'));
+      if (error !== undefined) throw new Error(String(error));
+    };
+    for (const command of commands) if (batch.push(command) === 2_000) await send();
+    await send();
+  }
+
+  async dump(): Promise<string[]> {
+    const options = { authority: undefined, timeoutMs: 100_000 };
+    const connection = await RedisConnection.open(parseRedisUrl(this.url), options);
+    return await dump(connection.exchange, this.#startMs).finally(() => connection.close());
+  }
+
+  /** Dumps a cluster in the same way. */
+  async dumpCluster(directory: string): Promise<string[]> {
+    const client = await connectToCluster(findCluster({ directory }));
+    const exchange = clusterExchange(client, { deadlineMs: 100_000 });
+    return await dump(exchange, this.#startMs).finally(() => client.close());
+  }
+
+  async dispose(): Promise<void> {
+    this.#admin?.close();
+    for (const listener of this.#listeners) listener.close();
+    if (this.#process?.kill('SIGKILL')) await once(this.#process, 'exit');
+    rmSync(this.#directory, { recursive: true });
+  }
+}

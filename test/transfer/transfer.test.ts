@@ -1,0 +1,111 @@
+/** Reading and writing Redis keys in pieces, for the cases that a real Redis 7.0 cannot produce. */
+
+import { describe, expect, it } from 'vitest';
+
+import {
+  KeyWriter,
+  parseRedisUrl,
+  RedisSource,
+  RejectionError,
+  type Exchange,
+} from '../../src/core/transfer/index.js';
+import { LocalRedis } from '../keyspace/local-redis.js';
+import { localClient } from './local-client.js';
+
+/** A server that knows only the answers to the given commands, which are named by their first words. */
+function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {
+  const answerTo = (args: readonly string[]) =>
+    Object.entries(answers).find(([start]) => args.join(' ').startsWith(start))?.[1] ??
+    new RejectionError('ERR unknown command');
+  const exchange = async (_db: number, commands: readonly (readonly string[])[]) =>
+    await Promise.resolve(commands.map(answerTo));
+  return new RedisSource(exchange as Exchange, { db: undefined, name: 'redis://source:6379' });
+}
+
+describe('a source', () => {
+  it('reports module types and changed keys, and passes over keys that have vanished', async () => {
+    const source = scripted({
+      SCAN: ['0', ['json', 'gone', 'emptied', 'retyped', 'fine']],
+      'TYPE json': 'ReJSON-RL',
+      'TYPE gone': 'none',
+      'TYPE fine': 'string',
+      TYPE: 'list',
+      PTTL: -1,
+      'LRANGE emptied': [],
+      'LRANGE retyped': new RejectionError('WRONGTYPE no list'),
+      STRLEN: 1,
+      GET: 'v',
+    });
+    const findings = [];
+    for await (const run of source.read([0])) findings.push(...run);
+    expect(findings).toMatchObject([
+      { key: 'json', reason: 'omnikv does not have its type, ReJSON-RL' },
+      { key: 'retyped', reason: 'reading it failed: WRONGTYPE no list' },
+      { key: 'fine', isLast: true, content: { type: 'string', value: 'v' } },
+    ]);
+  });
+
+  it.each([
+    ['cluster_enabled:1', 'other nodes'],
+    ['master_link_status:down', 'replica'],
+    ['number_of_libraries:2', 'function libraries'],
+    ['db3:keys=5,expires=0,avg_ttl=0,subexpiry=1', 'TTLs of hash fields in database 3'],
+  ])('with %s cannot be copied whole', async (line, obstacle) => {
+    const overview = await scripted({ INFO: `# Section\r\n${line}\r\n` }).overview();
+    expect(overview.obstacles).toEqual([expect.stringContaining(obstacle)]);
+  });
+
+  it('is rejected if it is a Sentinel, or wants a password', async () => {
+    await expect(scripted({ INFO: 'redis_mode:sentinel\r\n' }).overview()).rejects.toThrow(
+      /Sentinel/,
+    );
+    const locked = scripted({ INFO: new RejectionError('NOAUTH Authentication required.') });
+    await expect(locked.overview()).rejects.toMatchObject({ code: 'OMNIKV_NOT_ALLOWED' });
+  });
+});
+
+describe('a writer', () => {
+  const piece = { db: 0, key: 'k', part: 0, isLast: true, ttlMs: undefined };
+
+  it('reports the key that the cluster rejects', async () => {
+    const redis = new LocalRedis();
+    redis.freeSpace = { sizeBytes: 10, isOnlyForDeletes: false, error: 'OOM the quota is used up' };
+    const writer = new KeyWriter(localClient(redis), {});
+    await writer.write({ ...piece, content: { type: 'set', value: ['a'] } });
+    await expect(writer.flush()).rejects.toMatchObject({
+      code: 'OMNIKV_QUOTA_EXCEEDED',
+      message: 'cannot store the key "k" in database 0: OOM the quota is used up',
+    });
+    expect(writer.keyCount).toBe(0);
+  });
+
+  it('completes a key whose last page is empty, and removes one that is abandoned', async () => {
+    const redis = new LocalRedis();
+    const writer = new KeyWriter(localClient(redis), {});
+    for (const key of ['k', 'half']) {
+      await writer.write({ ...piece, key, isLast: false, content: { type: 'list', value: ['a'] } });
+    }
+    await writer.write({ ...piece, part: 1, content: { type: 'list', value: [] } });
+    writer.abandon({ db: 0, key: 'half' });
+    await writer.flush();
+    expect([writer.keyCount, redis.run('KEYS', '*')]).toEqual([1, '*1\r\n$1\r\nk\r\n']);
+  });
+});
+
+describe('a Redis URL', () => {
+  it('names the server without its password', () => {
+    expect(parseRedisUrl('REDISS://me:a%40b@[::1]/3')).toEqual({
+      ...{ host: '::1', port: 6379, isTls: true, db: 3 },
+      ...{ username: 'me', password: 'a@b', name: 'rediss://[::1]:6379' },
+    });
+  });
+
+  it.each([
+    'redis://:secret@',
+    'redis://:secret@h/x',
+    'redis://h?password=secret',
+    'redis://:secret%@h',
+  ])('%s is rejected without being repeated', (url) => {
+    expect(() => parseRedisUrl(url)).toThrow(/^the Redis URL (?!.*secret)/);
+  });
+});
