@@ -3,16 +3,20 @@
 import { expect, it } from 'vitest';
 import type { Client, Request, Value } from '../../src/core/client/index.js';
 import { KeyBrowser } from '../../src/core/dashboard/key-browser.js';
+import type { KeyQuery, RedisPosition } from '../../src/core/dashboard/key-listing.js';
 import { readKeyQuery } from '../../src/core/dashboard/requests.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import type { ListedTicket } from '../../src/core/wire/client-messages.js';
+import { LocalRedis } from '../keyspace/local-redis.js';
+import { answerBatch } from '../transfer/local-client.js';
 
-/** Answers the three requests of the key browser. Its clock stands still. */
+/** Answers the requests of the key browser. Its clock stands still. */
 class FakeCluster {
   readonly values = new Map<string, Value>();
   readonly ttls = new Map<string, number>();
   readonly deletedAfterScan = new Set<string>();
   readonly failures = new Map<Request['kind'], OmnikvError>();
+  readonly redis = new LocalRedis();
   readonly sleeps: number[] = [];
   tickets: readonly ListedTicket[] = [];
   hasMoreTickets = false;
@@ -30,6 +34,7 @@ class FakeCluster {
   #respond(request: Request): object {
     const failure = this.failures.get(request.kind);
     if (failure !== undefined) throw failure;
+    if (request.kind === 'redisRead') return answerBatch(this.redis, request);
     if (request.kind === 'locks') return { tickets: this.tickets, hasMore: this.hasMoreTickets };
     if (request.kind === 'getMany') {
       const found = request.keys.map((key) => {
@@ -112,7 +117,7 @@ it('lists the keys of nodes that have no TTLs or locks, but hides no other error
   const { browser, values, failures } = new FakeCluster();
   values.set('a', ONE);
   const tooOld = new OmnikvError('OMNIKV_UPGRADE_PENDING', 'node 1 runs an older omnikv');
-  failures.set('getMany', tooOld).set('locks', tooOld);
+  failures.set('getMany', tooOld).set('locks', tooOld).set('redisRead', tooOld);
   expect(await browser.list(ALL)).toMatchObject({ keys: [{ key: 'a' }], locks: undefined });
   failures.set('locks', new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum'));
   await expect(browser.list(ALL)).rejects.toMatchObject({ code: 'OMNIKV_NO_QUORUM' });
@@ -139,4 +144,89 @@ it.each([
   [{ prefix: '\ud800' }, 'must be valid Unicode'],
 ])('rejects malformed query %#', (body, message) => {
   expect(() => readKeyQuery(body)).toThrow(message);
+});
+
+it('pages through the Redis keys of all databases, and leaves out the native ones', async () => {
+  const { browser, redis } = new FakeCluster();
+  const expected: string[] = [];
+  redis.run('SET', 'a*native', '1');
+  for (const [db, count] of [
+    [0, 1_100],
+    [3, 20],
+    [15, 45],
+  ] as const) {
+    redis.db = db;
+    redis.run('SADD', 'another', 'm');
+    for (let at = 0; at < count; at++) {
+      redis.run('SADD', `a*${at}`, 'm');
+      expected.push(`${db} a*${at}`);
+    }
+  }
+  const listAll = async (query: KeyQuery) => {
+    const found: string[] = [];
+    for (let redisFrom: RedisPosition | undefined; ;) {
+      const { keys, next } = (await browser.list({ ...query, redisFrom })).redis!;
+      expect(keys.length).toBeLessThanOrEqual(50);
+      found.push(...keys.map(({ db, key }) => `${db} ${key.text}`));
+      if (next === undefined) return found.sort();
+      redisFrom = next;
+    }
+  };
+  expect(await listAll({ prefix: 'a*' })).toEqual(expected.sort());
+  expect(await listAll(ALL)).toEqual([...expected, '0 another', '3 another', '15 another'].sort());
+  expect(await listAll({ prefix: '', redisDb: 3 })).toHaveLength(21);
+});
+
+it('previews the first elements of each Redis type', async () => {
+  const { browser, redis } = new FakeCluster();
+  redis.db = 1;
+  redis.run('HSET', 'h', 'f', `a${'\xc3\xa9'.repeat(100)}`);
+  redis.run('RPUSH', 'l', 'a', 'b', 'c', 'd');
+  redis.run('XADD', 'x', '1', 'f', 'old');
+  redis.run('XADD', 'x', '2', 'f', 'new');
+  redis.run('ZADD', 'z', '1.5', 'm');
+  redis.run('SET', '\xff', '\xfe'.repeat(999), 'PX', '5000');
+  const { keys } = (await browser.list(ALL)).redis!;
+  expect(
+    keys.map(({ key, type, length, elements, hasMore }) => {
+      return [
+        key.text,
+        type,
+        length,
+        elements
+          .flat()
+          .map(({ text }) => text)
+          .join(),
+        hasMore,
+      ];
+    }),
+  ).toEqual([
+    ['h', 'hash', 1, `f,a${'é'.repeat(19)}`, false],
+    ['l', 'list', 4, 'a,b,c', true],
+    ['x', 'stream', 2, '2-0,f,new', true],
+    ['z', 'zset', 1, 'm,1.5', false],
+    ['ff', 'string', 999, 'fe'.repeat(50), false],
+  ]);
+  expect(keys.at(-1)).toMatchObject({ db: 1, key: { kind: 'bytes' }, ttlMs: 5_000 });
+});
+
+it('stops previewing Redis keys once their elements are too large', async () => {
+  const { browser, redis } = new FakeCluster();
+  for (const key of 'abcd') redis.run('RPUSH', key, 'v'.repeat(600_000));
+  const { keys } = (await browser.list(ALL)).redis!;
+  expect(keys.map(({ elements, length }) => `${elements.length} of ${length}`)).toEqual([
+    '1 of 1',
+    '1 of 1',
+    '0 of 1',
+    '0 of 1',
+  ]);
+});
+
+it.each([
+  { redisDb: 16 },
+  { redisDb: '1' },
+  { redisFrom: null },
+  { redisFrom: { db: 0, cursor: -1, skip: 0 } },
+])('rejects the query %j', (more) => {
+  expect(() => readKeyQuery({ ...ALL, ...more })).toThrow('must be a whole number');
 });

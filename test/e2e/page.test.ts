@@ -270,8 +270,13 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
       for (const theme of ['light', 'dark'] as const)
         await keep(page, `keys-${size}-${theme}`, theme);
     }
-    await page.getByRole('button', { name: 'Next' }).click();
+    await page.getByRole('button', { name: 'Next', exact: true }).click();
     await soon(() => server.keyQuery).toEqual({ prefix: '', after: MARKUP });
+    await page.getByRole('button', { name: 'Next Redis keys' }).click();
+    await soon(() => server.keyQuery).toMatchObject({ redisFrom: { db: 2, cursor: 0, skip: 3 } });
+    await page.getByLabel('Redis database').selectOption('0');
+    await soon(() => server.keyQuery).toEqual({ prefix: '', after: MARKUP, redisDb: 0 });
+    await page.getByLabel('Redis database').selectOption('');
     // These letters are shortcuts outside the field.
     await page.getByLabel('Filter by prefix').pressSequentially('xp');
     await soon(() => server.keyQuery).toEqual({ prefix: 'xp' });

@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import { countdownText } from '../../src/page/draw/format.js';
 import { escapeInvisible, UserText } from '../../src/page/draw/user-text.js';
 import { KeyTable, LockTable } from '../../src/page/keys/key-tables.js';
+import { RedisTable } from '../../src/page/keys/redis-table.js';
 import { LISTING } from '../support/made-up-keys.js';
 import { markupOf, textOf } from '../support/markup.js';
 
@@ -15,6 +16,13 @@ it('subtracts the age of the listing from every TTL', () => {
   const text = textOf(h(KeyTable, PROPS)).join(' | ');
   expect(text).toContain('counter | 5 | 12 | never');
   expect(text).toContain('session/ada | "5" | 1204 | 28 s');
+});
+
+it('shows a Redis key with its database, type and first elements', () => {
+  const text = textOf(h(RedisTable, { listing: LISTING.redis!, elapsedMs: 2_000 })).join(' ');
+  expect(text).toMatch(/scores database 2 "ada" ?: +1.5 +1 element zset 28 s/);
+  expect(text).toMatch(/1700000000000-0 ?, +"event" ?: +"added" +… +10,042 entries stream never/);
+  expect(text).toContain('\\u202e');
 });
 
 it('shows the holder with its fence, and the waiters in order', () => {

@@ -1,12 +1,30 @@
 /** A response of `POST /api/keys` with ordinary, long and unprintable keys and values. */
 
-import type { KeyListing, KeyRow, ValuePreview } from '../../src/core/dashboard/key-listing.js';
+import type {
+  KeyListing,
+  KeyRow,
+  RedisRow,
+  ValuePreview,
+} from '../../src/core/dashboard/key-listing.js';
 
 export const MARKUP = '<img src=x onerror="document.title=1">';
 
 function row(key: string, value: Partial<ValuePreview>, version: number, ttlMs?: number): KeyRow {
   const whole = { kind: 'text', text: '', isTruncated: false, sizeBytes: 8, ...value } as const;
   return { key, value: whole, version, ttlMs };
+}
+
+const text = (value: string): ValuePreview => row('', { text: value }, 0).value;
+
+function redisRow(
+  key: string,
+  type: RedisRow['type'],
+  length: number,
+  ...elements: string[][]
+): RedisRow {
+  const previews = elements.map((element) => element.map(text));
+  const hasMore = length > elements.length;
+  return { db: 2, key: text(key), type, length, elements: previews, hasMore, ttlMs: undefined };
 }
 
 export const LISTING: KeyListing = {
@@ -41,4 +59,12 @@ export const LISTING: KeyListing = {
     },
   ],
   hasMoreLocks: false,
+  redis: {
+    keys: [
+      redisRow('bull:mail:events', 'stream', 10_042, ['1700000000000-0'], ['event', 'added']),
+      { ...redisRow('scores', 'zset', 1, ['ada', '1.5']), ttlMs: 30_000 },
+      redisRow('user\u202e:1', 'hash', 12, ['name', MARKUP], ['note', 'one\ntwo']),
+    ],
+    next: { db: 2, cursor: 0, skip: 3 },
+  },
 };

@@ -10,7 +10,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Client, ResponseTo, ScanItem, Value } from '../client/index.js';
 import { OmnikvError } from '../errors.js';
-import type { KeyListing, KeyQuery, KeyRow, LockRow, ValuePreview } from './key-listing.js';
+import { clusterExchange, RejectionError } from '../transfer/index.js';
+import type {
+  KeyListing,
+  KeyQuery,
+  KeyRow,
+  LockRow,
+  RedisListing,
+  ValuePreview,
+} from './key-listing.js';
+import { listRedisKeys } from './redis-keys.js';
 
 /** A page is shorter if its values are large, because a node ends a scan at about 1 MiB. */
 const KEYS_PER_PAGE = 50;
@@ -46,7 +55,7 @@ export class KeyBrowser {
 
   /** Rejects with the client's error if the cluster cannot answer, or with OMNIKV_OVERLOADED. */
   async list(query: KeyQuery): Promise<KeyListing> {
-    const id = JSON.stringify([query.prefix, query.after]);
+    const id = JSON.stringify([query.prefix, query.after, query.redisDb, query.redisFrom]);
     let listing = this.#pending.get(id);
     if (listing === undefined) {
       if (this.#pending.size >= MAX_PENDING_READS) {
@@ -59,7 +68,8 @@ export class KeyBrowser {
     return await listing;
   }
 
-  async #read({ prefix, after }: KeyQuery): Promise<KeyListing> {
+  async #read(query: KeyQuery): Promise<KeyListing> {
+    const { prefix, after } = query;
     const { client } = this.#options;
     await this.#throttle();
     const range = {
@@ -75,9 +85,10 @@ export class KeyBrowser {
       { kind: 'scan', range, consistency },
       SEND_OPTIONS,
     );
-    const [keys, tickets] = await Promise.all([
+    const [keys, tickets, redis] = await Promise.all([
       this.#withTtls(items),
       ifSupported(client.send({ kind: 'locks', prefix, consistency }, SEND_OPTIONS)),
+      this.#redisKeys(query),
     ]);
     const locks = tickets && locksOf(tickets);
     return {
@@ -85,7 +96,22 @@ export class KeyBrowser {
       next: hasMore ? items.at(-1)?.key : undefined,
       locks: locks?.slice(0, MAX_LOCKS),
       hasMoreLocks: tickets?.hasMore === true || (locks?.length ?? 0) > MAX_LOCKS,
+      redis,
     };
+  }
+
+  async #redisKeys(query: KeyQuery): Promise<RedisListing | undefined> {
+    try {
+      const exchange = clusterExchange(this.#options.client, SEND_OPTIONS);
+      return await ifSupported(listRedisKeys(exchange, query));
+    } catch (error) {
+      if (!(error instanceof RejectionError)) throw error;
+      if (error.message.startsWith('NOPERM')) return undefined;
+      throw new OmnikvError(
+        'OMNIKV_OPERATIONS_FAILED',
+        `cannot list the Redis keys: ${error.message}`,
+      );
+    }
   }
 
   async #throttle(): Promise<void> {

@@ -8,6 +8,16 @@ export interface KeyQuery {
   readonly prefix: string;
   /** Lists only the keys that sort after this one. */
   readonly after?: string | undefined;
+  /** Lists the Redis keys of only this database. */
+  readonly redisDb?: number | undefined;
+  readonly redisFrom?: RedisPosition | undefined;
+}
+
+/** Where a page of Redis keys begins: after the first `skip` keys of one step of SCAN. */
+export interface RedisPosition {
+  readonly db: number;
+  readonly cursor: number;
+  readonly skip: number;
 }
 
 export interface KeyListing {
@@ -17,6 +27,31 @@ export interface KeyListing {
   /** Undefined if the nodes run a version of omnikv that has no locks. */
   readonly locks: readonly LockRow[] | undefined;
   readonly hasMoreLocks: boolean;
+  /** Undefined if the nodes are too old to have Redis keys, or the credential may not list them. */
+  readonly redis?: RedisListing | undefined;
+}
+
+/** The keys that only Redis clients see. The strings of database 0 are native keys. */
+export interface RedisListing {
+  readonly keys: readonly RedisRow[];
+  /** The `redisFrom` of the next page, or undefined on the last page. */
+  readonly next: RedisPosition | undefined;
+}
+
+export interface RedisRow {
+  readonly db: number;
+  readonly key: ValuePreview;
+  readonly type: 'string' | 'list' | 'set' | 'hash' | 'zset' | 'stream';
+  /** The number of elements, or the bytes of a string. */
+  readonly length: number;
+  /**
+   * The first elements: each a value, a field with its value, or a member with its score. A stream
+   * has the id of its newest entry, followed by that entry's fields.
+   */
+  readonly elements: readonly (readonly ValuePreview[])[];
+  /** Whether the key holds more than `elements` shows. */
+  readonly hasMore: boolean;
+  readonly ttlMs: number | undefined;
 }
 
 export interface KeyRow {

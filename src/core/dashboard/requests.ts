@@ -4,6 +4,7 @@
  */
 
 import { OmnikvError } from '../errors.js';
+import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import { MAX_KEY_BYTES } from '../limits.js';
 import { utf8ByteLength } from '../text.js';
 import type { KeyQuery } from './key-listing.js';
@@ -30,10 +31,28 @@ export function readCode(body: unknown): string {
 
 export function readKeyQuery(body: unknown): KeyQuery {
   const hasAfter = fieldOf(body, 'after') !== undefined;
+  const hasDb = fieldOf(body, 'redisDb') !== undefined;
+  const from = fieldOf(body, 'redisFrom');
+  const lastDb = REDIS_DATABASES - 1;
   return {
     prefix: readKeyText(body, 'prefix'),
     after: hasAfter ? readKeyText(body, 'after') : undefined,
+    redisDb: hasDb ? readCount(body, 'redisDb', lastDb) : undefined,
+    redisFrom:
+      from === undefined
+        ? undefined
+        : {
+            db: readCount(from, 'db', lastDb),
+            cursor: readCount(from, 'cursor'),
+            skip: readCount(from, 'skip'),
+          },
   };
+}
+
+function readCount(body: unknown, name: string, max = Number.MAX_SAFE_INTEGER): number {
+  const count = fieldOf(body, name);
+  const isFine = typeof count === 'number' && Number.isInteger(count) && count >= 0 && count <= max;
+  return isFine ? count : reject(name, `a whole number from 0 to ${max}`);
 }
 
 function readKeyText(body: unknown, name: string): string {

@@ -18,9 +18,16 @@ export interface TableProps {
   readonly elapsedMs: number;
 }
 
+/** A store without Redis keys has no table for them, unless the user is searching within it. */
+export function showsRedisKeys({ redis }: KeyListing, query: KeyQuery): boolean {
+  if (redis === undefined) return false;
+  return redis.keys.length > 0 || (redis.next ?? query.redisDb ?? query.redisFrom) !== undefined;
+}
+
 export function KeyTable({ listing, query, elapsedMs }: TableProps): JSX.Element {
   if (listing.keys.length === 0) {
-    const onFirstPage = query.prefix === '' ? 'The store is empty.' : 'No key has this prefix.';
+    const whenEmpty = query.prefix === '' ? 'The store is empty.' : 'No key has this prefix.';
+    const onFirstPage = showsRedisKeys(listing, query) ? 'No native key matches.' : whenEmpty;
     const isOnlyPage = query.after === undefined && listing.next === undefined;
     return <p class="empty">{isOnlyPage ? onFirstPage : 'This page has no keys left.'}</p>;
   }
@@ -45,11 +52,19 @@ export function KeyTable({ listing, query, elapsedMs }: TableProps): JSX.Element
   );
 }
 
-/** Text is quoted, so that the string "5" can be told from the number 5. */
-function Preview({ value }: { readonly value: ValuePreview }): JSX.Element {
+interface PreviewProps {
+  readonly value: ValuePreview;
+  readonly isQuoted?: boolean;
+}
+
+/** Text is quoted by default, so that the string "5" can be told from the number 5. */
+export function Preview({ value, isQuoted = true }: PreviewProps): JSX.Element {
   const { kind, text, isTruncated, sizeBytes } = value;
   const end = isTruncated ? '…' : '';
-  const shown = { u64: text, text: `"${text}${end}"`, bytes: `0x${text}${end}` }[kind];
+  const quote = isQuoted ? '"' : '';
+  const shown = { u64: text, text: `${quote}${text}${end}${quote}`, bytes: `0x${text}${end}` }[
+    kind
+  ];
   return (
     <>
       <UserText text={shown} />
@@ -123,7 +138,7 @@ function summaryOf({ limit, tickets, holderCount, waiterCount, isPartial }: Lock
   return parts.filter((part) => part !== false).join(', ');
 }
 
-function Head({ names }: { readonly names: readonly string[] }): JSX.Element {
+export function Head({ names }: { readonly names: readonly string[] }): JSX.Element {
   return (
     <thead>
       <tr>

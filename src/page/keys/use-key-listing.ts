@@ -23,10 +23,11 @@ const POLL_MS = 1_000;
 /** A new query waits this long, so that typing a prefix does not send one request per letter. */
 const DEBOUNCE_MS = 150;
 
-export function useKeyListing(server: Server, { prefix, after }: KeyQuery): PolledListing {
+export function useKeyListing(server: Server, wanted: KeyQuery): PolledListing {
+  const { prefix, after, redisDb, redisFrom } = wanted;
   const [polled, setPolled] = useState<PolledListing>({ last: undefined, problem: undefined });
   useEffect(() => {
-    const query = { prefix, after };
+    const query = { prefix, after, redisDb, redisFrom };
     let isCurrent = true;
     const refresh = async () => {
       try {
@@ -45,7 +46,7 @@ export function useKeyListing(server: Server, { prefix, after }: KeyQuery): Poll
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [server, prefix, after]);
+  }, [server, prefix, after, redisDb, redisFrom]);
   return polled;
 }
 
