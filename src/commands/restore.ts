@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
@@ -12,6 +13,8 @@ import { noteAgeing } from '../cli/views/render-ageing.js';
 import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
 import type { NodeSource, RestoreReport } from '../core/backup/index.js';
 import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
+import { ClusterLayout } from '../core/config/cluster-layout.js';
+import { nodeFileSystem } from '../core/platform/node/node-file-system.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Restore extends BaseCommand {
@@ -63,13 +66,18 @@ export default class Restore extends BaseCommand {
         'a backup is not read from a terminal: name a file, or pipe it in',
       );
     }
+    const layout = new ClusterLayout({
+      directory: pathOf(flags.dir ?? ''),
+      fileSystem: nodeFileSystem,
+    });
+    const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
       const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
       const source = node ?? (await backupSource(args.file!));
       this.interruption.begin();
       const made = await restoreCluster({
         source,
-        directory: pathOf(flags.dir ?? ''),
+        directory: layout.directory,
         nodeCount: flags.nodes ?? DEFAULT_INIT_NODES,
         network,
         mode: flags.force ? 'replace' : 'new',
@@ -82,10 +90,10 @@ export default class Restore extends BaseCommand {
       });
       return { made, node };
     });
-    this.#show(report.made, report.node);
+    this.#show(report.made, report.node, isAwaited);
   }
 
-  #show(report: RestoreReport, node: NodeSource | undefined): void {
+  #show(report: RestoreReport, node: NodeSource | undefined, isAwaited: boolean): void {
     const { movedTo, pids, directory, state } = report;
     const { undecidedCount, path: from, members, seenPids = [] } = node ?? {};
     const seenMembers = members?.filter((pid) => seenPids.includes(pid));
@@ -114,7 +122,8 @@ export default class Restore extends BaseCommand {
       );
     }
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
-    if (!this.output.isJson) this.output.note('next: omnikv start');
+    const next = isAwaited ? 'omnikv run --members now starts this node' : 'next: omnikv start';
+    if (!this.output.isJson) this.output.note(next);
     this.output.success({
       directory,
       clusterId: report.clusterId,

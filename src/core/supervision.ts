@@ -163,5 +163,5 @@ function replacement(supervision: Supervision): string {
   const steps = supervision.hasMembers
     ? empty
     : `run omnikv invite node --replace ${supervision.pid ?? 'NODE'} on another member, the printed omnikv join with --force here, and ${start}`;
-  return `To replace the node while a majority of the others runs, ${steps}. Without that majority, use omnikv restore.`;
+  return `If a majority of the others runs, replace the node: ${steps}. Otherwise use omnikv restore.`;
 }

@@ -39,7 +39,9 @@ let runDirectory: RunDirectory | undefined;
 
 const fatal = new FatalHandler({
   report(reported, error) {
-    const fitted = fitSuggestions(reported, supervision).map((text) => fitText(text, supervision));
+    const fitted = fitSuggestions(reported, supervision).map((text) => {
+      return fitText(text, supervision).replaceAll(/\bNODE\b/g, String(supervision?.pid ?? 'NODE'));
+    });
     const failure = { ...reported, suggestions: fitted };
     process.stderr.write(`${failure.code}: ${failure.message}\n`);
     // Without a command that waits for the node, nothing else would show the advice.
