@@ -76,8 +76,9 @@ export async function restartChosenGateway(
   throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
 }
 
-export function describeAddress({ socket, port }: GatewayAddress): string {
-  return printable(socket) + (port === undefined ? '' : ` and 127.0.0.1:${port}`);
+export function describeAddress({ socket, port, url }: GatewayAddress): string {
+  const addresses = [socket, port && `127.0.0.1:${port}`, url];
+  return printable(addresses.filter(Boolean).join(' and '));
 }
 
 /** Prints what happened, and returns the fields for the command's JSON result. */
@@ -86,11 +87,11 @@ export function renderGatewayStart(
   started: StartedGateway | undefined,
 ): JsonObject {
   if (started === undefined) return {};
-  const { outcome, osPid, socket, port } = started;
+  const { outcome, osPid, socket, port, url } = started;
   const details = `(process ${osPid}) at ${describeAddress(started)}`;
   if (outcome === 'started') output.line(`Redis gateway started ${details}`);
   else output.note(`the Redis gateway is already running ${details}`);
-  return { redis: { outcome, osPid, socket, port: port ?? null } };
+  return { redis: { outcome, osPid, socket, port: port ?? null, url } };
 }
 
 export function renderGatewayStop(
@@ -112,9 +113,9 @@ export async function renderGatewayStatus(
   if (cluster === undefined) return {};
   const running = await findGateway(cluster);
   if (running !== undefined) {
-    const { osPid, socket, port } = running;
+    const { osPid, socket, port, url } = running;
     output.line(`Redis gateway: running (process ${osPid}) at ${describeAddress(running)}`);
-    return { redis: { state: 'running', osPid, socket, port: port ?? null } };
+    return { redis: { state: 'running', osPid, socket, port: port ?? null, url } };
   }
   if (!isGatewayConfigured(cluster)) return {};
   output.line('Redis gateway: down; next: omnikv start redis');

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { portFlag } from '../cli/base/flags.js';
+import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { describeAddress } from '../cli/redis-gateway.js';
 import type { GatewayAddress } from '../core/cluster/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
@@ -13,6 +14,7 @@ export default class Redis extends ClusterCommand {
   static override description =
     'Listens on run/redis.sock, which only this user can open, and keeps its connections while the ' +
     'cluster elects a new leader. --port needs a password, from --password-file or OMNIKV_REDIS_PASSWORD. ' +
+    '--listen serves other hosts, whose clients always have to log in. ' +
     'Ctrl-C and SIGTERM answer the commands in progress, and exit with 0.';
   static override examples = [
     '<%= config.bin %> redis',
@@ -20,7 +22,7 @@ export default class Redis extends ClusterCommand {
   ];
   static override flags = {
     port: portFlag({ description: 'also listen on this port of 127.0.0.1' }),
-    'password-file': string({ description: 'the file that holds the password', helpValue: 'FILE' }),
+    ...gatewayFlags(''),
     socket: string({ description: 'listen here instead of on run/redis.sock', helpValue: 'PATH' }),
   };
 
@@ -33,18 +35,22 @@ export default class Redis extends ClusterCommand {
     interruption.begin();
     let served: GatewayAddress | undefined;
     await runGateway(this.reachCluster(flags), {
-      port: flags.port,
-      passwordFile: absolute(flags['password-file']),
+      flags: gatewayConfigOf(flags, ''),
       socket: absolute(flags.socket),
       signal: interruption.signal,
       onReady(address) {
         served = address;
         output.line(`serving Redis clients at ${describeAddress(address)}`);
-        output.streamItem({ socket: address.socket, port: address.port ?? null });
+        output.streamItem({ socket: address.socket, port: address.port ?? null, url: address.url });
         output.note('Ctrl-C stops the gateway; the cluster keeps running');
       },
+      onReloadable: (reload) => interruption.reloadOnHangUp(reload),
       onWarning: (text) => output.note(text),
     }).finally(() => interruption.end());
-    output.success({ socket: served?.socket ?? null, port: served?.port ?? null });
+    output.success({
+      socket: served?.socket ?? null,
+      port: served?.port ?? null,
+      url: served?.url,
+    });
   }
 }

@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { integer } from '@oclif/core/args';
 import { string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { findCluster, foundOrJoin, removeGroupAccess, runHere } from '../core/cluster/index.js';
@@ -30,7 +31,7 @@ export default class Run extends ClusterCommand {
     'This process is the node. It logs to standard error as well as to its log file, and tells systemd when it ' +
     'is ready. SIGTERM and Ctrl-C hand over the leadership and exit with 0. With --members db1,db2,db3, nodes that have ' +
     'no data form one cluster, and a node that has lost its data replaces the member with its address. They ' +
-    'share a token, from OMNIKV_TOKEN or --token-file.';
+    'share a token, from OMNIKV_TOKEN or --token-file. --redis also runs a Redis gateway, and restarts it if it dies.';
   static override examples = [
     '<%= config.bin %> run 1',
     '<%= config.bin %> run 2 --http 127.0.0.1:16680',
@@ -67,6 +68,7 @@ export default class Run extends ClusterCommand {
       helpValue: 'HOST:PORT',
       dependsOn: ['members'],
     }),
+    ...gatewayFlags('redis-'),
   };
 
   async run(): Promise<void> {
@@ -77,6 +79,8 @@ export default class Run extends ClusterCommand {
     checkDirectoryFlag(flags);
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const logger = streamLogger(process.stderr);
+    const gateway = gatewayConfigOf(flags, 'redis-');
+    const redis = gateway.listen === undefined ? undefined : { flags: gateway, logger };
     const fitAdvice = (pid?: number): void => {
       this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
     };
@@ -92,7 +96,7 @@ export default class Run extends ClusterCommand {
       const cluster = this.findCluster(flags);
       fitAdvice(args.node ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
-      return await runHere(cluster, { pid: args.node, http: flags.http });
+      return await runHere(cluster, { pid: args.node, http: flags.http, redis });
     }
     if (args.node !== undefined) throw usageError('run', 'NODE and --members exclude each other');
     const members = parseMemberList(flags.members);
@@ -106,7 +110,12 @@ export default class Run extends ClusterCommand {
     const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
     await foundOrJoin({ directory, members, network, isListenGiven, key, http, logger });
     const founding = { members: members.map(formatEndpoint), address, token };
-    await runHere(findCluster({ directory }), { pid: undefined, http: flags.http, founding });
+    await runHere(findCluster({ directory }), {
+      pid: undefined,
+      http: flags.http,
+      founding,
+      redis,
+    });
   }
 
   protected override interrupt(): void {

@@ -34,6 +34,11 @@ export class Interruption {
     outputFailureListeners.add(this.#onOutputFailure);
   }
 
+  /** After `begin`, makes SIGHUP call `reload` instead of interrupting the command. */
+  reloadOnHangUp(reload: () => void): void {
+    process.on('SIGHUP', reload).removeListener('SIGHUP', this.#onSignal);
+  }
+
   /** Restores the default handling of signals once the cleanup is complete. */
   end(): void {
     this.#isActive = false;

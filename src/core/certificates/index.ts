@@ -29,3 +29,5 @@ export {
   issueCertificates,
   publicKeyOf,
 } from './issue.js';
+export type { ServerCertificate } from './server-certificate.js';
+export { issueServerCertificate, readServerCertificate } from './server-certificate.js';

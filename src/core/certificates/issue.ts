@@ -66,7 +66,7 @@ export async function createAuthority(
   const own: CertificateOrder = {
     usage: 'authority',
     commonName: `omnikv ${clusterId}`,
-    uri: `omnikv://${clusterId}`,
+    alternativeNames: [{ type: 'url', value: `omnikv://${clusterId}` }],
     serialNumber: newSerialNumber(0),
     publicKey: publicKeyOf(privateKey),
   };
@@ -96,6 +96,32 @@ export async function issueCertificates(
   });
 }
 
+/** Issues a certificate for a TLS server with these host names and IP addresses. */
+export async function issueHostCertificate(
+  authority: Authority,
+  hosts: readonly string[],
+  publicKey: string,
+): Promise<string> {
+  // A name in a certificate has no final dot.
+  const names = new Set(hosts.map((host) => host.replace(/\.$/, '')));
+  const order: CertificateOrder = {
+    usage: 'server',
+    commonName: 'omnikv Redis gateway',
+    alternativeNames: [...names].map((value) => ({
+      type: /:|^[\d.]+$/.test(value) ? 'ip' : 'dns',
+      value,
+    })),
+    serialNumber: newSerialNumber(0),
+    publicKey,
+  };
+  const [certificate] = await sign({
+    authorityKey: authority.privateKey,
+    authorityCertificate: authority.certificate,
+    certificates: [order],
+  });
+  return certificate!;
+}
+
 function orderFor({ identity, publicKey }: CertificateRequest): CertificateOrder {
   const uri = identityUri(identity);
   assert(parseIdentityUri(uri, identity.serial) !== undefined, `${uri} is not an identity`);
@@ -106,7 +132,7 @@ function orderFor({ identity, publicKey }: CertificateRequest): CertificateOrder
   return {
     usage: identity.role === 'node' ? 'node' : 'client',
     commonName: describeIdentity(identity).slice(0, MAX_COMMON_NAME_LENGTH),
-    uri,
+    alternativeNames: [{ type: 'url', value: uri }],
     serialNumber: newSerialNumber(identity.serial),
     publicKey,
   };

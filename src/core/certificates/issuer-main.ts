@@ -40,7 +40,7 @@ async function signAll(order: SigningOrder): Promise<string[]> {
         signingKey,
         extensions: [
           ...usageExtensions(wanted.usage),
-          new x509.SubjectAlternativeNameExtension([{ type: 'url', value: wanted.uri }]),
+          new x509.SubjectAlternativeNameExtension([...wanted.alternativeNames]),
           await x509.SubjectKeyIdentifierExtension.create(publicKey),
           await x509.AuthorityKeyIdentifierExtension.create(authority?.publicKey ?? publicKey),
         ],
@@ -58,10 +58,11 @@ function usageExtensions(usage: CertificateOrder['usage']): x509.Extension[] {
     ];
   }
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  const purposes = { node: [serverAuth, clientAuth], client: [clientAuth], server: [serverAuth] };
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-    new x509.ExtendedKeyUsageExtension(usage === 'node' ? [serverAuth, clientAuth] : [clientAuth]),
+    new x509.ExtendedKeyUsageExtension(purposes[usage]),
   ];
 }
 

@@ -8,10 +8,12 @@ export interface SigningOrder {
 }
 
 export interface CertificateOrder {
-  readonly usage: 'authority' | 'node' | 'client';
+  readonly usage: 'authority' | 'node' | 'client' | 'server';
   readonly commonName: string;
-  /** The subject alternative name. */
-  readonly uri: string;
+  readonly alternativeNames: readonly {
+    readonly type: 'url' | 'dns' | 'ip';
+    readonly value: string;
+  }[];
   /** In hexadecimal. */
   readonly serialNumber: string;
   /** In PEM. */

@@ -26,6 +26,8 @@ export interface ClusterLayoutOptions {
    * for a process whose working directory is the cluster directory.
    */
   readonly isRelative?: boolean;
+  /** See `withGateway`. */
+  readonly gatewayName?: string;
 }
 
 export class ClusterLayout {
@@ -56,7 +58,11 @@ export class ClusterLayout {
   readonly redisConfigFile: string;
   /** Names the process and the addresses of the running Redis gateway. */
   readonly redisRunFile: string;
+  /** The running gateway rewrites this file with its state and its counters. */
+  readonly redisReportFile: string;
   readonly redisLogFile: string;
+  /** The base name of the gateway's socket, run files and log. */
+  readonly gatewayName: string;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
 
@@ -78,9 +84,22 @@ export class ClusterLayout {
     this.authorityFile = join(this.#root, 'tls', 'ca.pem');
     this.authorityKeyFile = join(this.#root, 'tls', 'ca.key');
     this.redisConfigFile = join(this.configDirectory, 'redis.toml');
-    this.redisRunFile = join(this.runDirectory, 'redis.json');
-    this.redisLogFile = join(this.logDirectory, 'redis.log');
+    this.gatewayName = options.gatewayName ?? 'redis';
+    this.redisRunFile = join(this.runDirectory, `${this.gatewayName}.json`);
+    this.redisReportFile = join(this.runDirectory, `${this.gatewayName}.report.json`);
+    this.redisLogFile = join(this.logDirectory, `${this.gatewayName}.log`);
     this.#fileSystem = options.fileSystem;
+  }
+
+  /** If several nodes share a directory, each `omnikv run --redis` has a gateway with its own files. */
+  withGateway(gatewayName: string): ClusterLayout {
+    const isRelative = this.#root === '.';
+    return new ClusterLayout({
+      directory: this.directory,
+      fileSystem: this.#fileSystem,
+      isRelative,
+      gatewayName,
+    });
   }
 
   /** Makes an absolute path relative if this layout is relative and contains the path. */

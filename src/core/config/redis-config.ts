@@ -1,22 +1,82 @@
-/** Reads `config/redis.toml`, the settings of the Redis gateway. */
+/** Reads `config/redis.toml`, the settings of the Redis gateway, and the flags that override it. */
 
 import { resolve } from 'node:path';
 
+import { isWildcard, readTcpEndpoint } from '../endpoint.js';
+import { OmnikvError } from '../errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { configError, shown, type ConfigProblem } from './config-problem.js';
 import { readTomlDocument } from './toml-document.js';
 
+export const DEFAULT_REDIS_PORT = 6_379;
+const MAX_NAMES = 64;
+
+/** Every value has been validated, and every path is absolute. */
 export interface RedisConfig {
   readonly port?: number | undefined;
-  /** An absolute path. */
   readonly passwordFile?: string | undefined;
+  readonly listen?: string | undefined;
+  readonly advertise?: string | undefined;
+  /** Further hosts for the certificate. An IPv6 address has no brackets. */
+  readonly names?: readonly string[] | undefined;
+  readonly tls?: boolean | undefined;
+  readonly certificateFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+  readonly masterName?: string | undefined;
 }
 
-const ALLOWED = new Map([
-  ['port', 'a whole number from 1024 to 65535'],
-  ['password_file', 'a path in quotes, not empty'],
-]);
+interface Setting<Value> {
+  readonly key: string;
+  readonly allowed: string;
+  /** Returns undefined if the value is not allowed. A path is relative to `directory`. */
+  read(value: unknown, directory: string): Value | undefined;
+}
+
+const PATH = {
+  allowed: 'a path in quotes, not empty',
+  read(value: unknown, directory: string): string | undefined {
+    const isPath = typeof value === 'string' && /^[^\0]+$/.test(value);
+    return isPath ? resolve(directory, value) : undefined;
+  },
+};
+
+const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Name]> } = {
+  port: {
+    key: 'port',
+    allowed: 'a whole number from 1024 to 65535',
+    read: (value) => (isPort(value) ? value : undefined),
+  },
+  passwordFile: { key: 'password_file', ...PATH },
+  listen: {
+    key: 'listen',
+    allowed: '"HOST:PORT" or "[IPV6]:PORT", such as "[::]:6379"',
+    read: (value) => (isAddress(value) ? value : undefined),
+  },
+  advertise: {
+    key: 'advertise',
+    allowed: '"HOST" or "HOST:PORT", with a host that clients can dial',
+    read: (value) => (dialableHost(value) === undefined ? undefined : (value as string)),
+  },
+  names: {
+    key: 'names',
+    allowed: `a list of up to ${MAX_NAMES} host names or IP addresses, without ports`,
+    read: readNames,
+  },
+  tls: {
+    key: 'tls',
+    allowed: 'true or false',
+    read: (value) => (typeof value === 'boolean' ? value : undefined),
+  },
+  certificateFile: { key: 'certificate_file', ...PATH },
+  keyFile: { key: 'key_file', ...PATH },
+  masterName: {
+    key: 'master_name',
+    allowed: '1 to 64 letters, digits, dots, hyphens and underscores',
+    read: (value) =>
+      typeof value === 'string' && /^[\w.-]{1,64}$/.test(value) ? value : undefined,
+  },
+};
 
 /** Returns undefined if the file does not exist. Throws `OMNIKV_INVALID_CONFIG`. */
 export function readRedisConfig(cluster: {
@@ -28,25 +88,62 @@ export function readRedisConfig(cluster: {
   if (fileSystem.status(path) === undefined) return undefined;
   const document = readTomlDocument({ fileSystem, path, name: 'config/redis.toml' });
   const problems: ConfigProblem[] = [];
-  let port: number | undefined;
-  let passwordFile: string | undefined;
+  const config: Record<string, unknown> = {};
+  const settings = Object.entries<Setting<unknown>>(SETTINGS);
   for (const [key, value] of document.root) {
-    if (key === 'port' && isPort(value)) port = value;
-    else if (key === 'password_file' && typeof value === 'string' && /^[^\0]+$/.test(value)) {
-      passwordFile = resolve(layout.directory, value);
-    } else {
-      const allowed = ALLOWED.get(key);
-      const message =
-        allowed === undefined
-          ? `unknown key ${shown(key)} (allowed: ${[...ALLOWED.keys()].join(', ')})`
-          : `${key} is ${shown(document.rawOf([key]) ?? 'invalid')}; allowed: ${allowed}`;
-      problems.push({ place: document.placeOf([key]), message });
+    const place = document.placeOf([key]);
+    const found = settings.find(([, setting]) => setting.key === key);
+    if (found === undefined) {
+      const keys = settings.map(([, setting]) => setting.key).join(', ');
+      problems.push({ place, message: `unknown key ${shown(key)} (allowed: ${keys})` });
+      continue;
     }
+    const [name, setting] = found;
+    config[name] = setting.read(value, layout.directory);
+    if (config[name] !== undefined) continue;
+    const raw = shown(document.rawOf([key]) ?? 'invalid');
+    problems.push({ place, message: `${key} is ${raw}; allowed: ${setting.allowed}` });
   }
   if (problems.length > 0) throw configError(problems, [`Edit ${document.name}, then try again.`]);
-  return { port, passwordFile };
+  return config;
+}
+
+/** For each setting, the name of its flag and the value, which is undefined if it was not given. */
+export type RedisFlags = Partial<Record<keyof RedisConfig, readonly [string, unknown]>>;
+
+/** Returns only the settings that were given. Throws `OMNIKV_USAGE`. */
+export function readRedisFlags(flags: RedisFlags, directory: string): RedisConfig {
+  const config: Record<string, unknown> = {};
+  for (const [name, [flag, value]] of Object.entries(flags)) {
+    if (value === undefined) continue;
+    const setting = SETTINGS[name as keyof RedisConfig];
+    config[name] = setting.read(value, directory);
+    if (config[name] !== undefined) continue;
+    const message = `--${flag} is ${shown(JSON.stringify(value))}; allowed: ${setting.allowed}`;
+    throw new OmnikvError('OMNIKV_USAGE', message);
+  }
+  return config;
 }
 
 function isPort(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1_024 && value <= 65_535;
+}
+
+function isAddress(value: unknown): value is string {
+  return typeof value === 'string' && typeof readTcpEndpoint(value) !== 'string';
+}
+
+function dialableHost(value: unknown): string | undefined {
+  const endpoint = typeof value === 'string' ? readTcpEndpoint(value) : '';
+  return typeof endpoint === 'string' || isWildcard(endpoint) ? undefined : endpoint.host;
+}
+
+function readNames(value: unknown): readonly string[] | undefined {
+  if (!Array.isArray(value) || value.length > MAX_NAMES) return undefined;
+  const hosts = value.map((name: unknown) => {
+    if (typeof name !== 'string') return undefined;
+    // In brackets, a name with a port is not an address, and is rejected.
+    return dialableHost(name.includes(':') ? `[${name.replace(/^\[(.*)\]$/, '$1')}]` : name);
+  });
+  return hosts.every((host) => host !== undefined) ? hosts : undefined;
 }

@@ -20,7 +20,12 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { detectSupervision } from '../platform/supervisor.js';
-import { fitSuggestions, fitText, type Supervision } from '../supervision.js';
+import {
+  fitSuggestions,
+  fitText,
+  type GatewayCompanion,
+  type Supervision,
+} from '../supervision.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
 import { serveHealth } from '../transport/port/health-server.js';
@@ -36,6 +41,13 @@ import { requireOwner } from '../platform/node/ownership.js';
 let supervision: Supervision | undefined;
 let logger: FileLogger | undefined;
 let runDirectory: RunDirectory | undefined;
+let gateway: GatewayCompanion | undefined;
+
+/** `omnikv run --redis` calls this as soon as it has loaded the program. */
+export function attachGateway(companion: GatewayCompanion): void {
+  gateway = companion;
+  process.on('SIGHUP', () => companion.reload());
+}
 
 const fatal = new FatalHandler({
   report(reported, error) {
@@ -151,7 +163,9 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
       log.flushNow();
       process.exit(EXIT.failed);
     }, SHUTDOWN_GRACE_MS).unref();
-    node.stop().then(() => {
+    // The gateway stops first, because it may need this node to answer its last commands.
+    const stopped = gateway === undefined ? node.stop() : gateway.stop().then(() => node.stop());
+    stopped.then(() => {
       log.info('stopped');
       log.flushNow();
       process.exit(EXIT.done);

@@ -49,8 +49,8 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),
     ...named(configDirectory, /^redis\.toml(?:\.\d+\.tmp)?$/),
-    ...named(runDirectory, /^redis\.(?:sock|json(?:\.\d+\.tmp)?)$/),
-    ...named(logDirectory, /^(?:node\d+|redis)\.log(?:\.1)?$/),
+    ...named(runDirectory, /^redis\d*\.(?:sock|report\.json|json(?:\.\d+\.tmp)?)$/),
+    ...named(logDirectory, /^(?:node\d+|redis\d*)\.log(?:\.1)?$/),
     ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),
     ...named(
       runDirectory,

@@ -56,7 +56,7 @@ export function removeSocketDirectory({
   if (refusalOf(directory) !== undefined) return;
   // Remove only sockets, by name: the pointer could lead to a directory with other files.
   const sockets = listIfThere(fileSystem, directory).filter((name) =>
-    /^(?:node\d+|redis)\.sock$/.test(name),
+    /^(?:node\d+|redis\d*)\.sock$/.test(name),
   );
   for (const name of sockets) removeIfThere(fileSystem, join(directory, name));
   removeIfEmpty(directory);

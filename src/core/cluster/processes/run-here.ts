@@ -3,14 +3,17 @@
  *
  * A supervisor such as systemd or a container runtime then sees the node's own signals, memory and
  * exit status. The process loads the same bundle that a spawned node runs. It takes no command lock
- * and writes no spawn file, because it starts no other process.
+ * and writes no spawn file, because it spawns no node.
  */
 
 import { createRequire } from 'node:module';
 
+import type { RedisConfig } from '../../config/redis-config.js';
 import { formatEndpoint } from '../../endpoint.js';
 import { OmnikvError } from '../../errors.js';
 import { requireOwner } from '../../platform/node/ownership.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { GatewayCompanion } from '../../supervision.js';
 import { ensureDirectory } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { prepareSocketDirectory } from '../directory/socket-directory.js';
@@ -26,6 +29,13 @@ export interface RunHereOptions {
   /** The value of `--http`. */
   readonly http: string | undefined;
   readonly founding?: Founding | undefined;
+  /** The flags of the gateway, if `--redis` was given. */
+  readonly redis?: { readonly flags: RedisConfig; readonly logger: Logger } | undefined;
+}
+
+/** The exports of `server/main.ts`. */
+interface NodeProgram {
+  attachGateway(gateway: GatewayCompanion): void;
 }
 
 /** What `--members` tells the node. */
@@ -45,6 +55,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const pid = chooseNode(cluster, options.pid);
   await prepare(cluster, pid);
   if (founding !== undefined) await requireAddress(cluster, pid, founding.address);
+  const gateway = options.redis && (await superviseGateway(cluster, pid, options.redis));
   const { directory } = cluster.layout;
   const entry = serverEntryOf(cluster);
   process.chdir(directory);
@@ -57,11 +68,24 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   // Remove the command's listeners only once the node has added its own, because a signal without
   // any listener has its default effect.
   const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
-  createRequire(entry)(entry);
+  const program = createRequire(entry)(entry) as NodeProgram;
+  if (gateway !== undefined) program.attachGateway(gateway);
   for (const [signal, listeners] of earlier) {
     for (const listener of listeners) process.removeListener(signal, listener);
   }
   return await new Promise<never>(() => undefined);
+}
+
+async function superviseGateway(
+  cluster: Cluster,
+  pid: number,
+  { flags, logger }: NonNullable<RunHereOptions['redis']>,
+): Promise<GatewayCompanion> {
+  const { GatewaySupervisor } = await import('../redis/gateway-supervisor.js');
+  const layout = cluster.layout.withGateway(cluster.pids.length > 1 ? `redis${pid}` : 'redis');
+  const supervisor = new GatewaySupervisor({ ...cluster, layout }, flags, logger);
+  await supervisor.start();
+  return supervisor;
 }
 
 function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number {

@@ -25,11 +25,13 @@ import {
   type GatewayRecord,
   type PlacedCluster,
 } from './gateway-record.js';
-import { gatewaySettings, type GatewaySettings } from './gateway-settings.js';
+import type { GatewaySettings } from './gateway-settings.js';
 
 export interface GatewayStartMessage extends GatewaySettings {
   /** Makes the gateway stop when the channel closes. */
   readonly isForeground: boolean;
+  /** The base name of the gateway's files, if `omnikv run` supervises it. */
+  readonly supervisedAs?: string;
 }
 
 export type GatewayReadyMessage =
@@ -54,9 +56,9 @@ export type GatewayStopOutcome = 'stopped' | 'killed' | 'alreadyDown';
 const EXIT_MARGIN_MS = 500;
 
 /** Throws `OMNIKV_INVALID_CONFIG` or `OMNIKV_IO`. */
-export async function configuredSettings(cluster: PlacedCluster): Promise<GatewaySettings> {
-  const { readRedisConfig } = await import('../../config/redis-config.js');
-  return gatewaySettings(readRedisConfig(cluster));
+export async function configuredSettings(cluster: Cluster): Promise<GatewaySettings> {
+  const { gatewaySettings } = await import('./gateway-settings.js');
+  return gatewaySettings(cluster);
 }
 
 /** Resolves once the gateway listens. The nodes need not be running. */
@@ -85,7 +87,11 @@ export async function startGateway(
   }
 }
 
-function spawnGateway({ layout, fileSystem, pids }: Cluster): ChildProcess {
+/** A supervised gateway shares the standard error of this process, which a supervisor collects. */
+export function spawnGateway(
+  { layout, fileSystem, pids }: Cluster,
+  { isSupervised = false } = {},
+): ChildProcess {
   requireOwner(layout, pids);
   ensureDirectory(fileSystem, layout.logDirectory);
   const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
@@ -94,14 +100,14 @@ function spawnGateway({ layout, fileSystem, pids }: Cluster): ChildProcess {
       cwd: layout.directory,
       env: nodeEnvironment(),
       detached: true,
-      stdio: ['ignore', output, output, 'ipc'],
+      stdio: ['ignore', output, isSupervised ? 'inherit' : output, 'ipc'],
     });
   } finally {
     closeSync(output);
   }
 }
 
-function awaitReady(
+export function awaitReady(
   child: ChildProcess,
   message: GatewayStartMessage,
   timeoutMs: number,

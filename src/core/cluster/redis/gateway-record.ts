@@ -15,11 +15,15 @@ export interface GatewayAddress {
   readonly socket: string;
   /** The port on 127.0.0.1, if there is one. */
   readonly port: number | undefined;
+  /** The `redis://` or `rediss://` URL of the network port, without a password. */
+  readonly url: string | undefined;
 }
 
 export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
   /** True if `startGateway` spawned the gateway, and false for `omnikv redis`. */
   readonly isManaged: boolean;
+  /** True if `omnikv run` restarts the gateway whenever it exits. */
+  readonly isSupervised: boolean;
 }
 
 /**
@@ -47,13 +51,15 @@ export function readGatewayRecord({
   const fields = readIfThere(fileSystem, layout.redisRunFile, parseObject);
   const identity = fields && readProcessIdentity(fields);
   if (fields === undefined || identity === undefined) return undefined;
-  const { socket, port, isManaged, place } = fields;
+  const { socket, port, url, isManaged, isSupervised, place } = fields;
   if (place !== layout.identity || typeof socket !== 'string') return undefined;
   return {
     ...identity,
     socket,
     port: typeof port === 'number' ? port : undefined,
+    url: typeof url === 'string' ? url : undefined,
     isManaged: isManaged === true,
+    isSupervised: isSupervised === true,
   };
 }
 
@@ -61,6 +67,7 @@ export function readGatewayRecord({
 export function forgetGateway(cluster: PlacedCluster, osPid: number): void {
   if (readGatewayRecord(cluster)?.osPid !== osPid) return;
   removeIfThere(cluster.fileSystem, cluster.layout.redisRunFile);
+  removeIfThere(cluster.fileSystem, cluster.layout.redisReportFile);
 }
 
 /** Returns the record of the gateway if its process is alive. */

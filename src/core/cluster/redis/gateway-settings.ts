@@ -3,32 +3,45 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 
 import { textOfFile } from '../../config/file-text.js';
-import type { RedisConfig } from '../../config/redis-config.js';
+import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js';
 import { OmnikvError } from '../../errors.js';
 import { reading } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { gatewayNetwork, type GatewayNetwork } from './gateway-network.js';
 
 export interface GatewaySettings {
-  /** A port of 127.0.0.1, or 0 for any free one. Undefined means no TCP. */
+  /** A port of 127.0.0.1, or 0 for any free one. */
   readonly port?: number | undefined;
+  /** The password of the user `default`. */
   readonly password?: string | undefined;
+  readonly network?: GatewayNetwork | undefined;
+  /** The name under which Sentinel clients look for the cluster. */
+  readonly masterName?: string | undefined;
 }
 
 const MAX_PASSWORD_BYTES = 1_024;
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
 
 /**
- * Throws `OMNIKV_INVALID_CONFIG` for a malformed password or a port without one, and `OMNIKV_IO`.
+ * `flags` has only the settings that were given. Throws `OMNIKV_INVALID_CONFIG` and `OMNIKV_IO`.
  */
 export function gatewaySettings(
-  config: RedisConfig = {},
+  cluster: Cluster | undefined,
   flags: RedisConfig = {},
+  { readsFile = true } = {},
 ): GatewaySettings {
-  const port = flags.port ?? config.port;
+  const config = { ...(cluster && readsFile ? readRedisConfig(cluster) : {}), ...flags };
+  const { port, masterName } = config;
+  const network = gatewayNetwork(config, cluster);
+  return { port, password: passwordOf(config, flags), network, masterName };
+}
+
+function passwordOf({ port, passwordFile }: RedisConfig, flags: RedisConfig): string | undefined {
   const variable = process.env[VARIABLE] ?? '';
-  const file = flags.passwordFile ?? (variable === '' ? config.passwordFile : undefined);
-  if (file !== undefined) return { port, password: checked(readPassword(file), file) };
-  if (variable !== '') return { port, password: checked(variable, VARIABLE) };
-  if (port === undefined) return {};
+  const file = flags.passwordFile ?? (variable === '' ? passwordFile : undefined);
+  if (file !== undefined) return checked(readPassword(file), file);
+  if (variable !== '') return checked(variable, VARIABLE);
+  if (port === undefined) return undefined;
   const message = `port ${port} needs a password, because every user of this machine can connect to it`;
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [

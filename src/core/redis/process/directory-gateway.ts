@@ -18,7 +18,6 @@ import {
   type GatewayRecord,
 } from '../../cluster/redis/gateway-record.js';
 import { readClusterConfig } from '../../config/cluster-config.js';
-import { REDIS_SOCKET_NAME } from '../../config/cluster-layout.js';
 import { OmnikvError } from '../../errors.js';
 import { RUN_FILE_CHECK_MS } from '../../limits.js';
 import { machine } from '../../platform/machine.js';
@@ -31,6 +30,7 @@ export interface DirectoryGatewayOptions {
   readonly server: GatewayServer;
   readonly logger: Logger;
   readonly isManaged: boolean;
+  readonly isSupervised: boolean;
   readonly signal: AbortSignal;
   readonly onReady: (record: GatewayRecord) => void;
 }
@@ -51,7 +51,8 @@ export async function serveDirectory(options: DirectoryGatewayOptions): Promise<
 }
 
 async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord> {
-  const { cluster, server, isManaged } = options;
+  const { cluster, server, isManaged, isSupervised } = options;
+  const name = `${cluster.layout.gatewayName}.sock`;
   return await withCliLock(cluster, {}, async () => {
     const other = await findGateway(cluster);
     if (other !== undefined && other.osPid !== process.pid) {
@@ -59,12 +60,19 @@ async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord>
       throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
     }
     await prepareSocketDirectory(cluster, { isAnyNodeRunning: true });
-    const socket = join(cluster.layout.socketDirectory, REDIS_SOCKET_NAME);
-    const link = join(cluster.layout.runDirectory, REDIS_SOCKET_NAME);
+    const socket = join(cluster.layout.socketDirectory, name);
+    const link = join(cluster.layout.runDirectory, name);
     if (socket !== link || isLink(link)) removeIfThere(cluster.fileSystem, link);
     if (!server.hasSocket) await server.listen(socket);
     if (socket !== link) linkIfPossible(socket, link);
-    const record = { ...machine.processes.current(), socket, port: server.port, isManaged };
+    const record = {
+      ...machine.processes.current(),
+      socket,
+      port: server.port,
+      url: server.url,
+      isManaged,
+      isSupervised,
+    };
     writeGatewayRecord(cluster, record);
     return record;
   });

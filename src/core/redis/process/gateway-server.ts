@@ -1,9 +1,12 @@
 /** A gateway with its listeners, on the real clock and real sockets. */
 
+import { randomBytes } from 'node:crypto';
 import type { Server } from 'node:net';
 
 import type { Client } from '../../client/index.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
 import type { GatewaySettings } from '../../cluster/redis/gateway-settings.js';
+import { formatEndpoint } from '../../endpoint.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../limits.js';
 import { readVersion } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
@@ -12,22 +15,32 @@ import { realClock, realScheduler } from '../../platform/node/real-time.js';
 import { nodeSocketFiles } from '../../platform/node/socket-file.js';
 import type { Logger } from '../../platform/ports/index.js';
 import { Gateway } from '../gateway/gateway.js';
-import { listenOnPort, listenOnSocket } from './listeners.js';
+import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
+import { NetworkPort } from './network-port.js';
+
+const MAX_HANDSHAKES = 4_096;
 
 export interface GatewayServerOptions extends GatewaySettings {
   /** The server closes the client when it stops. */
   readonly client: Client;
+  /** Undefined for a gateway that has no directory. */
+  readonly cluster: Cluster | undefined;
   readonly logger: Logger;
 }
 
 export class GatewayServer {
   readonly #options: GatewayServerOptions;
   readonly #gateway: Gateway;
+  readonly #network: NetworkPort | undefined;
+  #networkOpened: Promise<void> | undefined;
   #tcp: Server | undefined;
   #unix: { readonly server: Server; readonly path: string; readonly identity: unknown } | undefined;
 
   constructor(options: GatewayServerOptions) {
     this.#options = options;
+    const { network, cluster, logger } = options;
+    const fileCount = machine.openFileLimit() - RESERVED_FILES;
+    const handshakeLimit = network?.tls ? Math.min(MAX_HANDSHAKES, Math.ceil(fileCount / 4)) : 0;
     this.#gateway = new Gateway({
       client: options.client,
       scheduler: realScheduler,
@@ -35,13 +48,28 @@ export class GatewayServer {
       random: nodeRandom,
       logger: options.logger,
       version: readVersion(),
-      password: options.password,
-      maxConnections: Math.min(MAX_REDIS_CONNECTIONS, machine.openFileLimit() - RESERVED_FILES),
+      // Without any password, the user `default` would accept every one, also from the network.
+      password: options.password ?? (network && randomBytes(32).toString('hex')),
+      maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
+    });
+    if (network === undefined) return;
+    this.#gateway.port = network.listen.port;
+    this.#network = new NetworkPort({
+      network,
+      cluster,
+      handshakeLimit,
+      logger,
+      onConnection: (socket) => acceptTcp(this.#gateway, socket),
     });
   }
 
   get port(): number | undefined {
     return this.#tcp && this.#gateway.port;
+  }
+
+  get url(): string | undefined {
+    const { network } = this.#options;
+    return network && `${network.tls ? 'rediss' : 'redis'}://${formatEndpoint(network.advertise)}`;
   }
 
   /** False before `listen`, and if the socket's file has been removed or replaced. */
@@ -58,7 +86,12 @@ export class GatewayServer {
     const server = await listenOnSocket(this.#gateway, path, logger);
     this.#unix = { server, path, identity: nodeSocketFiles.identityOf(path) };
     if (port !== undefined) this.#tcp ??= await listenOnPort(this.#gateway, port, logger);
-    logger.info('listening', { socket: path, port: this.port, osPid: process.pid });
+    await (this.#networkOpened ??= this.#network?.listen());
+    logger.info('listening', { socket: path, port: this.port, url: this.url, osPid: process.pid });
+  }
+
+  reloadCertificate(): void {
+    this.#network?.reloadCertificate();
   }
 
   /**
@@ -69,6 +102,7 @@ export class GatewayServer {
     const { client, logger } = this.#options;
     this.#unix?.server.close();
     this.#tcp?.close();
+    this.#network?.close();
     const cutCount = await this.#gateway.close(SHUTDOWN_GRACE_MS);
     client.close();
     if (cutCount > 0) logger.warn('connections-cut', { count: cutCount });

@@ -1,8 +1,9 @@
-/** The Unix socket and the TCP port of a gateway. */
+/** The Unix socket and the loopback port of a gateway. */
 
 import { once } from 'node:events';
-import { createServer, type AddressInfo, type Server } from 'node:net';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
+import { formatEndpoint, tcpEndpoint } from '../../endpoint.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
 import { nodeSocketFiles } from '../../platform/node/socket-file.js';
 import type { Logger } from '../../platform/ports/index.js';
@@ -27,16 +28,26 @@ export async function listenOnSocket(
   return server.on('error', (error) => logger.warn('accept-failed', { error }));
 }
 
+/** Every TCP connection has to authenticate. */
+export function acceptTcp(gateway: Gateway, socket: Socket): void {
+  const address = addressOf(socket.remoteAddress, socket.remotePort);
+  const localAddress = addressOf(socket.localAddress, socket.localPort);
+  gateway.accept(socket, { address, localAddress, needsPassword: true });
+}
+
+/** A listener for both IP versions sees an IPv4 address as `::ffff:a.b.c.d`. */
+function addressOf(host = '?', port = 0): string {
+  return formatEndpoint(tcpEndpoint(host.replace(/^::ffff:(?=\d+\.)/, ''), port));
+}
+
 export async function listenOnPort(
   gateway: Gateway,
   port: number,
   logger: Logger,
 ): Promise<Server> {
-  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-    const address = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
-    const localAddress = `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}`;
-    gateway.accept(socket, { address, localAddress, needsPassword: true });
-  });
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
+    acceptTcp(gateway, socket),
+  );
   try {
     await once(server.listen(port, '127.0.0.1'), 'listening');
   } catch (error) {

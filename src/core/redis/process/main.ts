@@ -1,4 +1,4 @@
-/** The background process of the Redis gateway. `cluster/redis/gateway-process.ts` starts it. */
+/** The background process of the Redis gateway. `cluster/redis` starts it. */
 
 import { once } from 'node:events';
 
@@ -22,14 +22,25 @@ let isDetached = false;
 async function run(): Promise<void> {
   const [settings] = (await once(process, 'message')) as [GatewayStartMessage];
   const location = locateCluster({ directory: process.argv[2] });
-  const cluster = gatewayDirectoryOf(location)!;
-  logger = new FileLogger({ path: cluster.layout.redisLogFile });
+  const directory = gatewayDirectoryOf(location)!;
+  const isSupervised = settings.supervisedAs !== undefined;
+  const cluster = {
+    ...directory,
+    layout: directory.layout.withGateway(settings.supervisedAs ?? 'redis'),
+  };
+  logger = new FileLogger({
+    path: cluster.layout.redisLogFile,
+    ...(isSupervised && { base: { source: 'redis' }, copyTo: process.stderr }),
+  });
   const client = await connectToCluster(location);
+  const server = new GatewayServer({ ...settings, client, cluster, logger });
+  process.on('SIGHUP', () => server.reloadCertificate());
   await serveDirectory({
     cluster,
-    server: new GatewayServer({ ...settings, client, logger }),
+    server,
     logger,
-    isManaged: true,
+    isManaged: !isSupervised,
+    isSupervised,
     signal: stopping.signal,
     onReady(record) {
       isDetached = !settings.isForeground;

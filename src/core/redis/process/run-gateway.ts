@@ -9,7 +9,7 @@ import type { Cluster, ClusterLocation } from '../../cluster/directory/find-clus
 import { gatewayDirectoryOf, type GatewayAddress } from '../../cluster/redis/gateway-record.js';
 import { gatewaySettings } from '../../cluster/redis/gateway-settings.js';
 import { REDIS_SOCKET_NAME } from '../../config/cluster-layout.js';
-import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js';
+import type { RedisConfig } from '../../config/redis-config.js';
 import { reasonOf } from '../../errors.js';
 import { FileLogger } from '../../platform/node/file-logger.js';
 import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
@@ -19,11 +19,15 @@ import { workingDirectory } from '../../platform/surroundings.js';
 import { serveDirectory } from './directory-gateway.js';
 import { GatewayServer } from './gateway-server.js';
 
-export interface RunGatewayOptions extends RedisConfig {
+export interface RunGatewayOptions {
+  /** The settings that override `config/redis.toml`. */
+  readonly flags: RedisConfig;
   /** An absolute path. With it, the gateway keeps no record or log in the cluster directory. */
   readonly socket: string | undefined;
   readonly signal: AbortSignal;
   readonly onReady: (address: GatewayAddress) => void;
+  /** Called if the gateway uses TLS. `reload` reads a supplied certificate again. */
+  readonly onReloadable: (reload: () => void) => void;
   readonly onWarning: (text: string) => void;
 }
 
@@ -35,15 +39,26 @@ export async function runGateway(
   location: ClusterLocation,
   options: RunGatewayOptions,
 ): Promise<void> {
-  const cluster = options.socket === undefined ? gatewayDirectoryOf(location) : undefined;
-  const settings = gatewaySettings(cluster && readRedisConfig(cluster), options);
+  const directory = gatewayDirectoryOf(location);
+  const cluster = options.socket === undefined ? directory : undefined;
+  const settings = gatewaySettings(directory, options.flags, { readsFile: cluster !== undefined });
   const file = cluster && openLog(cluster);
   const logger = withWarnings(file, options.onWarning);
   try {
     const client = await connectToCluster(location);
-    const server = new GatewayServer({ ...settings, client, logger });
+    const server = new GatewayServer({ ...settings, client, cluster: directory, logger });
+    if (settings.network?.tls !== undefined)
+      options.onReloadable(() => server.reloadCertificate());
     if (cluster === undefined) await serveSocket(server, options);
-    else await serveDirectory({ ...options, cluster, server, logger, isManaged: false });
+    else
+      await serveDirectory({
+        ...options,
+        cluster,
+        server,
+        logger,
+        isManaged: false,
+        isSupervised: false,
+      });
   } finally {
     file?.flushNow();
   }
@@ -54,7 +69,7 @@ async function serveSocket(server: GatewayServer, options: RunGatewayOptions): P
   try {
     if (options.socket === undefined) ensureDirectory(fileSystem, dirname(socket));
     await server.listen(socket);
-    options.onReady({ socket, port: server.port });
+    options.onReady({ socket, port: server.port, url: server.url });
     if (!signal.aborted) await once(signal, 'abort');
   } finally {
     await server.close();

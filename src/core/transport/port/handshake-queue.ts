@@ -26,6 +26,13 @@ export interface HandshakeQueueOptions {
   /** The most connections to hold. */
   readonly limit: number;
   readonly scheduler: Scheduler;
+  /**
+   * For a port whose callers have no certificates, and so cannot be told apart. A new connection
+   * then always evicts an older one, and handshakes that stall hold no others back.
+   */
+  readonly isPublic?: boolean;
+  /** Sent to a caller that does not speak TLS. */
+  readonly notTlsReply?: string;
   /** Starts the handshake. The bytes that were read have been put back into the socket. */
   start(raw: Socket): void;
   /** Reports a connection that the queue closed. `detail` never contains the caller's bytes. */
@@ -116,6 +123,7 @@ export class HandshakeQueue {
     if (this.#entries.size < this.#options.limit) return true;
     const silent = [...this.#silent];
     let victim = silent.find((entry) => !entry.isFromNode);
+    if (this.#options.isPublic === true) victim ??= this.#entries.values().next().value;
     if (isFromNode) {
       victim ??= [...this.#entries.values()].find((entry) => !entry.isFromNode) ?? silent[0];
     }
@@ -129,6 +137,7 @@ export class HandshakeQueue {
     entry.chunks.push(chunk);
     if (entry.chunks[0]![0] !== TLS_HANDSHAKE_RECORD || entry.raw.bytesRead > MAX_QUEUED_BYTES) {
       this.#options.onDropped(entry.address, 'notTls', 'it does not speak TLS');
+      if (this.#options.notTlsReply !== undefined) entry.raw.write(this.#options.notTlsReply);
       this.#destroy(entry);
     } else if (this.#silent.delete(entry)) {
       this.#queued.add(entry);
@@ -137,7 +146,8 @@ export class HandshakeQueue {
   }
 
   #schedule(): void {
-    const isBusy = this.#isScheduled || this.#active.size >= MAX_ACTIVE_HANDSHAKES;
+    const isFull = this.#options.isPublic !== true && this.#active.size >= MAX_ACTIVE_HANDSHAKES;
+    const isBusy = this.#isScheduled || isFull;
     if (isBusy || this.#queued.size === 0) return;
     this.#isScheduled = true;
     this.#options.scheduler.defer(() => {

@@ -1,0 +1,57 @@
+/**
+ * The certificate that a Redis gateway presents to ordinary TLS clients, which check its host names.
+ * It has no omnikv identity and is not valid for a client, so no node accepts it.
+ */
+
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+
+import { OmnikvError, reasonOf } from '../errors.js';
+import { decode, pemBlocks, readPemFile, unusable } from './credentials.js';
+import { createKey, issueHostCertificate, type Authority } from './issue.js';
+
+/** In PEM, as `node:tls` takes them. `cert` may be a chain. */
+export interface ServerCertificate {
+  readonly key: string;
+  readonly cert: string;
+}
+
+export interface CertificateFiles {
+  readonly certificateFile: string;
+  readonly keyFile: string;
+}
+
+/** The key is new, and is never written to a file. */
+export async function issueServerCertificate(
+  authority: Authority,
+  hosts: readonly string[],
+): Promise<ServerCertificate> {
+  const { privateKey, publicKey } = createKey();
+  return { key: privateKey, cert: await issueHostCertificate(authority, hosts, publicKey) };
+}
+
+/** Throws `OMNIKV_INVALID_CONFIG`, which never quotes a file. */
+export function readServerCertificate(files: CertificateFiles): ServerCertificate {
+  try {
+    return readPair(files);
+  } catch (error) {
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', reasonOf(error), {
+      suggestions: [
+        "The gateway needs PEM: its own certificate first, then any intermediate ones, and the certificate's key without a passphrase.",
+      ],
+    });
+  }
+}
+
+function readPair({ certificateFile, keyFile }: CertificateFiles): ServerCertificate {
+  const chain = pemBlocks(readPemFile(certificateFile), 'CERTIFICATE');
+  const [own] = chain.map((block) => {
+    return decode(certificateFile, 'a certificate', () => new X509Certificate(block));
+  });
+  if (own === undefined) throw unusable(certificateFile, 'it holds no certificate');
+  const [key] = pemBlocks(readPemFile(keyFile), 'PRIVATE KEY');
+  if (key === undefined) throw unusable(keyFile, 'it holds no private key');
+  if (!own.checkPrivateKey(decode(keyFile, 'the private key', () => createPrivateKey(key)))) {
+    throw unusable(keyFile, `it is not the key of the first certificate in ${certificateFile}`);
+  }
+  return { key, cert: chain.join('') };
+}

@@ -1,0 +1,129 @@
+/**
+ * Keeps a Redis gateway running beside the node of `omnikv run`. The gateway is a child process, so
+ * that its work never delays a heartbeat and its death costs no election. It stops by itself when
+ * the node's process is gone.
+ */
+
+import type { ChildProcess } from 'node:child_process';
+
+import type { RedisConfig } from '../../config/redis-config.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
+import { SHUTDOWN_GRACE_MS } from '../../limits.js';
+import { realClock, realScheduler, sleep } from '../../platform/node/real-time.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { GatewayCompanion } from '../../supervision.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { waitUntilGone } from '../processes/node-process.js';
+import { awaitReady, spawnGateway } from './gateway-process.js';
+import { findGateway } from './gateway-record.js';
+import { gatewaySettings, type GatewaySettings } from './gateway-settings.js';
+
+const FIRST_DELAY_MS = 100;
+/** The delay doubles up to this. A gateway that has run for longer starts the series anew. */
+const MAX_DELAY_MS = 5_000;
+const START_TIMEOUT_MS = 60_000;
+/** The node needs the rest of `SHUTDOWN_GRACE_MS` to hand over. */
+const STOP_MS = 2_000;
+
+export class GatewaySupervisor implements GatewayCompanion {
+  restartCount = 0;
+
+  readonly #cluster: Cluster;
+  readonly #flags: RedisConfig;
+  readonly #logger: Logger;
+  readonly #stopping = new AbortController();
+  #settings: GatewaySettings;
+  #child: ChildProcess | undefined;
+  #exit: Promise<string> = Promise.resolve('not started');
+  /** Until the child has reported, it may have no signal handlers yet. */
+  #isServing = false;
+
+  /** Throws `OMNIKV_INVALID_CONFIG`. */
+  constructor(cluster: Cluster, flags: RedisConfig, logger: Logger) {
+    this.#cluster = cluster;
+    this.#flags = flags;
+    this.#logger = logger;
+    this.#settings = gatewaySettings(cluster, flags);
+  }
+
+  get name(): string {
+    return this.#cluster.layout.gatewayName;
+  }
+
+  /** Rejects if the first start fails, such as for a port that is taken. Later ones are repeated. */
+  async start(): Promise<void> {
+    const other = await findGateway(this.#cluster);
+    // The gateway of a node that has just died may still be answering its last commands.
+    const waitMs = other?.isSupervised === true ? 2 * SHUTDOWN_GRACE_MS : 0;
+    if (other !== undefined && !(await waitUntilGone(other, waitMs))) {
+      throw new OmnikvError(
+        'OMNIKV_GATEWAY_RUNS',
+        `process ${other.osPid} already serves ${other.socket}`,
+      );
+    }
+    await this.#spawn();
+    void this.#keepRunning();
+  }
+
+  reload(): void {
+    if (this.#isServing) this.#child?.kill('SIGHUP');
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#child?.kill('SIGTERM');
+    const timer = realScheduler.after(STOP_MS, () => this.#child?.kill('SIGKILL'));
+    await this.#exit;
+    timer.cancel();
+  }
+
+  async #spawn(): Promise<void> {
+    const child = spawnGateway(this.#cluster, { isSupervised: true });
+    this.#child = child;
+    this.#exit = new Promise((resolve) => {
+      child.on('error', (error) => resolve(error.message));
+      child.on('exit', (status, signal) => resolve(signal ?? `exit status ${String(status)}`));
+    });
+    try {
+      const message = { ...this.#settings, isForeground: true, supervisedAs: this.name };
+      await awaitReady(child, message, START_TIMEOUT_MS);
+      this.#isServing = true;
+    } catch (error) {
+      child.kill('SIGKILL');
+      throw error;
+    }
+  }
+
+  async #keepRunning(): Promise<void> {
+    const { signal } = this.#stopping;
+    const isStopping = (): boolean => signal.aborted;
+    for (let delayMs = FIRST_DELAY_MS; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+      const sinceMs = realClock.nowMs();
+      const cause = await this.#exit;
+      this.#isServing = false;
+      if (isStopping()) return;
+      if (realClock.nowMs() - sinceMs > MAX_DELAY_MS) delayMs = FIRST_DELAY_MS;
+      this.#logger.warn('gateway-exited', { cause, restartInMs: delayMs });
+      await sleep(delayMs, signal).catch(() => undefined);
+      if (isStopping()) return;
+      this.restartCount++;
+      this.#readSettings();
+      await this.#spawn().catch((error: unknown) => {
+        if (isStopping()) return;
+        this.#logger.error('gateway-not-started', {
+          code: errorIdOf(error),
+          reason: reasonOf(error),
+        });
+      });
+    }
+  }
+
+  /** A mistake in a file that was edited meanwhile must not keep the gateway down. */
+  #readSettings(): void {
+    try {
+      this.#settings = gatewaySettings(this.#cluster, this.#flags);
+    } catch (error) {
+      this.#logger.warn('gateway-settings-kept', { reason: reasonOf(error) });
+    }
+  }
+}

@@ -1,0 +1,161 @@
+/** The port at which a gateway serves other hosts, with or without TLS. */
+
+import { createServer, type Server, type Socket } from 'node:net';
+import type { Server as TlsServer, TLSSocket } from 'node:tls';
+
+import {
+  ensureAuthority,
+  issueServerCertificate,
+  readAuthority,
+  readServerCertificate,
+  type ServerCertificate,
+} from '../../certificates/index.js';
+import type { Cluster } from '../../cluster/directory/find-cluster.js';
+import type { CertificateSource, GatewayNetwork } from '../../cluster/redis/gateway-network.js';
+import { formatEndpoint } from '../../endpoint.js';
+import { OmnikvError, reasonOf } from '../../errors.js';
+import { realClock, realScheduler } from '../../platform/node/real-time.js';
+import type { Logger } from '../../platform/ports/index.js';
+import { LogThrottle } from '../../transport/log-throttle.js';
+import { AddressWait, bind } from '../../transport/port/bind.js';
+import { HandshakeQueue } from '../../transport/port/handshake-queue.js';
+import { loadTls } from '../../transport/tls/tls-context.js';
+
+export interface NetworkPortOptions {
+  readonly network: GatewayNetwork;
+  /** The directory whose authority issues the certificate, unless the operator supplies one. */
+  readonly cluster: Cluster | undefined;
+  /** The most connections that may be open before their TLS handshake is complete. */
+  readonly handshakeLimit: number;
+  readonly logger: Logger;
+  readonly onConnection: (socket: Socket) => void;
+}
+
+/** Without keep-alive, a client whose host has died would stay blocked or subscribed for ever. */
+const TCP_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
+const NOT_TLS = '-ERR this port needs TLS: use a rediss:// URL, or redis-cli --tls\r\n';
+
+export class NetworkPort {
+  /** The connections that were closed before their TLS handshake was complete. */
+  failedHandshakes = 0;
+  /** When the certificate expires, in milliseconds since 1970. Undefined unless it was supplied. */
+  certificateExpiresAt: number | undefined;
+
+  readonly #options: NetworkPortOptions;
+  readonly #log: LogThrottle;
+  readonly #wait: AddressWait;
+  readonly #server: Server;
+  readonly #queue: HandshakeQueue;
+  /** This server never listens. It gets its connections from the queue. */
+  #tls: TlsServer | undefined;
+  #isClosed = false;
+
+  constructor(options: NetworkPortOptions) {
+    this.#options = options;
+    this.#log = new LogThrottle(options.logger, realClock);
+    this.#wait = new AddressWait(options.logger);
+    this.#queue = new HandshakeQueue({
+      limit: options.handshakeLimit,
+      scheduler: realScheduler,
+      isPublic: true,
+      notTlsReply: NOT_TLS,
+      start: (raw) => void this.#tls?.emit('connection', raw),
+      onDropped: (address, cause, reason) => this.#dropped(address, cause, reason),
+    });
+    this.#server = createServer(TCP_OPTIONS, (raw) => {
+      if (options.network.tls === undefined) this.#accept(raw);
+      else this.#queue.add(raw);
+    });
+  }
+
+  /** False while the address does not exist yet. */
+  get isListening(): boolean {
+    return this.#server.listening;
+  }
+
+  /** Rejects with `OMNIKV_PORT_IN_USE`. If the address is missing, it is awaited in the background. */
+  async listen(): Promise<void> {
+    const { network, logger } = this.#options;
+    if (network.tls !== undefined) this.#secureWith(await this.#certificate(network.tls));
+    await this.#wait.begin(async () => {
+      const bound = await bind(this.#server, network.listen, {
+        remedy: 'Stop the other program, or give the Redis gateway another port.',
+        isClosed: () => this.#isClosed,
+      });
+      this.#server.on('error', (error) => this.#log.warn('accept', 'accept-failed', { error }));
+      logger.info('port-listening', {
+        address: formatEndpoint(bound),
+        tls: this.#tls !== undefined,
+      });
+    });
+  }
+
+  /** Reads a supplied certificate again, for new connections. After a failure the old one stays. */
+  reloadCertificate(): void {
+    const { network, logger } = this.#options;
+    if (network.tls?.kind !== 'files' || this.#tls === undefined) return;
+    try {
+      this.#secureWith(readServerCertificate(network.tls));
+      logger.info('certificate-reloaded');
+    } catch (error) {
+      logger.warn('certificate-not-reloaded', { reason: reasonOf(error) });
+    }
+  }
+
+  /** Frees the port, and closes the connections that were not handed on. */
+  close(): void {
+    this.#isClosed = true;
+    this.#wait.cancel();
+    this.#server.close();
+    this.#queue.close();
+  }
+
+  async #certificate(source: CertificateSource): Promise<ServerCertificate> {
+    if (source.kind === 'files') return readServerCertificate(source);
+    const { layout, clusterId } = this.#options.cluster!;
+    await ensureAuthority(layout, clusterId);
+    return await issueServerCertificate(readAuthority(layout), source.hosts);
+  }
+
+  #secureWith(certificate: ServerCertificate): void {
+    const context = { ...certificate, minVersion: 'TLSv1.2' } as const;
+    try {
+      // A failure inside `setSecureContext` would leave the server half changed.
+      loadTls().createSecureContext(context);
+    } catch (error) {
+      const message = `the certificate of the Redis gateway cannot be used: ${reasonOf(error)}`;
+      throw new OmnikvError('OMNIKV_INVALID_CONFIG', message);
+    }
+    this.#tls ??= loadTls()
+      .createServer()
+      .on('secureConnection', (socket) => this.#secured(socket))
+      .on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
+        // A connection that merely closes may be a health check.
+        if (error.code?.startsWith('ERR_SSL_'))
+          this.#dropped(socket.remoteAddress, 'tls', error.code);
+        socket.destroy();
+      });
+    this.#tls.setSecureContext(context);
+    if (this.#options.network.tls?.kind !== 'files') return;
+    const { X509Certificate } = process.getBuiltinModule('node:crypto');
+    this.certificateExpiresAt = Date.parse(new X509Certificate(certificate.cert).validTo);
+  }
+
+  #secured(socket: TLSSocket): void {
+    this.#queue.release(socket, { isNode: false });
+    // In TLS 1.2, a client could otherwise make the gateway repeat the handshake at will.
+    socket.disableRenegotiation();
+    this.#accept(socket);
+  }
+
+  #accept(socket: Socket): void {
+    // Set only now, so that a connection that ends during its handshake is closed at once.
+    socket.allowHalfOpen = true;
+    this.#options.onConnection(socket);
+  }
+
+  #dropped(address: string | undefined, cause: string, reason: string): void {
+    this.failedHandshakes++;
+    this.#log.warn(cause, 'connection-dropped', { address, reason });
+  }
+}

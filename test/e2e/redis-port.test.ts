@@ -1,0 +1,158 @@
+/** The gateway's network port: TLS, passwords, and its life beside `omnikv run`. */
+
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
+import { connect as connectTls, type ConnectionOptions } from 'node:tls';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { createAuthority, issueServerCertificate } from '../../src/core/certificates/index.js';
+import { RunProcess } from '../support/run-process.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const host = '127.0.0.1';
+const environment = { OMNIKV_REDIS_PASSWORD: 'secret' };
+
+let cluster: TempCluster;
+let processes: RunProcess[];
+let port: number;
+
+beforeEach(async () => {
+  cluster = new TempCluster();
+  processes = [];
+  port = (await freePorts(1))[0]!;
+});
+
+afterEach(async () => {
+  await Promise.all(processes.map((each) => each.stop()));
+  await cluster.dispose();
+});
+
+function run(...words: string[]): RunProcess {
+  processes.push(new RunProcess(words, { cwd: cluster.directory, environment }));
+  return processes.at(-1)!;
+}
+
+/** Sends inline commands, ends the input, and returns all replies or the error's code. */
+async function ask(socket: Socket, commands: string): Promise<string> {
+  return await socket
+    .end(`${commands}\n`)
+    .toArray()
+    .then(
+      (chunks) => chunks.join(''),
+      (error: NodeJS.ErrnoException) => String(error.code),
+    );
+}
+
+function secure(options: ConnectionOptions = {}): Socket {
+  const ca = options.ca ?? readFileSync(cluster.path('tls', 'ca.pem'));
+  return connectTls({ host, port, ...options, ca });
+}
+
+function configure(...lines: string[]): void {
+  writeFileSync(cluster.path('config', 'redis.toml'), lines.join('\n'));
+}
+
+function gatewayPid(name = 'redis'): number {
+  const record = readFileSync(cluster.path('run', `${name}.json`), 'utf8');
+  return (JSON.parse(record) as { osPid: number }).osPid;
+}
+
+describe('omnikv run --redis', () => {
+  it('serves TLS for the given names, restarts a killed gateway, and takes it along when it stops', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const names = ['--redis-names', 'redis.example,10.1.2.3'];
+    const node = run('--redis', `${host}:${port}`, '--redis-tls', ...names, '--http', `${host}:0`);
+    await node.readiness(200);
+    expect(await ask(secure(), 'INCR n\nAUTH secret\nINCR n')).toMatch(
+      /^-NOAUTH.*\r\n\+OK\r\n:1\r\n$/,
+    );
+    expect(
+      await ask(secure({ servername: 'redis.example', maxVersion: 'TLSv1.2' }), 'PING'),
+    ).toMatch(/^-NOAUTH/);
+    expect(await ask(secure({ servername: 'other.example' }), 'PING')).toBe(
+      'ERR_TLS_CERT_ALTNAME_INVALID',
+    );
+    expect(await ask(connect(port, host), 'AUTH secret')).toContain('needs TLS');
+
+    process.kill(gatewayPid(), 'SIGKILL');
+    expect(await node.logged('gateway-exited')).toMatchObject({ cause: 'SIGKILL' });
+    await until(
+      async () => (await ask(secure(), 'AUTH secret\nGET n')).endsWith('\r\n1\r\n'),
+      'a new gateway',
+    );
+
+    expect(await node.stop('SIGTERM')).toBe(0);
+    expect(await ask(connect(port, host), 'PING')).toBe('ECONNREFUSED');
+    expect(node.stderr).not.toContain('secret');
+  });
+
+  it('fails before the node starts if the port is taken or a flag is wrong', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const other = createServer().listen(port, host);
+    await once(other, 'listening');
+    const [taken, wrong] = [run('--redis', `${host}:${port}`), run('--redis', 'redis://db1')];
+    expect(await taken.ended.finally(() => other.close())).toBe(73);
+    expect(taken.stderr).toContain('the port is in use');
+    expect(await wrong.ended).toBe(64);
+  });
+});
+
+describe('listen in config/redis.toml', () => {
+  it('lets no password in if none is configured, and keeps serving among stalled handshakes', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    configure(`listen = "${host}:${port}"`, 'tls = true');
+    expect(await cluster.ok('start', 'redis')).toContain(`rediss://${host}:${port}`);
+    const stalled = Array.from({ length: 100 }, (_, index) => {
+      const socket = connect(port, host).on('error', () => undefined);
+      socket.write(['', '\x16', '\x16\x03\x01\x00\x05hello'][index % 3]!);
+      return socket;
+    });
+    const attempts = [
+      'AUTH x',
+      'AUTH default x',
+      'AUTH default ""',
+      'HELLO 3 AUTH default x',
+      'RESET',
+    ];
+    for (const attempt of attempts) {
+      expect(await ask(secure(), `${attempt}\nPING`)).toMatch(/^[^\n]*\n-NOAUTH[^\n]*\n$/);
+    }
+    for (const socket of stalled) socket.destroy();
+  });
+
+  it('presents a supplied certificate, reloads it on SIGHUP, and keeps it if the new one is broken', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const supply = async (clusterId: string): Promise<string> => {
+      const authority = await createAuthority(clusterId.repeat(32));
+      const { key, cert } = await issueServerCertificate(authority, [host]);
+      writeFileSync(cluster.path('own.key'), key);
+      writeFileSync(cluster.path('own.crt'), cert);
+      return authority.certificate;
+    };
+    const logged = (event: string) => {
+      process.kill(gatewayPid(), 'SIGHUP');
+      return until(
+        () => readFileSync(cluster.path('logs', 'redis.log'), 'utf8').includes(event),
+        event,
+      );
+    };
+    const first = await supply('a');
+    configure(`listen = "${host}:${port}"`, 'certificate_file = "own.crt"', 'key_file = "own.key"');
+    await cluster.ok('start', 'redis');
+    const open = secure({ ca: first });
+    await once(open, 'secureConnect');
+
+    const second = await supply('b');
+    await logged('certificate-reloaded');
+    expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
+    expect(await ask(open, 'PING')).toMatch(/^-NOAUTH/);
+
+    writeFileSync(cluster.path('own.crt'), first);
+    await logged('certificate-not-reloaded');
+    expect((await cluster.json('restart', 'redis')).error?.message).toContain('is not the key of');
+    expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
+  });
+});
