@@ -89,6 +89,11 @@ export class KvStateMachine {
     return this.#tables?.sessions.size ?? 0;
   }
 
+  /** By how much the stored replies can grow before a session is evicted. */
+  get freeReplyBytes(): number {
+    return MAX_SESSION_REPLY_BYTES - (this.#tables?.sessions.storedBytes ?? 0);
+  }
+
   /** The feature level that the log has reached. */
   get level(): number {
     return this.#level;

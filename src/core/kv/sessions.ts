@@ -70,6 +70,11 @@ export class SessionTable {
     return this.#replyBytes;
   }
 
+  /** The size of the stored replies, as `limitReplies` counts it. */
+  get storedBytes(): number {
+    return this.#storedBytes;
+  }
+
   /** Creates a session. A repeated registration returns the session that the first created (K1). */
   register(nonce: string, index: number): CommandReply {
     const known = this.#byNonce.get(nonce);

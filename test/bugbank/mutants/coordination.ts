@@ -188,7 +188,13 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     id: 82,
     title: 'an aborted transaction keeps the writes before its failure',
     takenFrom: 'the atomicity of transactions',
-    edits: [{ file: EXECUTOR, find: "if (reply.kind === 'aborted') return reply;", replace: '' }],
+    edits: [
+      {
+        file: EXECUTOR,
+        find: "if (reply.kind === 'aborted') return reply;\n    if (!this.#fits(overlay))",
+        replace: 'if (!this.#fits(overlay))',
+      },
+    ],
     async kill(load) {
       const { machine, execute } = await machineOf(load);
       const statements: Statement[] = [put('a'), { kind: 'decrement', key: 'b', by: 1n }];

@@ -40,6 +40,7 @@ import { Postponed, UnitContext, type Scope } from './unit-context.js';
 
 /** How far the state may grow. `error` is the reply of a unit that does not fit. */
 export interface FreeSpace {
+  /** Negative if the state is already too large, so that a delete frees no space for other units. */
   readonly sizeBytes: number;
   /** The disk has space only for the entries of commands that delete or pop (D19). */
   readonly isOnlyForDeletes: boolean;

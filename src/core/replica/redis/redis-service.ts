@@ -57,7 +57,7 @@ export class RedisService {
 
   /** Whether the next turn would make progress. */
   get hasWork(): boolean {
-    return this.rounds.isDue || this.reads.hasWork;
+    return this.rounds.isDue || (this.reads.hasWork && !this.#options.isLoading());
   }
 
   /** Returns the observer of the state, which passes the native changes on to `next`. */

@@ -79,6 +79,8 @@ export class Rounds {
   #ballot: Ballot | undefined;
   /** Whether the waiting batches lack only an applied log. */
   #awaitsApply = false;
+  /** Whether the last round filled the links, so that no native write could follow it (R10). */
+  #hasFilledLinks = false;
   #ttlCount = 0;
 
   constructor(options: RoundsOptions) {
@@ -141,6 +143,12 @@ export class Rounds {
     if (typeof admission !== 'string') this.refuseWaiting(admission);
     if (admission !== 'admitted') return false;
     this.expire(nowMs);
+    if (this.#hasFilledLinks) {
+      // Native writes get one turn with capacity, or large rounds would starve them (G9).
+      this.#hasFilledLinks = !this.#options.consensus.canReplicateMore;
+      this.#awaitsApply = !this.#hasFilledLinks;
+      return false;
+    }
     // This also appends the proposals that the protocol has buffered, which would precede the round.
     if (this.#waiting.length === 0 || !this.#options.consensus.appendNow([])) return false;
     if (this.#isApplied) {
@@ -221,6 +229,7 @@ export class Rounds {
     const round: Batch[] = [];
     const entries: Uint8Array[] = [];
     const sessions = new Set<number>();
+    let { freeReplyBytes } = stateMachine;
     for (const batch of this.#takeWaiting()) {
       const { sessionId, sequence } = batch.command;
       const stored = stateMachine.findReply(batch.command);
@@ -228,9 +237,10 @@ export class Rounds {
         batch.sink.reply(batch.requestId, { kind: 'executed', reply: stored });
         continue;
       }
-      // A second batch of a session waits, because the state does not show the first yet (G10).
-      const mustWait =
-        executor.isFull || round.length === MAX_ROUND_BATCHES || sessions.has(sessionId);
+      // The state does not show yet what the earlier entries do to this session. They may use it or
+      // evict it, and later batches would then build on effects that are never applied (G10).
+      const isUncertain = sessions.has(sessionId) || (round.length > 0 && freeReplyBytes < 0);
+      const mustWait = isUncertain || executor.isFull || round.length === MAX_ROUND_BATCHES;
       const index = stateMachine.appliedIdx + entries.length;
       const executed = mustWait ? 'wait' : this.#execute(executor, batch, index);
       if (executed === 'wait') this.#keep(batch);
@@ -242,6 +252,7 @@ export class Rounds {
         );
         round.push(batch);
         sessions.add(sessionId);
+        freeReplyBytes -= results.length;
       }
     }
     if (entries.length === 0) return;
@@ -250,6 +261,7 @@ export class Rounds {
       return;
     }
     this.#ballot = consensus.getCurrentLeader()?.ballot;
+    this.#hasFilledLinks = !consensus.canReplicateMore;
     round.forEach((batch, at) => this.#pending.set(stateMachine.appliedIdx + at, batch));
     for (const { kind } of draft.effects) if (kind === 'expire') this.#ttlCount += 1;
   }
@@ -276,16 +288,17 @@ export class Rounds {
   /** The tightest of the disk, the quota and the memory. */
   #freeSpace(): FreeSpace | undefined {
     const { stateMachine, memoryGuard, diskRoom } = this.#options;
-    if (diskRoom() !== 'enough') {
-      return { sizeBytes: 0, isOnlyForDeletes: true, error: `MISCONF ${DISK_FULL.message}` };
-    }
     const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
-    const memory = memoryGuard?.freeMemory;
-    if (memory !== undefined && memory.sizeBytes < quotaBytes - usedBytes) {
-      const error = `MISCONF ${bytesOfText(memory.message)}`;
-      return { sizeBytes: Math.max(0, memory.sizeBytes), isOnlyForDeletes: false, error };
+    const sizeBytes = quotaBytes - usedBytes;
+    if (diskRoom() !== 'enough') {
+      const error = `MISCONF ${DISK_FULL.message}`;
+      return { sizeBytes: Math.min(0, sizeBytes), isOnlyForDeletes: true, error };
     }
-    const sizeBytes = Math.max(0, quotaBytes - usedBytes);
+    const memory = memoryGuard?.freeMemory;
+    if (memory !== undefined && memory.sizeBytes < sizeBytes) {
+      const error = `MISCONF ${bytesOfText(memory.message)}`;
+      return { sizeBytes: memory.sizeBytes, isOnlyForDeletes: false, error };
+    }
     return { sizeBytes, isOnlyForDeletes: false, error: QUOTA_USED_UP };
   }
 
