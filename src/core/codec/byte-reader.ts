@@ -7,7 +7,7 @@
  * cannot overflow the stack.
  */
 
-import { readByteString, type ByteString } from './byte-string.js';
+import { bufferOf, readByteString, type ByteString } from './byte-string.js';
 import { readUtf8 } from './utf8.js';
 import { DecodeFailure } from './decode-failure.js';
 import { readU64 } from './fixed-width.js';
@@ -21,6 +21,7 @@ export type BytesAs = 'copies' | 'views' | SlabCopies;
 
 export class ByteReader {
   #position = 0;
+  #buffer: Uint8Array | undefined;
 
   constructor(
     readonly source: Uint8Array,
@@ -111,7 +112,8 @@ export class ByteReader {
   byteString(maxBytes: number, what: string): ByteString {
     const length = this.uintUpTo(maxBytes, what);
     this.skip(length);
-    return readByteString(this.source, this.#position - length, this.#position);
+    this.#buffer ??= bufferOf(this.source);
+    return readByteString(this.#buffer, this.#position - length, this.#position);
   }
 
   /** The read position in `source`, for callers that create their own views. */

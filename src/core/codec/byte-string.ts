@@ -16,12 +16,12 @@ const NON_ASCII = /[\u0080-\uffff]/;
 
 /** Returns the UTF-8 bytes of a string. */
 export function bytesOfText(text: string): ByteString {
-  return NON_ASCII.test(text) ? Buffer.from(text, 'utf8').toString('latin1') : text;
+  return isAscii(text) ? text : Buffer.from(text, 'utf8').toString('latin1');
 }
 
 /** Decodes UTF-8. Returns undefined if the bytes are not valid UTF-8. */
 export function textOfBytes(bytes: ByteString): string | undefined {
-  if (!NON_ASCII.test(bytes)) return bytes;
+  if (isAscii(bytes)) return bytes;
   const buffer = Buffer.from(bytes, 'latin1');
   return isUtf8(buffer) ? buffer.toString('utf8') : undefined;
 }
@@ -43,7 +43,16 @@ export function arrayOfBytes(bytes: ByteString): Uint8Array {
   return Buffer.from(bytes, 'latin1');
 }
 
-function bufferOf(bytes: Uint8Array): Buffer {
+/** Returns a view on which `readByteString` and `writeByteString` are fastest. */
+export function bufferOf(bytes: Uint8Array): Buffer {
   if (bytes instanceof Buffer) return bytes;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+function isAscii(text: string): boolean {
+  // Starting a regular expression costs more than a loop over a few characters.
+  if (text.length > MAX_SHORT_ASCII) return !NON_ASCII.test(text);
+  let bits = 0;
+  for (let at = 0; at < text.length; at++) bits |= text.charCodeAt(at);
+  return bits < 0x80;
 }

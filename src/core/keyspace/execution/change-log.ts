@@ -8,7 +8,6 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Effect } from '../../kv/redis/effect.js';
-import { hashKey } from '../../kv/table/key-hash.js';
 import { REDIS_CHANGE_RECORDS } from '../../limits.js';
 import type { Watch } from '../batch/batch.js';
 import type { Meter } from '../model/command.js';
@@ -16,13 +15,18 @@ import type { Meter } from '../model/command.js';
 /** The first hash of a record that stands for a whole database. That of a key is never negative. */
 const FLUSHED = -1;
 const SWAPPED = -2;
-const SECOND_SEED = 0x51ed270b;
+/** The result of `hashKey`, which is on the path of every write and so allocates nothing. */
+const hashes = new Int32Array(2);
 
 export class ChangeLog {
   readonly #indices: Float64Array;
   /** Two for each record. The second of a flush or a swap is its database. */
   readonly #hashes: Int32Array;
   #count = 0;
+  /** The position of the next record. */
+  #next = 0;
+  /** The last entry that is known to hold the effects of Redis commands. */
+  #effectsIdx = -1;
   #firstIdx: number;
 
   /** The log is complete for all entries from `firstIdx` on. */
@@ -32,16 +36,19 @@ export class ChangeLog {
     this.#hashes = new Int32Array(2 * capacity);
   }
 
+  /** Records the change of a native key, unless the effects of its entry have reported it. */
   addKey(index: number, db: number, key: ByteString): void {
-    this.#add(index, firstHash(db, key), secondHash(db, key));
+    if (index !== this.#effectsIdx) this.#addKey(index, db, key);
   }
 
   addEffect(index: number, effect: Effect): void {
+    // A clock entry or a native delete also reports drops, but no effects for its native keys.
+    if (effect.kind !== 'drop') this.#effectsIdx = index;
     if (effect.kind === 'clear') this.#add(index, FLUSHED, effect.db);
     else if (effect.kind === 'swap') {
       this.#add(index, SWAPPED, effect.db);
       this.#add(index, SWAPPED, effect.otherDb);
-    } else if (effect.kind !== 'publish') this.addKey(index, effect.db, effect.key);
+    } else if (effect.kind !== 'publish') this.#addKey(index, effect.db, effect.key);
   }
 
   /**
@@ -70,9 +77,15 @@ export class ChangeLog {
     return false;
   }
 
+  #addKey(index: number, db: number, key: ByteString): void {
+    hashKey(db, key);
+    this.#add(index, hashes[0]!, hashes[1]!);
+  }
+
   #add(index: number, first: number, second: number): void {
     const capacity = this.#indices.length;
-    const at = this.#count % capacity;
+    const at = this.#next;
+    this.#next = at + 1 === capacity ? 0 : at + 1;
     if (this.#count >= capacity) this.#firstIdx = this.#indices[at]! + 1;
     this.#count += 1;
     this.#indices[at] = index;
@@ -90,9 +103,10 @@ type Matcher = (index: number, first: number, second: number) => boolean;
 function matcherOf(watches: readonly WatchedKey[], meter: Meter): Matcher {
   const byHash = new Map<number, { readonly second: number; readonly sinceIdx: number }[]>();
   for (const { db, key, sinceIdx } of watches) {
-    const first = firstHash(db, key);
+    hashKey(db, key);
+    const first = hashes[0]!;
     const same = byHash.get(first) ?? [];
-    same.push({ second: secondHash(db, key), sinceIdx });
+    same.push({ second: hashes[1]!, sinceIdx });
     byHash.set(first, same);
   }
   const swapped = new Set<number>();
@@ -115,10 +129,15 @@ function matcherOf(watches: readonly WatchedKey[], meter: Meter): Matcher {
   };
 }
 
-function firstHash(db: number, key: ByteString): number {
-  return hashKey(key, db) >>> 2;
-}
-
-function secondHash(db: number, key: ByteString): number {
-  return hashKey(key, SECOND_SEED + db);
+/** Computes two independent hashes in one pass. The first has 30 bits. */
+function hashKey(db: number, key: ByteString): void {
+  let first = 0x3c6ef372 + db;
+  let second = 0x51ed270b - db;
+  for (let at = 0; at < key.length; at++) {
+    const byte = key.charCodeAt(at);
+    first = Math.imul(first ^ (first >>> 15) ^ (byte << 8), 0x5bd1e995);
+    second = Math.imul((second ^ (second >>> 13)) + byte, 0x2c1b3c6d);
+  }
+  hashes[0] = first >>> 2;
+  hashes[1] = second;
 }

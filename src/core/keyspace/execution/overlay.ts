@@ -60,10 +60,15 @@ interface Layer {
  */
 export const FIRST_HASH_CURSOR = 2 ** 30;
 const MAX_U64_DIGITS = 20;
+const DIGIT_9 = 0x39;
 
 export class Overlay {
   readonly #state: State;
   readonly #layers: (Layer | undefined)[] = [];
+  /** The key that was found or changed last. */
+  #lastLayer: Layer | undefined;
+  #lastKey = '';
+  #lastSlot: Slot | undefined;
   /** By how much the effects change the usage under the quota. A flush counts as nothing. */
   growthBytes = 0;
 
@@ -93,6 +98,7 @@ export class Overlay {
         const [a, b] = [this.#layerOf(effect.db), this.#layerOf(effect.otherDb)];
         // Earlier effects have dropped the native keys.
         a.hasNative = b.hasNative = false;
+        this.#lastLayer = undefined;
         this.#layers[effect.db] = b;
         this.#layers[effect.otherDb] = a;
         return undefined;
@@ -172,7 +178,7 @@ export class Overlay {
     const changed = this.#changed(old, effect);
     const edited = effect.kind === 'edit' ? (changed!.value as Collection) : undefined;
     const slot = edited !== undefined && isDroppedWhenEmpty(edited) ? undefined : changed;
-    layer.changes.set(key, slot ?? null);
+    if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
     this.growthBytes += (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
@@ -197,7 +203,7 @@ export class Overlay {
         // Both keys share the collection from now on, so each forks it before its next edit.
         const from = this.#layerOf(effect.fromDb);
         const source = this.#find(from, effect.fromKey)!;
-        if (source.isOwn === true) from.changes.set(effect.fromKey, { ...source, isOwn: false });
+        if (source.isOwn === true) this.#put(from, effect.fromKey, { ...source, isOwn: false });
         return { value: source.value, expiry: NO_EXPIRY };
       }
       case 'edit': {
@@ -217,8 +223,20 @@ export class Overlay {
   }
 
   #find(layer: Layer, key: ByteString): Slot | undefined {
+    // A command usually looks a key up, and then changes it.
+    if (layer === this.#lastLayer && key === this.#lastKey) return this.#lastSlot;
     const slot = layer.changes.size === 0 ? undefined : layer.changes.get(key);
-    return slot === undefined ? this.#findInBase(layer, key) : (slot ?? undefined);
+    this.#lastLayer = layer;
+    this.#lastKey = key;
+    return (this.#lastSlot =
+      slot === undefined ? this.#findInBase(layer, key) : (slot ?? undefined));
+  }
+
+  #put(layer: Layer, key: ByteString, slot: Slot | undefined): void {
+    layer.changes.set(key, slot ?? null);
+    this.#lastLayer = layer;
+    this.#lastKey = key;
+    this.#lastSlot = slot;
   }
 
   #findInBase({ base, hasNative }: Layer, key: ByteString): RedisEntry | undefined {
@@ -271,7 +289,8 @@ function hasTtl(entry: RedisEntry | undefined): boolean {
 /** The native table stores a number in its key's record, so a counter never grows. */
 function usageIn(db: number, key: ByteString, value: RedisValue): number {
   if (typeof value !== 'string' || !isNative(db, key, value)) return usageOf(key, value);
-  const isNumber = value.length <= MAX_U64_DIGITS && parseU64(value) !== undefined;
+  const mayBeNumber = value.length <= MAX_U64_DIGITS && value.charCodeAt(0) <= DIGIT_9;
+  const isNumber = mayBeNumber && parseU64(value) !== undefined;
   return KEY_OVERHEAD_BYTES + key.length + (isNumber ? 0 : value.length);
 }
 
