@@ -43,14 +43,15 @@ const MODULES = {
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'platform', 'storage', 'transport/health-server', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
-  formats:   { imports: ['files', 'kv/model'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse'] },
-  backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config'], node: ['path', 'timers'] },
+  transfer:  { imports: ['keyspace/batch', 'keyspace/execution/overlay', 'kv/model'], types: ['client', 'keyspace'], node: ['net'], packages: ['ioredis'] },
+  formats:   { imports: ['files', 'kv/model', 'transfer/key-piece'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
+  backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
   redis:     { imports: ['keyspace', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
-  dashboard: { imports: ['admin', 'client', 'cluster', 'platform'], node: ANY, packages: ['execa'] },
+  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'transfer'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 
-  cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|founding|load|redis|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|founding|load|redis|simulator|storage|testing|transfer)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 
