@@ -1,15 +1,38 @@
-/** Installs the Redis libraries in test/redis-clients/, unless they are up to date. */
+/**
+ * Installs the Redis libraries in test/redis-clients/, unless they are up to date: those for Node,
+ * and with `--python` also those for Python, in a virtual environment.
+ */
 
-import { statSync } from 'node:fs';
+import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 
 import { inRoot } from './build/files.js';
 
 const cwd = inRoot('test/redis-clients');
+/** Every tool of the repository ignores node_modules. */
+const VENV = 'node_modules/.venv';
+const REQUIREMENTS = 'python/requirements.txt';
+const HAS_VENV = 'import ensurepip, sys; assert sys.version_info >= (3, 11)';
+
 const changedAt = (path) => statSync(`${cwd}/${path}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+// Standard output belongs to the command that needs the libraries.
+const run = execa({ cwd, stdio: ['ignore', 2, 2] });
+
+async function installPythonLibraries() {
+  if ((await execa('python3', ['-c', HAS_VENV], { reject: false })).failed) {
+    process.stderr.write('Python 3.11 with venv is missing, so its libraries are not tested.\n');
+    return;
+  }
+  rmSync(`${cwd}/${VENV}`, { recursive: true, force: true });
+  await run('python3', ['-m', 'venv', VENV]);
+  const flags = ['--quiet', '--disable-pip-version-check', '--no-deps', '--only-binary', ':all:'];
+  await run(`${VENV}/bin/python`, ['-m', 'pip', 'install', ...flags, '-r', REQUIREMENTS]);
+  writeFileSync(`${cwd}/${VENV}/installed`, '');
+}
 
 if (changedAt('node_modules/.package-lock.json') < changedAt('package-lock.json')) {
-  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'];
-  // Standard output belongs to the command that needs the libraries.
-  await execa('npm', ['ci', ...flags], { cwd, stdio: ['ignore', 2, 2] });
+  await run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline']);
+}
+if (process.argv.includes('--python') && changedAt(`${VENV}/installed`) < changedAt(REQUIREMENTS)) {
+  await installPythonLibraries();
 }

@@ -1,26 +1,13 @@
 /** Unchanged Redis clients and libraries work through the gateway, also while leaders are killed. */
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { Clients, FLOWS } from './flows.js';
-
-let keyCount = 0;
-const newKey = () => `key${++keyCount}`;
-
-async function runOnce({ open, lacks }, url, skip) {
-  if (lacks) skip(`${lacks} is not installed`);
-  const clients = new Clients(url);
-  try {
-    const round = await open(clients);
-    await round(newKey());
-    expect(clients.errors).toEqual([]);
-  } finally {
-    await clients.close();
-  }
-}
+import { Clients } from './clients.js';
+import { FLOWS } from './flows.js';
+import { runOnce, runThroughKills } from './run-flows.js';
 
 describe('with the redisUrl of a test cluster', () => {
   let cluster;
@@ -28,35 +15,27 @@ describe('with the redisUrl of a test cluster', () => {
   afterAll(() => cluster.close());
 
   it.for(FLOWS)('$name runs its usual flow', (flow, { skip }) =>
-    runOnce(flow, cluster.redisUrl, skip),
+    runOnce(flow, new Clients(cluster.redisUrl, cluster.dir), skip),
   );
+
+  it('FLUSHDB from ioredis with `db: 1` empties that database alone', async () => {
+    const clients = new Clients(cluster.redisUrl);
+    onTestFinished(() => clients.close());
+    const [first, second] = [0, 1].map((db) => clients.ioredis(undefined, { db }));
+    await first.set('flushed', 'in 0');
+    await second.set('flushed', 'in 1');
+    expect(await second.keys('*')).toEqual(['flushed']);
+    await second.flushdb();
+    expect(await second.dbsize()).toBe(0);
+    expect(await first.get('flushed')).toBe('in 0');
+    expect(clients.errors).toEqual([]);
+  });
 
   const killCount = sweep({ part: 5, whole: 30 });
   it(
     `all flows go on without an error while the leader is killed ${killCount} times`,
     { timeout: 600_000 },
-    async () => {
-      const clients = new Clients(cluster.redisUrl);
-      try {
-        const flows = FLOWS.filter(({ lacks }) => !lacks);
-        const rounds = await Promise.all(flows.map(({ open }) => open(clients)));
-        for (let kills = 0; kills < killCount; kills++) {
-          await cluster.waitFor('leader');
-          // Every flow is in the middle of a round when the leader dies, and runs one more afterwards.
-          let isKilled = false;
-          const loops = rounds.map(async (round) => {
-            while (!isKilled) await round(newKey());
-            await round(newKey());
-          });
-          await Promise.all([...loops, cluster.crash('leader').finally(() => (isKilled = true))]);
-          await cluster.recover();
-        }
-      } finally {
-        await clients.close();
-      }
-      expect(clients.errors).toEqual([]);
-      await cluster.verify();
-    },
+    () => runThroughKills(FLOWS.filter(({ lacks }) => !lacks), cluster, killCount),
   );
 });
 
@@ -70,5 +49,5 @@ describe('with the socket of a directory whose path is too long for a socket', (
   afterAll(() => cluster.dispose());
 
   const flows = FLOWS.filter(({ knowsUnixUrls }) => knowsUnixUrls);
-  it.for(flows)('$name runs its usual flow', (flow, { skip }) => runOnce(flow, url, skip));
+  it.for(flows)('$name runs its usual flow', (flow, { skip }) => runOnce(flow, new Clients(url), skip));
 });

@@ -1,15 +1,9 @@
-/**
- * What a program usually does with each library, with the library's default options. A flow opens
- * its clients, and returns a function that runs one round on keys of its own.
- */
+/** What a program usually does with each library. run-flows.js says what a flow is. */
 
-import { once } from 'node:events';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import KeyvRedis from '@keyv/redis';
 import { RedisStore as SessionStore } from 'connect-redis';
 import { Redlock as SesameRedlock } from '@sesamecare-oss/redlock';
-import { execa, execaSync } from 'execa';
+import { execa } from 'execa';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import session from 'express-session';
@@ -19,70 +13,19 @@ import Keyv from 'keyv';
 import { RedisStore as RateLimitStore } from 'rate-limit-redis';
 import { RedisStore as RateLimitStore4 } from 'rate-limit-redis4';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
-import { createClient, WatchError } from 'redis';
+import { WatchError } from 'redis';
 import { Mutex } from 'redis-semaphore';
 import Redlock4 from 'redlock';
 import Redlock5 from 'redlock5';
 import { expect } from 'vitest';
 
+import { HAS_REDIS_CLI, LACKS_VENV, PYTHON, startRounds, VENV_PYTHON } from './programs.js';
+import { socketIo } from './socket-io.js';
+
 /** No TTL may end during a round, however slow the machine is. */
 const TTL_S = 600;
 const TTL_MS = TTL_S * 1_000;
 const BINARY = Buffer.from([0, 255, 13, 10, 128]);
-
-const succeeds = (...command) =>
-  execaSync(command[0], command.slice(1), { reject: false }).exitCode === 0;
-/** Debian's package installs the library for the system's Python only. */
-export const PYTHON = ['/usr/bin/python3', 'python3'].find((name) =>
-  succeeds(name, '-c', 'import redis'),
-);
-export const HAS_REDIS_CLI = succeeds('redis-cli', '--version');
-
-/** Opens the clients of a flow, closes them in the end, and collects their connection errors. */
-export class Clients {
-  errors = [];
-  #closers = [];
-
-  constructor(url) {
-    // Without a URL, a client would connect to its default address.
-    expect(url).toMatch(/^(?:redis|unix):\/\/./);
-    this.url = url;
-  }
-
-  onClose(close) {
-    this.#closers.unshift(close);
-  }
-
-  ioredis(Class = Redis) {
-    const client = new Class(this.url);
-    client.on('error', (error) => this.errors.push(error));
-    client.on('reconnecting', () => this.errors.push(new Error('ioredis lost its connection')));
-    this.onClose(() => client.quit());
-    return client;
-  }
-
-  async nodeRedis(options = {}) {
-    const client = createClient({ url: this.url, ...options });
-    client.on('error', (error) => this.errors.push(error));
-    this.onClose(() => client.close());
-    return await client.connect();
-  }
-
-  /** Serves an Express application, and returns a function that sends it a request. */
-  async serve(app) {
-    const server = app.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    this.onClose(() => server.close().closeAllConnections());
-    return async (path, headers) => {
-      const response = await fetch(`http://127.0.0.1:${server.address().port}${path}`, { headers });
-      return { status: response.status, headers: response.headers, body: await response.text() };
-    };
-  }
-
-  async close() {
-    for (const close of this.#closers) await close();
-  }
-}
 
 const ioredis = (Class) => (clients) => {
   const redis = clients.ioredis(Class);
@@ -142,20 +85,7 @@ function redisCli({ url }) {
   };
 }
 
-function python(clients) {
-  const child = execa(PYTHON, [join(import.meta.dirname, 'flow.py'), clients.url], {
-    reject: false,
-  });
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  clients.onClose(async () => {
-    child.stdin.end();
-    await child;
-  });
-  return async (key) => {
-    child.stdin.write(`${key}\n`);
-    if ((await lines.next()).value !== key) throw new Error((await child).stderr);
-  };
-}
+const python = (program, file) => (clients) => startRounds(clients, [program, `python/${file}`]);
 
 async function connectRedis(clients) {
   const store = new SessionStore({ client: await clients.nodeRedis() });
@@ -260,14 +190,18 @@ function rateLimiterFlexible(clients) {
   };
 }
 
-/** `lacks` names a missing program. `knowsUnixUrls` says whether the client accepts `unix://`. */
+/** `knowsUnixUrls` says whether the client accepts `unix://`. */
 export const FLOWS = [
   { name: 'ioredis 6', open: ioredis(Redis), knowsUnixUrls: true },
   { name: 'ioredis 5', open: ioredis(Redis5), knowsUnixUrls: true },
   { name: 'node-redis', open: nodeRedis({}), knowsUnixUrls: true },
   { name: 'node-redis with RESP2', open: nodeRedis({ RESP: 2 }), knowsUnixUrls: true },
   { name: 'redis-cli', open: redisCli, lacks: !HAS_REDIS_CLI && 'redis-tools' },
-  { name: 'redis-py', open: python, knowsUnixUrls: true, lacks: !PYTHON && 'python3-redis' },
+  { name: "the system's redis-py", open: python(PYTHON, 'redis_py.py'), knowsUnixUrls: true, lacks: !PYTHON && 'python3-redis' },
+  { name: 'redis-py 7', open: python(VENV_PYTHON, 'redis_py.py'), knowsUnixUrls: true, lacks: LACKS_VENV },
+  { name: 'django-redis', open: python(VENV_PYTHON, 'django_cache.py'), lacks: LACKS_VENV },
+  { name: 'Flask-Limiter', open: python(VENV_PYTHON, 'flask_limits.py'), lacks: LACKS_VENV },
+  { name: 'the Socket.IO adapter', open: socketIo },
   { name: 'connect-redis', open: connectRedis },
   { name: '@keyv/redis', open: keyv },
   { name: 'redlock 4', open: redlock(Redlock4, Redis5) },

@@ -12,7 +12,7 @@ import { readRoot, ROOT } from '../style/sources.js';
 import { cliEnvironment } from '../support/cli.js';
 import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { HAS_REDIS_CLI, PYTHON } from './flows.js';
+import { HAS_REDIS_CLI, PYTHON } from './programs.js';
 
 const PAGE = 'docs/redis.md';
 

@@ -1,10 +1,16 @@
 """Runs one round with redis-py for each key on standard input, and then prints the key."""
 
+import os
 import sys
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
-client = redis.Redis.from_url(sys.argv[1])
+# These are the settings that docs/redis.md recommends.
+client = redis.Redis.from_url(
+    os.environ["REDIS_URL"], socket_timeout=30, retry=Retry(NoBackoff(), 0)
+)
 
 for line in sys.stdin:
     key = line.strip()
