@@ -169,6 +169,13 @@ describe('a transaction', () => {
     ]);
   });
 
+  test('without commands has an empty reply, or null if a watched key has changed', async () => {
+    expect((await redis.run('MULTI', 'EXEC')).at(-1)).toEqual([]);
+    expect((await redis.run('WATCH k', 'MULTI', 'EXEC')).at(-1)).toEqual([]);
+    expect((await redis.run('WATCH k', 'MULTI', 'UNWATCH', 'EXEC')).at(-1)).toEqual(['+OK']);
+    expect((await redis.run('WATCH k', 'SET k 1', 'MULTI', 'EXEC')).at(-1)).toBe('*-1');
+  });
+
   test('does not run after a WATCH that failed', async () => {
     gateway.intercept = ({ kind }) =>
       kind === 'redisRead' ? new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum') : undefined;

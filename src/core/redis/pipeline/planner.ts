@@ -169,6 +169,7 @@ export class Planner<C extends Connection> {
     const step = new Step(unit, isRead);
     if (bodies.size > 0) step.bodies = bodies;
     if (
+      commands.length === 0 ||
       queued.some(({ command }, at) => command.kind !== 'data' || typeof parts[at] !== 'object')
     ) {
       step.isLast = true;
