@@ -35,7 +35,12 @@ describe('with the redisUrl of a test cluster', () => {
   it(
     `all flows go on without an error while the leader is killed ${killCount} times`,
     { timeout: 600_000 },
-    () => runThroughKills(FLOWS.filter(({ lacks }) => !lacks), cluster, killCount),
+    () =>
+      runThroughKills(
+        FLOWS.filter(({ lacks }) => !lacks),
+        cluster,
+        killCount,
+      ),
   );
 });
 
@@ -49,5 +54,7 @@ describe('with the socket of a directory whose path is too long for a socket', (
   afterAll(() => cluster.dispose());
 
   const flows = FLOWS.filter(({ knowsUnixUrls }) => knowsUnixUrls);
-  it.for(flows)('$name runs its usual flow', (flow, { skip }) => runOnce(flow, new Clients(url), skip));
+  it.for(flows)('$name runs its usual flow', (flow, { skip }) =>
+    runOnce(flow, new Clients(url), skip),
+  );
 });

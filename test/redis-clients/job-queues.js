@@ -65,7 +65,9 @@ function bullmq(clients, runLog) {
   clients.onClose(async () => {
     await Promise.all(workers.map((worker) => worker.close()));
     const counts = await queue.getJobCounts().finally(() => queue.close());
-    expect(Object.entries(counts).filter(([, count]) => count > 0)).toEqual([['completed', jobCount]]);
+    expect(Object.entries(counts).filter(([, count]) => count > 0)).toEqual([
+      ['completed', jobCount],
+    ]);
   });
   return async (names) => {
     for (const name of names) {
@@ -77,11 +79,12 @@ function bullmq(clients, runLog) {
 }
 
 /** When its input ends, the producer also checks what the library has recorded about the jobs. */
-const programs = (worker, producer) => jobFlow((clients, runLog) => {
-  startService(clients, worker(clients.url), { RUN_LOG: runLog });
-  const round = startRounds(clients, producer, { RUN_LOG: runLog });
-  return (names) => round(names.join(' '));
-});
+const programs = (worker, producer) =>
+  jobFlow((clients, runLog) => {
+    startService(clients, worker(clients.url), { RUN_LOG: runLog });
+    const round = startRounds(clients, producer, { RUN_LOG: runLog });
+    return (names) => round(names.join(' '));
+  });
 
 const celery = programs(
   () => [VENV_PYTHON, '-m', 'celery', '--app', 'celery_jobs', 'worker', '--concurrency', '2'],

@@ -24,7 +24,12 @@ async function redsync(clients) {
 async function redisson(clients) {
   const file = join(clients.dir, 'class-path');
   await inFolder('java')`mvn -q -B dependency:build-classpath -Dmdep.outputFile=${file}`;
-  return startRounds(clients, ['java', '-cp', readFileSync(file, 'utf8'), 'java/RedissonFlow.java']);
+  return startRounds(clients, [
+    'java',
+    '-cp',
+    readFileSync(file, 'utf8'),
+    'java/RedissonFlow.java',
+  ]);
 }
 
 describe.runIf(IS_WHOLE_SWEEP)(`through ${KILLS} kills of the leader`, () => {

@@ -17,7 +17,10 @@ const REQUESTS_TIMEOUT_MS = 60_000;
 
 /** Starts a server with one connected browser, and records the news that the browser gets. */
 async function startSite(clients, url) {
-  const [publisher, subscriber] = [await clients.nodeRedis({ url }), await clients.nodeRedis({ url })];
+  const [publisher, subscriber] = [
+    await clients.nodeRedis({ url }),
+    await clients.nodeRedis({ url }),
+  ];
   const adapter = createAdapter(publisher, subscriber, { requestsTimeout: REQUESTS_TIMEOUT_MS });
   const http = createServer().listen(0, '127.0.0.1');
   const server = new Server(http, { adapter });
@@ -39,7 +42,10 @@ export async function socketIo(clients) {
   const omnikv = [process.execPath, join(ROOT, 'bin/run.js')];
   startService(clients, [...omnikv, 'redis', '--dir', clients.dir, '--socket', socket]);
   await untilListening(socket);
-  const sites = [await startSite(clients, clients.url), await startSite(clients, `unix://${socket}`)];
+  const sites = [
+    await startSite(clients, clients.url),
+    await startSite(clients, `unix://${socket}`),
+  ];
 
   return async (key) => {
     for (const [near, far] of [sites, sites.toReversed()]) {
