@@ -1,8 +1,9 @@
 /**
- * Unchanged ioredis increments a counter while the leader is killed again and again: first on
- * omnikv, then on Redis with Sentinel. The exit status is 1 unless omnikv's counter is exact.
+ * Unchanged BullMQ adds and runs jobs while the leader is cut off from the other servers and then
+ * killed, again and again: first on omnikv, then on Redis with Sentinel. The exit status is 1 if
+ * omnikv loses a job or runs one twice.
  *
- * npm run demo:redis -- --kills 20 --callers 16
+ * npm run demo:redis -- --kills 5 --cut 1000
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,113 +12,75 @@ import { runScript, withStarted } from '../bench-run.js';
 import { untilReady } from '../processes.js';
 import { median, renderTable } from '../report.js';
 import { say } from '../targets.js';
-import { withRedis, type RedisClient } from './ioredis.js';
-import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.js';
+import { JobLoad, type JobCounts } from './job-load.js';
+import { omnikvWithGateway, strictRedisWithSentinel, type Replicated } from './replicated.js';
 
-const KEY = 'counter';
-const LOAD_MS = 300;
+const HEALTHY_MS = 1_500;
 const OUTAGE_TIMEOUT_MS = 120_000;
 
-interface Outcome {
-  readonly acknowledged: number;
-  readonly counter: number;
-  /** Increments that were acknowledged, but whose value was given out again or is beyond the counter. */
-  readonly lost: number;
-  /** Increments that took effect without an acknowledgement, such as the first of two executions. */
-  readonly extra: number;
-  readonly errors: number;
+interface Faults {
+  readonly killCount: number;
+  /** The time from the cut to the kill. */
+  readonly cutMs: number;
+}
+
+interface Outcome extends JobCounts {
+  /** The median, over the failovers, of the longest time without an acknowledged job. */
   readonly medianOutageMs: number;
 }
 
-async function countThroughKills(
-  system: Replicated,
-  client: RedisClient,
-  { killCount, callerCount }: { readonly killCount: number; readonly callerCount: number },
-): Promise<Outcome> {
-  const values: number[] = [];
-  const outagesMs: number[] = [];
-  let errors = 0;
-  let killedAtMs = Infinity;
-  let isRunning = true;
-  const callers = Array.from({ length: callerCount }, async () => {
-    while (isRunning) {
-      const sentAtMs = performance.now();
-      try {
-        values.push(await client.incr(KEY));
-      } catch {
-        errors++;
-        await sleep(10);
-        continue;
-      }
-      if (sentAtMs < killedAtMs) continue;
-      outagesMs.push(performance.now() - killedAtMs);
-      killedAtMs = Infinity;
-    }
-  });
+async function runThroughKills(system: Replicated, { killCount, cutMs }: Faults): Promise<Outcome> {
+  const load = new JobLoad(system.address);
   try {
+    const outagesMs: number[] = [];
+    await untilReady('the first job', () => Promise.resolve(load.hasAddedSince(0)));
     for (let kill = 1; kill <= killCount; kill++) {
-      await sleep(LOAD_MS);
+      await sleep(HEALTHY_MS);
+      load.takeLongestGapMs();
+      await system.cutOffLeader();
+      await sleep(cutMs);
       await system.killLeader();
-      killedAtMs = performance.now();
-      await untilReady(
-        'an INCR',
-        () => Promise.resolve(outagesMs.length === kill),
-        OUTAGE_TIMEOUT_MS,
-      );
-      say(
-        `  kill ${kill}: next INCR after ${Math.round(outagesMs.at(-1)!)} ms, ${values.length} so far`,
-      );
+      const killedAtMs = performance.now();
+      const isBack = () => Promise.resolve(load.hasAddedSince(killedAtMs));
+      await untilReady('a job after the kill', isBack, OUTAGE_TIMEOUT_MS);
+      outagesMs.push(Math.round(load.takeLongestGapMs()));
+      say(`  kill ${kill}: no job was acknowledged for ${outagesMs.at(-1)} ms`);
       await system.repair();
     }
+    say('  waiting until the queue is empty');
+    return { ...(await load.drain()), medianOutageMs: Math.round(median(outagesMs)) };
   } finally {
-    isRunning = false;
+    await load.close();
   }
-  await Promise.all(callers);
-  const counter = Number(await client.get(KEY));
-  const keptCount = new Set(values.filter((value) => value <= counter)).size;
-  return {
-    acknowledged: values.length,
-    counter,
-    lost: values.length - keptCount,
-    extra: counter - keptCount,
-    errors,
-    medianOutageMs: Math.round(median(outagesMs)),
-  };
 }
 
 await runScript('demo:redis', async () => {
-  const given = readArguments({ kills: '20', callers: '16' });
-  const load = { killCount: given.count('kills'), callerCount: given.count('callers') };
+  const given = readArguments({ kills: '5', cut: '1000' });
+  const faults = { killCount: given.count('kills'), cutMs: given.count('cut') };
   const outcomes: Outcome[] = [];
-  for (const system of [omnikvWithGateway, redisWithSentinel]) {
+  for (const system of [omnikvWithGateway, strictRedisWithSentinel]) {
     say(system.name);
     const missing = system.missing();
     if (missing !== undefined) say(`  skipped: ${missing}`);
-    else {
-      const count = (running: Replicated) =>
-        withRedis(running.address, (client) => countThroughKills(running, client, load));
-      outcomes.push(await withStarted(system.start, count));
-    }
+    else
+      outcomes.push(await withStarted(system.start, (running) => runThroughKills(running, faults)));
   }
   const [omnikv, sentinel] = outcomes as [Outcome, Outcome?];
-  const isExact = omnikv.counter === omnikv.acknowledged && omnikv.lost === 0;
+  const isExact = omnikv.lost === 0 && omnikv.repeated === 0;
   const row = (title: string, field: keyof Outcome) => {
     return [title, ...outcomes.map((outcome) => outcome[field].toLocaleString('en'))];
   };
+  const heading = `${faults.killCount} kills, each ${faults.cutMs} ms after a cut`;
   const table = renderTable([
-    [`${load.killCount} kills of the leader`, 'omnikv', 'Redis with Sentinel'].slice(
-      0,
-      1 + outcomes.length,
-    ),
-    row('INCRs acknowledged', 'acknowledged'),
-    row('the counter', 'counter'),
-    row('acknowledged, but lost', 'lost'),
-    row('applied without an acknowledgement', 'extra'),
-    row('errors', 'errors'),
+    [heading, 'omnikv', 'Redis with Sentinel'].slice(0, 1 + outcomes.length),
+    row('jobs acknowledged', 'acknowledged'),
+    row('acknowledged, but never run', 'lost'),
+    row('run more than once', 'repeated'),
+    row('rejected with an error', 'rejected'),
     row('median outage in ms', 'medianOutageMs'),
   ]);
   process.stdout.write(
     `${given.isJson ? JSON.stringify({ ok: isExact, omnikv, sentinel }) : table}\n`,
   );
-  if (!isExact) throw new Error("omnikv's counter differs from the number of acknowledgements");
+  if (!isExact) throw new Error('omnikv lost a job or ran one twice');
 });

@@ -19,14 +19,22 @@ export interface HostAndPort {
 export type RedisAddress =
   | { readonly path: string }
   | HostAndPort
-  | { readonly name: string; readonly sentinels: readonly HostAndPort[] };
+  | {
+      readonly name: string;
+      readonly sentinels: readonly HostAndPort[];
+      readonly natMap: Readonly<Record<string, HostAndPort>>;
+    };
 
 /** The path leads from `build/bench/redis/` to the repository's root. */
-const require = createRequire(new URL('../../../test/redis-clients/package.json', import.meta.url));
+export const requireLibrary = createRequire(
+  new URL('../../../test/redis-clients/package.json', import.meta.url),
+);
 
 /** Every option but the address has its default. The client reconnects by itself. */
 function openRedis(address: RedisAddress): RedisClient {
-  const { Redis } = require('ioredis') as { Redis: new (address: RedisAddress) => RedisClient };
+  const { Redis } = requireLibrary('ioredis') as {
+    Redis: new (address: RedisAddress) => RedisClient;
+  };
   return new Redis(address).on('error', () => undefined);
 }
 

@@ -1,19 +1,22 @@
-/** The two replicated systems that speak the Redis protocol, with a way to kill their leader. */
+/** The two replicated systems that speak the Redis protocol, with faults for their leader. */
 
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
+import { runOmnikv, statusOf, type StatusOfNode } from '../omnikv/omnikv-system.js';
 import { missingFor } from '../peers/missing.js';
 import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
-import { infoField, withRedis, type RedisAddress } from './ioredis.js';
+import { infoField, withRedis, type HostAndPort, type RedisAddress } from './ioredis.js';
+import { Relay } from './relay.js';
 
 export interface Replicated {
   readonly address: RedisAddress;
-  /** Sends SIGKILL to the leader, and resolves directly afterwards. */
+  /** Silently drops the traffic between the leader and all other servers. Clients still reach it. */
+  cutOffLeader(): Promise<void>;
+  /** Sends SIGKILL to the leader, or to the server that is cut off, and resolves at once. */
   killLeader(): Promise<void>;
-  /** Restarts the killed server, and waits until the system can survive the next kill. */
+  /** Ends a cut, restarts the killed server, and waits until the system can survive a kill. */
   repair(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -38,57 +41,104 @@ export const omnikvWithGateway: ReplicatedSystem = {
   async start(directory) {
     await runOmnikv(directory, 'init', '--redis');
     const started = await runOmnikv(directory, 'start', '--json');
+    let cutOff: StatusOfNode | undefined;
     return {
       address: { path: (JSON.parse(started) as { redis: { socket: string } }).redis.socket },
-      async killLeader() {
-        await untilReady('a leader', async () => {
-          const leader = (await statusOf(directory)).find(({ role }) => role === 'leader');
-          return leader !== undefined && process.kill(leader.osPid, 'SIGKILL');
-        });
+      async cutOffLeader() {
+        cutOff = await leaderOf(directory);
+        await runOmnikv(directory, 'cut', `${cutOff.pid}-others`);
       },
-      repair: async () => void (await runOmnikv(directory, 'recover')),
+      async killLeader() {
+        process.kill((cutOff ?? (await leaderOf(directory))).osPid, 'SIGKILL');
+      },
+      async repair() {
+        if (cutOff !== undefined) await runOmnikv(directory, 'heal');
+        cutOff = undefined;
+        await runOmnikv(directory, 'recover');
+      },
       stop: async () => void (await runOmnikv(directory, 'stop')),
     };
   },
 };
 
-export const redisWithSentinel: ReplicatedSystem = {
-  name: `Redis, 3 servers and 3 Sentinels (appendfsync always, down-after ${DOWN_AFTER_MS} ms)`,
-  missing: () => missingFor({ program: 'redis-sentinel', debianPackage: 'redis-sentinel' }),
-  async start(directory) {
-    const ports = await freePorts(6);
-    const system = new SentinelSystem(directory, ports.slice(0, 3), ports.slice(3));
-    try {
-      await system.start();
-    } catch (error) {
-      await system.stop();
-      throw error;
-    }
-    return system;
-  },
-};
+async function leaderOf(directory: string): Promise<StatusOfNode> {
+  let leader: StatusOfNode | undefined;
+  await untilReady('a leader', async () => {
+    leader = (await statusOf(directory)).find(({ role }) => role === 'leader');
+    return leader !== undefined;
+  });
+  return leader!;
+}
 
+function sentinelSystem(settings: readonly string[]): ReplicatedSystem {
+  const summary = [...settings, `down-after ${DOWN_AFTER_MS} ms`].join(', ');
+  return {
+    name: `Redis, 3 servers and 3 Sentinels (${summary})`,
+    missing: () => missingFor({ program: 'redis-sentinel', debianPackage: 'redis-sentinel' }),
+    async start(directory) {
+      const system = new SentinelSystem(directory, settings, await freePorts(9));
+      try {
+        await system.start();
+      } catch (error) {
+        await system.stop();
+        throw error;
+      }
+      return system;
+    },
+  };
+}
+
+export const redisWithSentinel = sentinelSystem(['appendfsync always']);
+
+/**
+ * With Redis's strictest settings against a partition, a primary rejects writes once no replica has
+ * answered for over a second. A failover takes longer, because the new primary needs a replica too.
+ */
+export const strictRedisWithSentinel = sentinelSystem([
+  'appendfsync always',
+  'min-replicas-to-write 1',
+  'min-replicas-max-lag 1',
+]);
+
+/**
+ * Replicas and Sentinels reach each server through a relay, so they know the server by the relay's
+ * port, as does this class. Clients translate that port, and connect to the server directly.
+ */
 class SentinelSystem implements Replicated {
   readonly address: RedisAddress;
+  readonly #servers = new Map<number, { readonly ownPort: number; readonly relay: Relay }>();
+  readonly #sentinelPorts: readonly number[];
   readonly #children = new Map<number, ChildProcess>();
   #masterPort: number;
+  #isCut = false;
   #killed: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly directory: string,
-    private readonly serverPorts: readonly number[],
-    private readonly sentinelPorts: readonly number[],
+    private readonly settings: readonly string[],
+    ports: readonly number[],
   ) {
-    const sentinels = sentinelPorts.map((port) => ({ host: HOST, port }));
-    this.address = { name: MASTER_NAME, sentinels };
-    this.#masterPort = serverPorts[0]!;
+    const natMap: Record<string, HostAndPort> = {};
+    for (const [at, port] of ports.slice(0, 3).entries()) {
+      const own = { host: HOST, port: ports[3 + at]! };
+      this.#servers.set(port, { ownPort: own.port, relay: new Relay(own) });
+      natMap[`${HOST}:${port}`] = own;
+    }
+    this.#sentinelPorts = ports.slice(6);
+    const sentinels = this.#sentinelPorts.map((port) => ({ host: HOST, port }));
+    this.address = { name: MASTER_NAME, sentinels, natMap };
+    this.#masterPort = ports[0]!;
   }
 
   async start(): Promise<void> {
-    for (const port of this.serverPorts) this.#startServer(port);
+    for (const [port, { relay }] of this.#servers) {
+      await relay.listen({ host: HOST, port });
+      this.#startServer(port);
+    }
     await this.#awaitReplicas();
-    for (const port of this.sentinelPorts) {
+    for (const port of this.#sentinelPorts) {
       this.#spawn('redis-sentinel', port, [
+        `port ${port}`,
         `sentinel monitor ${MASTER_NAME} ${HOST} ${this.#masterPort} 2`,
         `sentinel down-after-milliseconds ${MASTER_NAME} ${DOWN_AFTER_MS}`,
         `sentinel failover-timeout ${MASTER_NAME} 3000`,
@@ -98,8 +148,14 @@ class SentinelSystem implements Replicated {
     await this.#awaitSentinels();
   }
 
-  async killLeader(): Promise<void> {
+  async cutOffLeader(): Promise<void> {
     await this.#awaitSentinels();
+    this.#servers.get(this.#masterPort)!.relay.cut();
+    this.#isCut = true;
+  }
+
+  async killLeader(): Promise<void> {
+    if (!this.#isCut) await this.#awaitSentinels();
     const child = this.#children.get(this.#masterPort)!;
     this.#killed = once(child, 'exit');
     child.kill('SIGKILL');
@@ -110,6 +166,8 @@ class SentinelSystem implements Replicated {
     await this.#killed;
     const hasMoved = async () => ![killedPort, undefined].includes(await this.#agreedMaster());
     await untilReady('a new master', hasMoved, REPAIR_TIMEOUT_MS);
+    this.#servers.get(killedPort)!.relay.heal();
+    this.#isCut = false;
     this.#startServer(killedPort);
     await this.#awaitReplicas();
     await this.#awaitSentinels();
@@ -117,12 +175,15 @@ class SentinelSystem implements Replicated {
 
   async stop(): Promise<void> {
     await stopAll([...this.#children.values()]);
+    for (const { relay } of this.#servers.values()) relay.close();
   }
 
   #startServer(port: number): void {
     const settings = [
+      `port ${this.#servers.get(port)!.ownPort}`,
+      `replica-announce-port ${port}`,
       'appendonly yes',
-      'appendfsync always',
+      ...this.settings,
       'save ""',
       'repl-diskless-sync-delay 0',
     ];
@@ -134,15 +195,12 @@ class SentinelSystem implements Replicated {
     const home = join(this.directory, String(port));
     const path = join(home, 'redis.conf');
     mkdirSync(home, { recursive: true });
-    writeFileSync(
-      path,
-      [`bind ${HOST}`, `port ${port}`, `dir "${home}"`, ...settings, ''].join('\n'),
-    );
+    writeFileSync(path, [`bind ${HOST}`, `dir "${home}"`, ...settings, ''].join('\n'));
     this.#children.set(port, startProcess(program, [path], join(home, 'log')));
   }
 
   async #awaitReplicas(): Promise<void> {
-    for (const port of this.serverPorts) {
+    for (const { ownPort: port } of this.#servers.values()) {
       await withRedis({ host: HOST, port }, async (client) => {
         const isReady = async () =>
           (await infoField(client, 'role')) === 'master' ||
@@ -161,7 +219,7 @@ class SentinelSystem implements Replicated {
       const flags = reports.flat(2).map((server) => server.get('flags') ?? '');
       const healthy = flags.filter((text) => ['master', 'slave', 'sentinel'].includes(text));
       return (
-        healthy.length === 5 * this.sentinelPorts.length &&
+        healthy.length === 5 * this.#sentinelPorts.length &&
         (await this.#agreedMaster()) !== undefined
       );
     };
@@ -183,7 +241,7 @@ class SentinelSystem implements Replicated {
       withRedis({ host: HOST, port }, async (client) => {
         return ((await client.call('SENTINEL', ...args)) as string[][]).map(fieldsOf);
       });
-    return await Promise.all(this.sentinelPorts.map(ask));
+    return await Promise.all(this.#sentinelPorts.map(ask));
   }
 }
 
