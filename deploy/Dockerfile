@@ -24,7 +24,7 @@ USER 10001:10001
 WORKDIR /var/lib/omnikv
 VOLUME /var/lib/omnikv
 ENV MALLOC_ARENA_MAX=1
-EXPOSE 16664 16680
+EXPOSE 6379 16664 16680
 # Node.js is process 1, with the V8 flags that `omnikv start` gives a node.
 ENTRYPOINT ["node", "--max-semi-space-size=8", "--initial-old-space-size=64", "--v8-pool-size=1", "--no-parallel-scavenge", "--no-allocation-site-pretenuring", "/opt/omnikv/bin/run.js"]
 CMD ["run"]

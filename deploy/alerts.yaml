@@ -109,3 +109,50 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.job }} rejects writes for lack of memory. Run omnikv status.'
+
+      - alert: OmnikvRedisUnavailable
+        expr: max by (job) (omnikv_redis_is_ready) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No Redis gateway of {{ $labels.job }} serves. Run omnikv status.
+
+      - alert: OmnikvRedisGatewayNotReady
+        expr: omnikv_redis_is_ready == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Redis gateway of {{ $labels.instance }} is down or has no quorum.
+
+      - alert: OmnikvRedisGatewayRestarts
+        expr: increase(omnikv_redis_restarts_total[10m]) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: The Redis gateway of {{ $labels.instance }} keeps dying. Run omnikv logs redis there.
+
+      - alert: OmnikvRedisConnectionsAlmostUsed
+        expr: omnikv_redis_clients / omnikv_redis_max_clients > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The Redis gateway of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
+
+      - alert: OmnikvRedisLoginsFail
+        expr: rate(omnikv_redis_logins_failed_total[5m]) > 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients of {{ $labels.instance }} keep sending wrong passwords.
+
+      - alert: OmnikvRedisCertificateExpires
+        # Only a certificate that the operator has supplied expires.
+        expr: omnikv_redis_certificate_expiry_timestamp_seconds - time() < 14 * 24 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: The Redis certificate of {{ $labels.instance }} expires within 14 days. Replace it, and send SIGHUP.

@@ -11,7 +11,11 @@ x-node: &node
     context: ..
     dockerfile: deploy/Dockerfile
   # Each node finds its own entry by its host name.
-  command: ['run', '--members', 'db1,db2,db3', '--http', '[::]:16680']
+  command:
+    - run
+    - --members=db1,db2,db3
+    - --http=[::]:16680
+    - --redis=[::]:6379
   environment:
     OMNIKV_TOKEN: ${OMNIKV_TOKEN:?set it to the output of omnikv token}
   restart: unless-stopped
@@ -29,6 +33,8 @@ services:
   db1:
     <<: *node
     hostname: db1
+    # For Redis clients outside Docker. Containers reach db1, db2 and db3 at port 6379.
+    ports: ['127.0.0.1:${OMNIKV_REDIS_PORT:-16379}:6379']
     volumes: ['db1:/var/lib/omnikv']
   db2:
     <<: *node

@@ -21,6 +21,20 @@ spec:
     - name: http
       port: 16680
 ---
+# Redis clients connect here, and reach only gateways that have a quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: omnikv-redis
+  labels:
+    app.kubernetes.io/name: omnikv
+spec:
+  selector:
+    app.kubernetes.io/name: omnikv
+  ports:
+    - name: redis
+      port: 6379
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -81,6 +95,8 @@ spec:
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc
             - --token-file=/etc/omnikv/token
             - --http=[::]:16680
+            - --redis=[::]:6379
+            - --redis-names=omnikv-redis,omnikv-redis.$(NAMESPACE),omnikv-redis.$(NAMESPACE).svc,omnikv-redis.$(NAMESPACE).svc.cluster.local
           env:
             - name: NAMESPACE
               valueFrom:
@@ -91,6 +107,8 @@ spec:
               containerPort: 16664
             - name: http
               containerPort: 16680
+            - name: redis
+              containerPort: 6379
           # The node answers only after it has read its log, which can take a while.
           startupProbe:
             httpGet:

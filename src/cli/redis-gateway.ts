@@ -1,10 +1,15 @@
 /** The part that the Redis gateway has in start, stop, restart, status and logs. */
 
+import { relative } from 'node:path';
+
+import { describeGateway, type GatewayOverview } from '../core/admin/status/gateway-overview.js';
 import {
   configuredSettings,
+  configureLocalPort,
   findGateway,
   gatewayDirectoryOf,
   isGatewayConfigured,
+  renewSupervisedGateway,
   requireRedisLevel,
   startGateway,
   stopGateway,
@@ -15,7 +20,8 @@ import {
   type StartedGateway,
 } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
-import { printable } from '../core/text.js';
+import { workingDirectory } from '../core/platform/surroundings.js';
+import { printable, shellQuote } from '../core/text.js';
 import type { JsonObject, Output } from './terminal/output.js';
 
 /** The argument NODES, in which the word `redis` names the gateway. */
@@ -53,7 +59,9 @@ export async function stopChosenGateway(
   timeoutMs: number,
 ): Promise<GatewayStopOutcome | undefined> {
   if (gateway === 'no') return undefined;
-  if (gateway === 'implied' && (await findGateway(cluster))?.isManaged !== true) return undefined;
+  const running = await findGateway(cluster);
+  if (gateway === 'implied' && running?.isManaged !== true) return undefined;
+  if (running?.isSupervised === true) throw supervisedError();
   return await stopGateway(cluster, timeoutMs);
 }
 
@@ -72,8 +80,38 @@ export async function restartChosenGateway(
     return await startGateway(cluster, { settings, timeoutMs });
   }
   if (choice.gateway === 'implied') return undefined;
+  if (running.isSupervised) return await renewSupervisedGateway(cluster, timeoutMs);
   const message = `process ${running.osPid} is omnikv redis, whose flags restart does not know`;
   throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
+}
+
+function supervisedError(): OmnikvError {
+  const message = 'the Redis gateway belongs to omnikv run, which would start it again';
+  return new OmnikvError('OMNIKV_GATEWAY_RUNS', message, {
+    suggestions: ['Restart the node without --redis.'],
+  });
+}
+
+/**
+ * Configures a port of 127.0.0.1, and stops a gateway that runs without it. Returns the line that
+ * tells the user how to connect.
+ */
+export async function prepareLocalPort(cluster: Cluster, port: number): Promise<string> {
+  const running = await findGateway(cluster);
+  if (running !== undefined && !running.isManaged) {
+    const message = `process ${running.osPid} is a Redis gateway that omnikv start did not start`;
+    throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
+  }
+  const mustStop = running !== undefined && running.port !== port;
+  if (mustStop) await requireRedisLevel(cluster);
+  const file = relative(workingDirectory(), await configureLocalPort(cluster, port));
+  // Read the settings first, so that a mistake in them leaves the gateway running.
+  await configuredSettings(cluster);
+  if (mustStop) await stopGateway(cluster);
+  const password = process.env.OMNIKV_REDIS_PASSWORD
+    ? '$OMNIKV_REDIS_PASSWORD'
+    : `$(cat ${shellQuote(file)})`;
+  return printable(`export REDIS_URL=redis://default:${password}@127.0.0.1:${port}`);
 }
 
 export function describeAddress({ socket, port, url }: GatewayAddress): string {
@@ -84,13 +122,14 @@ export function describeAddress({ socket, port, url }: GatewayAddress): string {
 /** Prints what happened, and returns the fields for the command's JSON result. */
 export function renderGatewayStart(
   output: Output,
-  started: StartedGateway | undefined,
+  started: (StartedGateway & { readonly howToConnect?: string | undefined }) | undefined,
 ): JsonObject {
   if (started === undefined) return {};
   const { outcome, osPid, socket, port, url } = started;
   const details = `(process ${osPid}) at ${describeAddress(started)}`;
   if (outcome === 'started') output.line(`Redis gateway started ${details}`);
   else output.note(`the Redis gateway is already running ${details}`);
+  if (started.howToConnect !== undefined) output.line(started.howToConnect);
   return { redis: { outcome, osPid, socket, port: port ?? null, url } };
 }
 
@@ -104,20 +143,33 @@ export function renderGatewayStop(
   return { redis: { outcome } };
 }
 
-/** Prints nothing for a directory that neither runs nor configures a gateway. */
+/** Prints the gateway of this directory, if it runs or configures one, and those of other nodes. */
 export async function renderGatewayStatus(
   output: Output,
   location: ClusterLocation,
+  reported: readonly GatewayOverview[] = [],
 ): Promise<JsonObject> {
   const cluster = gatewayDirectoryOf(location);
-  if (cluster === undefined) return {};
-  const running = await findGateway(cluster);
+  const running = cluster && (await findGateway(cluster));
+  const local = reported.filter(({ isRemote }) => !isRemote);
+  const own = local.find(({ restartCount }) => restartCount === undefined);
+  let json: JsonObject = {};
   if (running !== undefined) {
     const { osPid, socket, port, url } = running;
-    output.line(`Redis gateway: running (process ${osPid}) at ${describeAddress(running)}`);
-    return { redis: { state: 'running', osPid, socket, port: port ?? null, url } };
+    const state = own === undefined || own.state === 'down' ? '' : `; ${own.summary}`;
+    // A supervised gateway is listed with those of the other nodes.
+    if (!running.isSupervised || local.length === 0) {
+      output.line(
+        `Redis gateway: running (process ${osPid}) at ${describeAddress(running)}${state}`,
+      );
+    }
+    json = { redis: { state: 'running', osPid, socket, port: port ?? null, url } };
+  } else if (cluster !== undefined && isGatewayConfigured(cluster)) {
+    if (own !== undefined || local.length === 0)
+      output.line('Redis gateway: down; next: omnikv start redis');
+    json = { redis: { state: 'down' } };
   }
-  if (!isGatewayConfigured(cluster)) return {};
-  output.line('Redis gateway: down; next: omnikv start redis');
-  return { redis: { state: 'down' } };
+  for (const gateway of reported)
+    if (gateway !== own) output.line(printable(describeGateway(gateway)));
+  return json;
 }

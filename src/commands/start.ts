@@ -1,4 +1,4 @@
-import { boolean } from '@oclif/core/flags';
+import { boolean, integer } from '@oclif/core/flags';
 import {
   ClusterCommand,
   describeWork,
@@ -8,6 +8,7 @@ import {
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { MAX_PORT } from '../core/endpoint.js';
 import { OmnikvError } from '../core/errors.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 import {
@@ -19,7 +20,12 @@ import {
   type Cluster,
   type StartedGateway,
 } from '../core/cluster/index.js';
-import { chooseProcesses, renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
+import {
+  chooseProcesses,
+  prepareLocalPort,
+  renderGatewayStart,
+  startChosenGateway,
+} from '../cli/redis-gateway.js';
 import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Start extends ClusterCommand {
@@ -40,6 +46,12 @@ export default class Start extends ClusterCommand {
   static override flags = {
     wait: boolean({ description: 'wait until a leader serves', default: true, allowNo: true }),
     foreground: boolean({ description: 'keep the nodes as children, until Ctrl-C or SIGTERM' }),
+    redis: integer({
+      min: 1_024,
+      max: MAX_PORT,
+      helpValue: 'PORT',
+      description: 'from now on, serve Redis clients at this port of 127.0.0.1, with a password',
+    }),
     timeout: startTimeoutFlag(),
   };
 
@@ -48,10 +60,15 @@ export default class Start extends ClusterCommand {
     if (flags.foreground && !flags.wait) {
       throw usageError('start', '--foreground and --no-wait exclude each other');
     }
-    const choice = chooseProcesses(args.nodes);
-    const startGateway = () => {
+    const chosen = chooseProcesses(args.nodes);
+    const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
+    const startGateway = async () => {
+      const directory = this.findGatewayDirectory(flags);
+      const howToConnect =
+        flags.redis === undefined ? undefined : await prepareLocalPort(directory, flags.redis);
       const options = { timeoutMs: flags.timeout, isForeground: flags.foreground };
-      return startChosenGateway(this.findGatewayDirectory(flags), choice, options);
+      const started = await startChosenGateway(directory, choice, options);
+      return started && { ...started, howToConnect };
     };
     if (!choice.hasNodes) {
       if (flags.foreground) throw usageError('redis', 'use omnikv redis for the foreground');

@@ -64,7 +64,7 @@ export default class Status extends ClusterCommand {
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(this.output.fit(line));
-    const gateway = await renderGatewayStatus(this.output, cluster);
+    const gateway = await renderGatewayStatus(this.output, cluster, overview.gateways);
     for (const note of statusNotes(status)) this.output.note(note);
     this.conclude(
       { ...statusToJson(status), ...gateway },

@@ -8,6 +8,7 @@ import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 
 import { ActionsCard } from './draw/actions-card.js';
+import { GatewaysCard } from './draw/gateways-card.js';
 import { Header } from './draw/header.js';
 import { healthOf, type PageHealth } from './draw/health.js';
 import type { Notice } from './draw/notice-line.js';
@@ -118,6 +119,7 @@ function Cluster(props: ClusterProps): JSX.Element {
           <SelectionCard overview={overview} selected={selected} canAct={canAct} onAct={onAct}>
             {selected.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
           </SelectionCard>
+          <GatewaysCard gateways={overview.gateways ?? []} />
           <Writers server={server} scene={scene} canAct={canAct} fail={fail} />
           <ActionHistory
             server={server}

@@ -54,7 +54,7 @@ function valueOf(text: string, series: string): number {
 let texts: string[];
 
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
+  await cluster.ok('init', '--nodes', '3', '--redis');
   appendFileSync(cluster.path('config', 'node1.toml'), 'listen = "127.0.0.1:0"\n');
   await cluster.ok('start');
   const log = cluster.path('logs', 'node1.log');
@@ -72,6 +72,9 @@ describe('the metrics', () => {
     const wanted = new Set(`${alerts}${dashboard}`.match(/\bomnikv_\w+/g));
     // This one has a sample only once a request has been rejected.
     wanted.delete('omnikv_requests_rejected_total');
+    // These need omnikv run and a supplied certificate. redis-port.test.ts has both.
+    wanted.delete('omnikv_redis_restarts_total');
+    wanted.delete('omnikv_redis_certificate_expiry_timestamp_seconds');
     let missing: string[] = [];
     await until(
       async () => {

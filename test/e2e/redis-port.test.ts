@@ -1,8 +1,8 @@
 /** The gateway's network port: TLS, passwords, and its life beside `omnikv run`. */
 
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type Socket } from 'node:net';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
@@ -84,9 +84,46 @@ describe('omnikv run --redis', () => {
       'a new gateway',
     );
 
+    await node.readiness(200);
+    expect((await node.fetch('/metrics')).text).toMatch(/^omnikv_redis_restarts_total 1$/m);
+    expect(await cluster.ok('status')).toContain(
+      `Redis gateway of node 1 at rediss://${host}:${port}: ready`,
+    );
+    expect((await cluster.json('stop', 'redis')).error?.code).toBe('OMNIKV_GATEWAY_RUNS');
+    const before = gatewayPid();
+    await cluster.ok('restart', 'redis', '--timeout', '60s');
+    expect(gatewayPid()).not.toBe(before);
+
     expect(await node.stop('SIGTERM')).toBe(0);
     expect(await ask(connect(port, host), 'PING')).toBe('ECONNREFUSED');
     expect(node.stderr).not.toContain('secret');
+  });
+
+  it('is ready only while its gateway responds and reaches a quorum', async () => {
+    await cluster.ok('init', '--nodes', '2');
+    const node = run('1', '--redis', `${host}:${port}`, '--http', `${host}:0`);
+    const gatewayIs = (state: string) => {
+      return until(async () => {
+        const { gateways } = await cluster.json('status');
+        return (gateways as { state: string }[] | undefined)?.[0]?.state === state;
+      }, `the gateway to be ${state}`);
+    };
+    await cluster.ok('start', '2', '--timeout', '60s');
+    await node.readiness(200);
+    await cluster.ok('crash', '2');
+    await gatewayIs('noQuorum');
+    await cluster.ok('recover', '2');
+    await node.readiness(200);
+
+    const paused = gatewayPid('redis1');
+    process.kill(paused, 'SIGSTOP');
+    try {
+      await gatewayIs('down');
+      expect((await node.fetch('/readyz')).status).toBe(503);
+    } finally {
+      process.kill(paused, 'SIGCONT');
+    }
+    await node.readiness(200);
   });
 
   it('fails before the node starts if the port is taken or a flag is wrong', async () => {
@@ -150,9 +187,47 @@ describe('listen in config/redis.toml', () => {
     expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
     expect(await ask(open, 'PING')).toMatch(/^-NOAUTH/);
 
+    await cluster.ok('start');
+    expect(await cluster.ok('metrics')).toMatch(
+      /^omnikv_redis_certificate_expiry_timestamp_seconds \d+$/m,
+    );
+
     writeFileSync(cluster.path('own.crt'), first);
     await logged('certificate-not-reloaded');
     expect((await cluster.json('restart', 'redis')).error?.message).toContain('is not the key of');
     expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
+  });
+});
+
+describe('omnikv start --redis PORT', () => {
+  it('opens a port with a new password, which later starts keep and destroy removes', async () => {
+    await cluster.ok('init', '--nodes', '1', '--redis');
+    await cluster.ok('start');
+    const printed = await cluster.ok('start', '--redis', String(port));
+    const password = readFileSync(cluster.path('config', 'gateway.password'), 'utf8').trim();
+    expect(printed).toContain(
+      `REDIS_URL=redis://default:$(cat config/gateway.password)@${host}:${port}`,
+    );
+    expect(printed).not.toContain(password);
+    await cluster.ok('restart', 'redis');
+    expect(await ask(connect(port, host), `PING\nAUTH ${password}\nINCR n`)).toMatch(
+      /^-NOAUTH.*\r\n\+OK\r\n:1/,
+    );
+
+    const other = createServer().listen(0, host);
+    await once(other, 'listening');
+    const taken = await cluster.json(
+      'start',
+      '--redis',
+      String((other.address() as AddressInfo).port),
+    );
+    other.close();
+    expect(taken.error?.code).toBe('OMNIKV_PORT_IN_USE');
+    expect(await cluster.json('status')).toMatchObject({
+      redis: { port },
+      gateways: [{ nodes: [1] }],
+    });
+    await cluster.ok('destroy', '--yes');
+    expect(readdirSync(cluster.directory)).toEqual([]);
   });
 });

@@ -8,10 +8,11 @@
 
 import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
 import type { ClusterOverview } from '../../core/admin/status/cluster-overview.js';
+import { describeGateway } from '../../core/admin/status/gateway-overview.js';
 import { counted } from '../terminal/counted.js';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
 import { drawCluster, hasOddLink } from './draw-cluster.js';
-import { formatDuration } from '../../core/text.js';
+import { formatDuration, printable } from '../../core/text.js';
 import type { Drawing } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 
@@ -38,8 +39,11 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
   const { picture } = view;
   const { columns, rows } = drawing;
   const head = [headLine(view, columns), ''];
-  const bare = drawCluster(picture, { ...drawing, hasLinks: false });
-  const whole = drawCluster(picture, { ...drawing, hasLinks: true });
+  const gateways = (picture.gateways ?? []).map((gateway) =>
+    printable(describeGateway(gateway)).slice(0, columns),
+  );
+  const bare = [...drawCluster(picture, { ...drawing, hasLinks: false }), ...gateways];
+  const whole = [...drawCluster(picture, { ...drawing, hasLinks: true }), ...gateways];
   // The last row is reserved for the cursor.
   const rowsLeftBy = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
   const hasLinks = rowsLeftBy(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS);

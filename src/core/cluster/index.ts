@@ -38,6 +38,8 @@ export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';
 export {
   configuredSettings,
+  configureLocalPort,
+  renewSupervisedGateway,
   startGateway,
   stopGateway,
   type GatewayStopOutcome,

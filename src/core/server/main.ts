@@ -112,6 +112,7 @@ async function run(): Promise<void> {
       ...parseSeeds(seeds, layout.clusterFile),
     ],
   });
+  if (gateway !== undefined) node.gateway.attach(gateway);
   const http = args.http ?? config.http;
   if (http !== undefined) await serveHealth(http, node.monitor, logger);
   stopInGoodOrder(node, logger);

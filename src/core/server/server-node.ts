@@ -34,6 +34,7 @@ import { FaultLoader } from './fault-loader.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { trackMemoryBudget } from './memory-budget.js';
 import { Histogram } from './monitor/exposition.js';
+import { GatewayWatch } from './monitor/gateway-watch.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
 import { RequestMeter } from './monitor/request-meter.js';
 import { NodeHost, type NodeHostHandlers } from './node-host.js';
@@ -64,6 +65,7 @@ export interface ServerNodeOptions {
 
 export class ServerNode {
   readonly monitor: NodeMonitor;
+  readonly gateway: GatewayWatch;
   readonly access: NodeAccess;
   readonly #options: ServerNodeOptions;
   readonly #storage: PersistentStorage<Uint8Array>;
@@ -141,6 +143,7 @@ export class ServerNode {
       socketServer: this.#host.socketServer,
       onDataGone: options.onFatal,
     });
+    this.gateway = new GatewayWatch(this.#options.layout);
     this.monitor = this.#buildMonitor(syncDurations);
     logger.info('data-opened', { ...this.#recovered });
   }
@@ -297,6 +300,7 @@ export class ServerNode {
       socketServer: this.#host.socketServer,
       network: this.#network,
       founding: this.#founding,
+      gateway: this.gateway,
       requests: this.#requests,
       memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
       syncDurations,
@@ -384,6 +388,7 @@ export class ServerNode {
       store: isLoading ? undefined : this.#describeStore(),
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening,
+      redis: this.gateway.status(),
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
         ...this.#replica.warnings.map((text) => fitText(text, this.#options.supervision)),

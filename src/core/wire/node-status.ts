@@ -66,6 +66,8 @@ export interface NodeStatus {
   readonly isDiskFull: boolean;
   /** Present while the node's listen address does not exist. The text is also in `warnings`. */
   readonly whyNotListening?: string | undefined;
+  /** Absent if the node's directory neither runs nor configures a gateway. */
+  readonly redis?: GatewayStatus | undefined;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
   /**
@@ -154,4 +156,35 @@ export interface StoreStatus {
   readonly longPollCount: number;
   readonly usedBytes: number;
   readonly quotaBytes: number | null;
+}
+
+/** What a running Redis gateway reports about itself. The counters begin at its start. */
+export interface GatewayReport {
+  /** `waiting` means that the listen address does not exist yet. */
+  readonly state: 'ready' | 'noQuorum' | 'waiting';
+  readonly osPid: number;
+  readonly atEpochMs: number;
+  /** The URL of the network port or of the loopback port. Absent if there is only a Unix socket. */
+  readonly url?: string | undefined;
+  readonly clientCount: number;
+  readonly maxClientCount: number;
+  readonly blockedCount: number;
+  readonly commandCount: number;
+  readonly errorCount: number;
+  readonly failedLoginCount: number;
+  readonly rejectedConnectionCount: number;
+  readonly failedHandshakeCount: number;
+  readonly memoryBytes: number;
+  /** Absent unless the operator has supplied the certificate. */
+  readonly certificateExpiresAtEpochMs?: number | undefined;
+}
+
+/** The Redis gateway of a node's directory. */
+export interface GatewayStatus {
+  /** Equal for nodes that share a directory, and so a gateway. */
+  readonly id: string;
+  /** Absent unless `omnikv run` supervises the gateway. */
+  readonly restartCount?: number | undefined;
+  /** Absent if the gateway is down or does not respond. */
+  readonly report?: GatewayReport | undefined;
 }

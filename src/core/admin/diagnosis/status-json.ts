@@ -3,6 +3,7 @@
 import type { DirectedFault } from '../../wire/link-fault.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
+import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
 import { storeOf } from '../status/store-usage.js';
 import { describeDiagnosis } from './describe-diagnosis.js';
 import { diagnose } from './diagnosis.js';
@@ -25,6 +26,7 @@ export function statusToJson(status: ClusterStatus): Json {
     configurationId: status.configuration?.configurationId ?? null,
     faults: status.faults.map(faultToJson),
     store: storeToJson(status),
+    gateways: gatewaysOf(status.nodes).map(gatewayToJson),
     nodes: status.nodes.map((node) => nodeToJson(node, status)),
   };
 }

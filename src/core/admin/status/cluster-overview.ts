@@ -17,6 +17,7 @@ import type { Standing } from '../nodes/current-members.js';
 import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
+import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import type { FlexibleQuorum } from '../../membership.js';
 
@@ -103,6 +104,8 @@ export interface ClusterOverview {
   readonly snapshotSteps: readonly SnapshotStep[];
   readonly difference: Difference | undefined;
   readonly links: readonly LinkOverview[];
+  /** Absent if no node reports a Redis gateway. */
+  readonly gateways?: readonly GatewayOverview[];
 }
 
 export function overviewOf(status: ClusterStatus): ClusterOverview {
@@ -114,7 +117,9 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const nodes = views.map((view) => nodeOf(view, facts));
   const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, decidedIdx));
   const configurationId = status.configuration?.configurationId;
+  const gateways = gatewaysOf(status.nodes);
   const states = {
+    ...(gateways.length > 0 && { gateways }),
     difference,
     snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
   };

@@ -48,7 +48,7 @@ export async function planRemoval({ layout, fileSystem }: Remains): Promise<Remo
     ...data.flatMap((contents) => contents.files),
     ...keyFiles,
     ...named(dataDirectory, /^node\d+\.members\.json(?:\.tmp)?$/),
-    ...named(configDirectory, /^redis\.toml(?:\.\d+\.tmp)?$/),
+    ...named(configDirectory, /^(?:redis\.toml(?:\.\d+\.tmp)?|gateway\.password)$/),
     ...named(runDirectory, /^redis\d*\.(?:sock|report\.json|json(?:\.\d+\.tmp)?)$/),
     ...named(logDirectory, /^(?:node\d+|redis\d*)\.log(?:\.1)?$/),
     ...named(runDirectory, /^node\d+\.(?:sock|(?:spawn\.|failure\.|supervisor\.)?json.*)$/),

@@ -13,7 +13,7 @@ import { OmnikvError } from '../../errors.js';
 import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../limits.js';
 import { packagePath } from '../../package-path.js';
 import { requireOwner } from '../../platform/node/ownership.js';
-import { realScheduler } from '../../platform/node/real-time.js';
+import { realClock, realScheduler, sleep } from '../../platform/node/real-time.js';
 import { ensureDirectory, writing } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { signalProcess, waitUntilGone } from '../processes/node-process.js';
@@ -54,6 +54,7 @@ export type GatewayStopOutcome = 'stopped' | 'killed' | 'alreadyDown';
 
 /** The gateway needs a moment to exit after its own grace period. */
 const EXIT_MARGIN_MS = 500;
+const POLL_MS = 50;
 
 /** Throws `OMNIKV_INVALID_CONFIG` or `OMNIKV_IO`. */
 export async function configuredSettings(cluster: Cluster): Promise<GatewaySettings> {
@@ -114,10 +115,7 @@ export function awaitReady(
 ): Promise<GatewayRecord> {
   return new Promise((resolve, reject) => {
     const suggestions = ['omnikv logs redis'];
-    const timer = realScheduler.after(timeoutMs, () => {
-      const text = `the Redis gateway did not start within ${timeoutMs} ms`;
-      reject(new OmnikvError('OMNIKV_START_TIMEOUT', text, { suggestions }));
-    });
+    const timer = realScheduler.after(timeoutMs, () => reject(startTimeout(timeoutMs)));
     const fail = (how: string): void => {
       timer.cancel();
       reject(
@@ -133,6 +131,31 @@ export function awaitReady(
     });
     if (child.pid !== undefined) child.send(message, () => undefined);
   });
+}
+
+/** Stops a gateway that `omnikv run` supervises, and waits for the one that replaces it. */
+export async function renewSupervisedGateway(
+  cluster: Cluster,
+  timeoutMs: number,
+): Promise<StartedGateway> {
+  await stopGateway(cluster);
+  const untilMs = realClock.nowMs() + timeoutMs;
+  while (realClock.nowMs() < untilMs) {
+    const record = await findGateway(cluster);
+    if (record !== undefined) return { ...record, outcome: 'started' };
+    await sleep(POLL_MS);
+  }
+  throw startTimeout(timeoutMs);
+}
+
+function startTimeout(timeoutMs: number): OmnikvError {
+  const message = `the Redis gateway did not start within ${timeoutMs} ms`;
+  return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions: ['omnikv logs redis'] });
+}
+
+/** Loads the configuration's parser only when it is needed. See `local-port.ts`. */
+export async function configureLocalPort(cluster: Cluster, port: number): Promise<string> {
+  return await (await import('./local-port.js')).configureLocalPort(cluster, port);
 }
 
 /** Sends SIGTERM, and SIGKILL if the gateway has not exited after `timeoutMs`. */

@@ -41,10 +41,15 @@ export interface DirectoryGatewayOptions {
  */
 export async function serveDirectory(options: DirectoryGatewayOptions): Promise<void> {
   const { cluster, server } = options;
+  const ending = new AbortController();
+  let reporting: Promise<void> | undefined;
   try {
     options.onReady(await publish(options));
+    reporting = server.report(cluster.layout.redisReportFile, ending.signal);
     await watchFiles(options);
   } finally {
+    ending.abort();
+    await reporting;
     await server.close();
     forgetGateway(cluster, process.pid);
   }

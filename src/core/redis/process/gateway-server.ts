@@ -15,6 +15,7 @@ import { realClock, realScheduler } from '../../platform/node/real-time.js';
 import { nodeSocketFiles } from '../../platform/node/socket-file.js';
 import type { Logger } from '../../platform/ports/index.js';
 import { Gateway } from '../gateway/gateway.js';
+import { keepReporting } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
 
@@ -88,6 +89,31 @@ export class GatewayServer {
     if (port !== undefined) this.#tcp ??= await listenOnPort(this.#gateway, port, logger);
     await (this.#networkOpened ??= this.#network?.listen());
     logger.info('listening', { socket: path, port: this.port, url: this.url, osPid: process.pid });
+  }
+
+  /** Writes the gateway's report to `path` every second, until `signal` aborts. */
+  report(path: string, signal: AbortSignal): Promise<void> {
+    const { client } = this.#options;
+    const [gateway, network] = [this.#gateway, this.#network];
+    const loopbackUrl = this.port === undefined ? undefined : `redis://127.0.0.1:${this.port}`;
+    return keepReporting({
+      client,
+      path,
+      signal,
+      describe: (hasQuorum) => ({
+        state: network?.isListening === false ? 'waiting' : hasQuorum ? 'ready' : 'noQuorum',
+        url: this.url ?? loopbackUrl,
+        clientCount: gateway.clients.size,
+        maxClientCount: gateway.maxConnections,
+        blockedCount: gateway.blockedCount,
+        commandCount: gateway.totals.commands,
+        errorCount: gateway.totals.errorReplies,
+        failedLoginCount: gateway.totals.errorsByCode.get('WRONGPASS') ?? 0,
+        rejectedConnectionCount: gateway.totals.rejectedConnections,
+        failedHandshakeCount: network?.failedHandshakes ?? 0,
+        certificateExpiresAtEpochMs: network?.certificateExpiresAt,
+      }),
+    });
   }
 
   reloadCertificate(): void {

@@ -15,6 +15,7 @@ import type { PeerLinks } from '../../transport/peer-links.js';
 import type { TlsListenerCounters } from '../../transport/port/tls-listener.js';
 import type { SocketServer } from '../../transport/socket-server.js';
 import { Exposition, Histogram } from './exposition.js';
+import type { GatewayWatch } from './gateway-watch.js';
 import { whyNotReady } from './readiness.js';
 import type { RequestMeter } from './request-meter.js';
 
@@ -34,6 +35,7 @@ export interface MonitoredNode {
     | undefined;
   /** Undefined unless the node was started with `omnikv run --members`. */
   readonly founding: { readonly whyWaiting: string | undefined } | undefined;
+  readonly gateway: GatewayWatch;
   readonly requests: RequestMeter;
   readonly memoryBudget: () => MemoryBudget;
   readonly syncDurations: Histogram;
@@ -58,8 +60,10 @@ export class NodeMonitor implements HealthSource {
   }
 
   whyNotReady(): string | undefined {
-    const { network, founding, replica } = this.#node;
-    return network?.whyWaiting ?? founding?.whyWaiting ?? whyNotReady(replica);
+    const { network, founding, replica, gateway } = this.#node;
+    return (
+      network?.whyWaiting ?? founding?.whyWaiting ?? whyNotReady(replica) ?? gateway.whyNotReady()
+    );
   }
 
   metrics(): string {
@@ -71,6 +75,7 @@ export class NodeMonitor implements HealthSource {
     this.#writeStore(out);
     this.#writeMemory(out);
     this.#writeDisk(out);
+    this.#node.gateway.writeMetrics(out);
     return out.toString();
   }
 

@@ -1,0 +1,57 @@
+/** Gives a directory's Redis gateway a port of 127.0.0.1 and a password, for `start --redis PORT`. */
+
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+
+import { createKeyFile } from '../../certificates/index.js';
+import { readRedisConfig } from '../../config/redis-config.js';
+import { readTemplate } from '../../config/templates.js';
+import { tcpEndpoint } from '../../endpoint.js';
+import { requireOwner } from '../../platform/node/ownership.js';
+import { bind } from '../../transport/port/bind.js';
+import { reading, writeFileAtomically } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { findGateway } from './gateway-record.js';
+
+const PASSWORD_FILE = 'config/gateway.password';
+
+/**
+ * Edits `config/redis.toml`, and returns the path of the password's file. A configured password is
+ * kept. Throws `OMNIKV_PORT_IN_USE` or `OMNIKV_INVALID_CONFIG`, and then changes nothing.
+ */
+export async function configureLocalPort(cluster: Cluster, port: number): Promise<string> {
+  const { layout, fileSystem, pids } = cluster;
+  requireOwner(layout, pids);
+  const config = readRedisConfig(cluster);
+  if ((await findGateway(cluster))?.port !== port) await requireFree(port);
+  const path = layout.redisConfigFile;
+  let text =
+    config === undefined
+      ? readTemplate(fileSystem, 'redis.toml')
+      : new TextDecoder().decode(reading(path, () => fileSystem.readFile(path)));
+  text = withSetting(text, 'port', String(port));
+  const passwordFile = config?.passwordFile ?? join(layout.directory, PASSWORD_FILE);
+  if (config?.passwordFile === undefined) {
+    createKeyFile(passwordFile, `${randomBytes(16).toString('hex')}\n`);
+    text = withSetting(text, 'password_file', `"${PASSWORD_FILE}"`);
+  }
+  writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+  return passwordFile;
+}
+
+async function requireFree(port: number): Promise<void> {
+  const server = createServer((socket) => socket.destroy());
+  const remedy = 'Choose another port, or stop the program that uses this one.';
+  await bind(server, tcpEndpoint('127.0.0.1', port), { remedy, isClosed: () => false });
+  await once(server.close(), 'close');
+}
+
+/** Replaces the key's line, or else its example in a comment. The file has no tables. */
+function withSetting(text: string, key: string, value: string): string {
+  const line = `${key} = ${value}`;
+  const patterns = [`^[ \\t]*["']?${key}["']?[ \\t]*=.*$`, `^# ${key} = .*$`];
+  const found = patterns.map((source) => new RegExp(source, 'm')).find((each) => each.test(text));
+  return found === undefined ? `${text.trimEnd()}\n${line}\n` : text.replace(found, line);
+}

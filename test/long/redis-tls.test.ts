@@ -1,0 +1,45 @@
+/** go-redis and Jedis accept the gateway's certificate. Go and Maven download them on the first run. */
+
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { TempCluster } from '../support/temp-cluster.js';
+import { startTlsGateway, type TlsGateway } from '../support/tls-gateway.js';
+
+const cwd = join(import.meta.dirname, 'tls-clients');
+const CLASS_PATH_GOAL = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath';
+const lacks = (program: string, flag: string) => spawnSync(program, [flag]).error !== undefined;
+
+describe('with a rediss:// URL and tls/ca.pem', { timeout: 600_000 }, () => {
+  const cluster = new TempCluster();
+  let gateway: TlsGateway;
+  beforeAll(async () => void (gateway = await startTlsGateway(cluster)));
+  afterAll(() => cluster.dispose());
+
+  async function expectCounts(program: string, words: readonly string[], env = {}): Promise<void> {
+    for (const [index, url] of gateway.urls.entries()) {
+      const { stdout } = await execa(program, words, { cwd, env: { ...env, REDIS_URL: url } });
+      expect(stdout).toBe(String(index + 1));
+    }
+  }
+
+  it.skipIf(lacks('go', 'version'))('go-redis connects', async () => {
+    await execa('go', ['build', '-o', cluster.path('go-client'), '.'], { cwd });
+    await expectCounts(cluster.path('go-client'), [], { SSL_CERT_FILE: gateway.authorityFile });
+  });
+
+  it.skipIf(lacks('mvn', '--version'))('Jedis connects', async () => {
+    const [classPath, store] = [cluster.path('class-path'), cluster.path('ca.p12')];
+    await execa('mvn', ['--quiet', CLASS_PATH_GOAL, `-Dmdep.outputFile=${classPath}`], { cwd });
+    await execa`keytool -importcert -noprompt -file ${gateway.authorityFile} -keystore ${store} -storepass changeit`;
+    await expectCounts('java', [
+      `-Djavax.net.ssl.trustStore=${store}`,
+      '-Djavax.net.ssl.trustStorePassword=changeit',
+      `--class-path=${readFileSync(classPath, 'utf8')}`,
+      'Client.java',
+    ]);
+  });
+});

@@ -1,0 +1,29 @@
+/** A gateway with TLS, whose certificate comes from an authority that release 0.2.0 created. */
+
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { freePorts } from '../../bench/processes.js';
+import { ROOT } from '../style/sources.js';
+import type { TempCluster } from './temp-cluster.js';
+
+export interface TlsGateway {
+  /** The same gateway by its name and by its IP address. */
+  readonly urls: readonly string[];
+  readonly authorityFile: string;
+}
+
+export async function startTlsGateway(cluster: TempCluster): Promise<TlsGateway> {
+  const [port] = await freePorts(1);
+  await cluster.ok('init', '--nodes', '1');
+  const released = join(ROOT, 'test/compat/releases/18c3494f/hosts/db1/tls');
+  cpSync(released, cluster.path('tls'), { recursive: true });
+  writeFileSync(cluster.path('password'), 'secret');
+  const settings = [`listen = "127.0.0.1:${port}"`, 'tls = true', 'password_file = "password"'];
+  writeFileSync(cluster.path('config', 'redis.toml'), settings.join('\n'));
+  await cluster.ok('start', '--timeout', '60s');
+  return {
+    urls: ['localhost', '127.0.0.1'].map((host) => `rediss://default:secret@${host}:${port}`),
+    authorityFile: cluster.path('tls', 'ca.pem'),
+  };
+}
