@@ -495,6 +495,16 @@ export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
+/** What a Redis connection gets before it has authenticated, and how many may be in that state. */
+export const REDIS_AUTH_TIMEOUT_MS = 10_000;
+export const MAX_REDIS_BYTES_BEFORE_AUTH = 64 * KiB;
+export const MAX_REDIS_COMMANDS_BEFORE_AUTH = 100;
+export const MAX_REDIS_CONNECTIONS_BEFORE_AUTH = 2_048;
+/** How often a gateway asks whether its connected users still exist. */
+export const REDIS_USER_CHECK_MS = 500;
+/** How often a gateway announces itself for Sentinel discovery, and how long that lasts. */
+export const REDIS_ANNOUNCE_MS = 1_000;
+export const REDIS_ANNOUNCEMENT_TTL_MS = 5_000;
 
 /** A client on another host downloads a snapshot in pieces of this size. */
 export const SNAPSHOT_PIECE_BYTES = 256 * 1024;

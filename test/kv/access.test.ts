@@ -15,6 +15,7 @@ import {
   MAX_GRANTS,
   MAX_INVITATIONS,
   MAX_ROSTER_NODES,
+  MAX_USERS,
 } from '../../src/core/kv/model/format-constants.js';
 import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
@@ -178,6 +179,10 @@ describe('the access state', () => {
     const offerOf = (count: number) => ({ ...SHOP, prefix, name: String(count).padEnd(63, 'n') });
     for (let count = 0; count < MAX_GRANTS; count++) log.redeem(log.invite(offerOf(count)));
     expect(log.redeem(log.invite(SHOP))).toEqual(denied('tooManyGrants'));
+    for (let count = 0; count < MAX_USERS; count++) {
+      const user = { ...offerOf(MAX_GRANTS + count), role: 'writer', db: 0 } as const;
+      log.change({ kind: 'password', user, passwordHash: 'a'.repeat(64), nowMs: 0 });
+    }
     while (log.state.nodes.length < MAX_ROSTER_NODES) {
       log.change({ kind: 'reserve', abovePid: 0 });
       log.change({ kind: 'address', pid: log.state.lastPid, address: `${'h'.repeat(253)}:16664` });

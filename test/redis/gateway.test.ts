@@ -91,7 +91,7 @@ describe('a password', () => {
     for (const command of [
       'AUTH x',
       'AUTH ""',
-      `AUTH other "${password}"`,
+      `AUTH No-Name! "${password}"`,
       'HELLO 3 AUTH default x',
     ]) {
       expect(await harness.ask(socket, `${command}\nPING\n`)).toMatch(/^-WRONGPASS.*\r\n-NOAUTH/);

@@ -3,12 +3,15 @@
  * time. The simulator checks its invariants on everything that the commands put into the log.
  */
 
+import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 
 import { CallbackClient } from '../../src/core/client/callback-client.js';
 import { Client, type Request, type Sender } from '../../src/core/client/client.js';
+import { createUser } from '../../src/core/admin/members/access.js';
 import type { OmnikvError } from '../../src/core/errors.js';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
+import type { UserOffer } from '../../src/core/kv/model/access.js';
 import { Gateway } from '../../src/core/redis/gateway/gateway.js';
 import type { ClusterPorts } from '../../src/core/redis/requests/cluster.js';
 import { Life } from '../../src/core/simulator/base/life.js';
@@ -146,8 +149,21 @@ export class SimulatedGateway {
     });
   }
 
-  connect(): TestConnection {
-    return new TestConnection(this);
+  /** With a host, the connection is one to the TCP port, and needs a password. */
+  connect(host?: string): TestConnection {
+    return new TestConnection(this, host);
+  }
+
+  /** Returns the AUTH command of the new user, which is a writer of everything by default. */
+  async addUser(name: string, rights: Partial<UserOffer> = {}): Promise<string> {
+    const user = { name, role: 'writer', prefix: '', db: undefined, ...rights } as const;
+    return `AUTH ${name} ${await this.cluster.until(createUser(this.client, user))}`;
+  }
+
+  async logIn(auth: string): Promise<TestConnection> {
+    const connection = this.connect('app');
+    assert.deepEqual(await connection.run(auth), ['+OK']);
+    return connection;
   }
 }
 
@@ -166,9 +182,12 @@ export class TestConnection {
   /** The aggregates that have begun, and how many items each still lacks. */
   readonly #open: { readonly items: unknown[]; left: number }[] = [];
 
-  constructor({ cluster, gateway }: SimulatedGateway) {
+  constructor({ cluster, gateway }: SimulatedGateway, host?: string) {
     this.#cluster = cluster;
-    gateway.accept(this.socket.stream, { address: 'test:0', needsPassword: false });
+    gateway.accept(this.socket.stream, {
+      address: `${host ?? 'test'}:0`,
+      needsPassword: host !== undefined,
+    });
     const onClosed = (): void => {
       this.isClosed = true;
       for (const resolve of this.#waiting.splice(this.#answeredCount)) resolve(undefined);

@@ -193,6 +193,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'no data',
     () => [{ kind: 'reconfigure', ends: 0, members: [1], flexibleQuorum: undefined }],
   ],
+  users: ['admin', 'no data', () => [{ kind: 'users' }]],
   accessState: ['admin', 'no data', () => [{ kind: 'accessState' }]],
   invite: [
     'admin',

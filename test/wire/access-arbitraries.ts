@@ -29,6 +29,8 @@ const offer: fc.Arbitrary<Offer> = fc.oneof(
   fc.record({ role: kind('node'), replaces: maybe(pid) }),
 );
 
+const user = { ...client, db: maybe(fc.nat(15)) };
+
 const change: fc.Arbitrary<AccessChange> = fc.oneof(
   fc.record({ kind: kind('invite'), id, offer, nowMs: uint, expiresAtMs: uint }),
   fc.record({
@@ -39,6 +41,7 @@ const change: fc.Arbitrary<AccessChange> = fc.oneof(
     address: maybe(address),
     abovePid: pid,
   }),
+  fc.record({ kind: kind('password'), user: fc.record(user), passwordHash: keyHash, nowMs: uint }),
   fc.record({ kind: kind('revoke'), name }),
   fc.record({ kind: kind('withdraw'), id }),
   fc.record({ kind: kind('address'), pid, address }),
@@ -50,6 +53,7 @@ const change: fc.Arbitrary<AccessChange> = fc.oneof(
 export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: fc.constantFrom('members' as const, 'accessState' as const) }),
   fc.record({ kind: kind('events') }),
+  fc.record({ kind: kind('users') }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),
   fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),
   fc.record({
@@ -82,6 +86,10 @@ export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
   }),
   fc.record({ kind: kind('events'), json: address }),
   fc.record({ kind: kind('snapshotBytes'), sizeBytes: uint, bytes: fc.uint8Array() }),
+  fc.record({
+    kind: kind('users'),
+    users: few(fc.record({ ...user, serial: uint, sinceMs: uint })),
+  }),
   fc.record({ kind: kind('invited'), invitation: address, expiresAtMs: uint }),
   fc.record({
     kind: kind('accessState'),

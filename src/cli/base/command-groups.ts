@@ -56,7 +56,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Other hosts',
     about: 'Let nodes and clients on other hosts join, and take their access away.',
-    commands: ['invite', 'join', 'token', 'access list', 'access revoke'],
+    commands: ['invite', 'join', 'token', 'access password', 'access list', 'access revoke'],
   },
   {
     title: 'Keep a copy',

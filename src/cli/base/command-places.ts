@@ -17,7 +17,8 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
    * `verify --files` is an exception: it needs a node on this host.
    */
   anyHost: [
-    'access list', 'access revoke', 'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
+    'access list', 'access password', 'access revoke',
+    'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
     'redis', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',

@@ -22,6 +22,8 @@ function subjectOf(change: AccessChange): readonly string[] {
     case 'redeem':
     case 'withdraw':
       return [change.id];
+    case 'password':
+      return [change.user.role, change.user.name];
     case 'revoke':
       return [change.name];
     case 'address':

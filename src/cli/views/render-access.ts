@@ -1,9 +1,15 @@
-/** The output of `invite`, `join` and `access list`. */
+/** The output of `invite`, `join`, `access password` and `access list`. */
 
 import { stateOfInvitation, type CreatedInvitation } from '../../core/admin/index.js';
 import type { JoinReport } from '../../core/cluster/index.js';
 import { DEFAULT_PORT } from '../../core/endpoint.js';
-import type { AccessState, Invitation, Offer } from '../../core/kv/model/access.js';
+import type {
+  CertificateAccess,
+  Invitation,
+  Offer,
+  User,
+  UserOffer,
+} from '../../core/kv/model/access.js';
 import { shellQuote } from '../../core/text.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
 import { keyToWord } from './render-changes.js';
@@ -55,8 +61,22 @@ export function renderJoin(output: Output, report: JoinReport): void {
   });
 }
 
+export function renderPassword(output: Output, user: UserOffer, password: string): void {
+  output.line(password);
+  if (!output.isJson) {
+    const url = `rediss://${user.name}:PASSWORD@HOST:PORT/${user.db ?? 0}`;
+    output.note(`this password is not shown again; Redis clients use it as in ${url}`);
+  }
+  output.success({ ...userToJson(user), password });
+}
+
 /** Lists the invitations that can still take effect: open ones, and those of joining nodes. */
-export function renderAccess(output: Output, state: AccessState, nowMs: number): void {
+export function renderAccess(
+  output: Output,
+  state: CertificateAccess,
+  users: readonly User[],
+  nowMs: number,
+): void {
   const joiningPid = ({ redemption }: Invitation): number | undefined =>
     state.nodes.find(({ pid, standing }) => pid === redemption?.pid && standing === 'invited')?.pid;
   const invitations = state.invitations.filter((invitation) => {
@@ -64,6 +84,10 @@ export function renderAccess(output: Output, state: AccessState, nowMs: number):
   });
   const rows = [
     ...state.grants.map((grant) => [...cellsOf(grant), `since ${timeOf(grant.sinceMs)}`]),
+    ...users.map((user) => {
+      const where = user.db === undefined ? '' : ` for database ${user.db}`;
+      return [...cellsOf(user), `password${where} since ${timeOf(user.sinceMs)}`];
+    }),
     ...invitations.map((invitation) => {
       const pid = joiningPid(invitation);
       const until = `open until ${timeOf(invitation.expiresAtMs)}`;
@@ -79,6 +103,9 @@ export function renderAccess(output: Output, state: AccessState, nowMs: number):
   output.success({
     credentials: state.grants.map((grant) => {
       return { ...offerToJson(grant), serial: grant.serial, since: timeOf(grant.sinceMs) };
+    }),
+    users: users.map((user) => {
+      return { ...userToJson(user), serial: user.serial, since: timeOf(user.sinceMs) };
     }),
     invitations: invitations.map((invitation) => ({
       id: invitation.id,
@@ -97,6 +124,10 @@ function cellsOf(offer: Offer): readonly string[] {
 function offerToJson(offer: Offer): JsonObject {
   if (offer.role === 'node') return { role: offer.role, replaces: offer.replaces ?? null };
   return { role: offer.role, name: offer.name, prefix: offer.prefix === '' ? null : offer.prefix };
+}
+
+function userToJson(user: UserOffer): JsonObject {
+  return { ...offerToJson(user), db: user.db ?? null };
 }
 
 /** ISO 8601, to the second. */

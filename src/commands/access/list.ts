@@ -1,10 +1,12 @@
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderAccess } from '../../cli/views/render-access.js';
+import { listUsers } from '../../core/admin/index.js';
 
 export default class AccessList extends StoreCommand {
   static override readonly effect = 'reads';
-  static override summary = 'List the credentials of clients, and the open invitations.';
+  static override summary =
+    'List the credentials of clients, the Redis users, and the open invitations.';
   static override description = 'It shows no secret. omnikv member list shows the nodes.';
   static override examples = [
     '<%= config.bin %> access list',
@@ -14,9 +16,9 @@ export default class AccessList extends StoreCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(AccessList);
-    const { state } = await this.withClient(flags, (client) => {
-      return client.send({ kind: 'accessState' });
+    const [{ state }, users] = await this.withClient(flags, (client) => {
+      return Promise.all([client.send({ kind: 'accessState' }), listUsers(client)]);
     });
-    renderAccess(this.output, state, Date.now());
+    renderAccess(this.output, state, users, Date.now());
   }
 }

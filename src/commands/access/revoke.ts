@@ -4,9 +4,10 @@ import { StoreCommand } from '../../cli/operations/store-command.js';
 import { revokeAccess } from '../../core/admin/index.js';
 
 export default class AccessRevoke extends StoreCommand {
-  static override summary = "Revoke a client's credential, or an invitation.";
+  static override summary = "Revoke a client's credential, a Redis user, or an invitation.";
   static override description =
-    "Each node closes the client's connections as soon as it applies the change. The name can then be " +
+    "Each node closes the client's connections as soon as it applies the change, and each gateway " +
+    "a user's within about a second. The name can then be " +
     'invited again. Revoking the invitation of a node that is not a member yet removes that node.';
   static override examples = [
     '<%= config.bin %> access revoke shop',
@@ -14,7 +15,7 @@ export default class AccessRevoke extends StoreCommand {
   ];
   static override args = {
     name: string({
-      description: 'the name of a client, or the id of an invitation',
+      description: 'the name of a client or a Redis user, or the id of an invitation',
       required: true,
       ignoreStdin: true,
     }),

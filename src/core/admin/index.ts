@@ -6,6 +6,8 @@
 
 export {
   createInvitation,
+  createUser,
+  listUsers,
   revokeAccess,
   stateOfInvitation,
   type CreatedInvitation,

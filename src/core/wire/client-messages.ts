@@ -10,7 +10,7 @@ import type { ErrorId } from '../errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../membership.js';
-import type { AccessState, Offer } from '../kv/model/access.js';
+import type { CertificateAccess, Offer, User } from '../kv/model/access.js';
 import type { KeySelector } from '../kv/model/change.js';
 import type { RowPage, RowRange } from '../kv/model/scan.js';
 import type { Ticket, TicketState } from '../kv/model/ticket.js';
@@ -85,6 +85,8 @@ export type ClientRequestBody =
   | { readonly kind: 'members' }
   /** Reads the credentials, the invitations and the nodes. */
   | { readonly kind: 'accessState' }
+  /** Lists the Redis users, without the hashes of their passwords. */
+  | { readonly kind: 'users' }
   /** Creates an invitation. A repeated request with the same id returns the same invitation. */
   | ({ readonly kind: 'invite' } & NewInvitation)
   /** Executes a batch of Redis commands that only read. The read is linearizable. */
@@ -230,7 +232,8 @@ export type ServerReplyBody =
       readonly leader: number;
       readonly members: readonly MemberAddress[];
     }
-  | { readonly kind: 'accessState'; readonly state: AccessState }
+  | { readonly kind: 'accessState'; readonly state: CertificateAccess }
+  | { readonly kind: 'users'; readonly users: readonly User[] }
   /** `invitation` is the argument of `omnikv join`, and is secret. `expiresAtMs` is a Unix time. */
   | { readonly kind: 'invited'; readonly invitation: string; readonly expiresAtMs: number }
   /**

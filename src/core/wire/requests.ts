@@ -461,6 +461,18 @@ export const REQUESTS = {
     write: noFields,
     read: () => ({ kind: 'accessState' }),
   },
+  users: {
+    code: 33,
+    sinceVersion: REDIS_VERSION,
+    route: 'leader',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'users',
+    role: 'admin',
+    reachOf: () => NO_DATA,
+    write: noFields,
+    read: () => ({ kind: 'users' }),
+  },
   invite: {
     code: 23,
     sinceVersion: NETWORK_VERSION,

@@ -48,7 +48,12 @@ import {
   writeValue,
   writeKey,
 } from '../kv/model/value-codec.js';
-import { accessStateField, addressField, MAX_LISTED_NODES } from '../kv/model/access.js';
+import {
+  addressField,
+  certificateAccessField,
+  MAX_LISTED_NODES,
+  usersField,
+} from '../kv/model/access.js';
 import type { RowPage } from '../kv/model/scan.js';
 import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
@@ -246,8 +251,13 @@ export const REPLIES: ReplyTable = {
   },
   accessState: {
     code: 21,
-    write: (writer, body) => accessStateField.write(writer, body.state),
-    read: (reader) => ({ kind: 'accessState', state: accessStateField.read(reader) }),
+    write: (writer, body) => certificateAccessField.write(writer, body.state),
+    read: (reader) => ({ kind: 'accessState', state: certificateAccessField.read(reader) }),
+  },
+  users: {
+    code: 33,
+    write: (writer, body) => usersField.write(writer, body.users),
+    read: (reader) => ({ kind: 'users', users: usersField.read(reader) }),
   },
   invited: {
     code: 23,

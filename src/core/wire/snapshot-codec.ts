@@ -13,7 +13,8 @@
  *                         | optional current configuration
  *                         version 2 adds: feature level | log time | Unix time | quota or 0
  *                         version 3 adds: the access state, see kv/model/access.ts
- *                         version 4 has a boolean before the access state, which may be absent
+ *                         version 4 has a boolean before the access state, which may be absent,
+ *                         and which ends with the Redis users if there are any
  *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
  *            3 one-shots  each: index | nonce | reply
  *            4 rows       first row | size of the records | records | for each row with data

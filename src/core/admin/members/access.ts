@@ -1,18 +1,23 @@
 /**
- * Invites nodes and clients, revokes access, and reserves node ids. The requests need the admin
- * role.
+ * Invites nodes and clients, creates Redis users, revokes access, and reserves node ids. The requests
+ * need the admin role.
  */
+
+import { createHash } from 'node:crypto';
 
 import { assert } from '../../assert.js';
 import { hexOf } from '../../bytes.js';
 import type { Client, SendOptions } from '../../client/index.js';
-import { OmnikvError } from '../../errors.js';
+import { errorIdOf, OmnikvError } from '../../errors.js';
 import {
   checkOffer,
+  checkUser,
   INVITATION_ID_BYTES,
   invitationOf,
   type Invitation,
   type Offer,
+  type User,
+  type UserOffer,
 } from '../../kv/model/access.js';
 import { denialError } from '../../kv/model/denials.js';
 import type { AccessChange } from '../../kv/operations/access.js';
@@ -27,6 +32,8 @@ export interface CreatedInvitation {
 
 export type InvitationState = 'open' | 'expired' | 'used';
 
+const PASSWORD_BYTES = 24;
+
 export async function createInvitation(
   client: Client,
   { offer, validForMs }: { readonly offer: Offer; readonly validForMs: number },
@@ -40,13 +47,33 @@ export async function createInvitation(
   return { id, invitation, expiresAtMs };
 }
 
+/** Returns the password, which needs no escapes in a URL. The cluster gets only its hash. */
+export async function createUser(client: Client, user: UserOffer): Promise<string> {
+  const violation = checkUser(user);
+  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+  const password = hexOf(nodeRandom.bytes(PASSWORD_BYTES));
+  const passwordHash = createHash('sha256').update(password).digest('hex');
+  await changeAccess(client, { kind: 'password', user, passwordHash, nowMs: Date.now() });
+  return password;
+}
+
+/** A cluster with a node that is too old for this request cannot have users. */
+export async function listUsers(client: Client): Promise<readonly User[]> {
+  try {
+    return (await client.send({ kind: 'users' })).users;
+  } catch (error) {
+    if (errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING') return [];
+    throw error;
+  }
+}
+
 export function stateOfInvitation(invitation: Invitation, nowMs: number): InvitationState {
   if (invitation.redemption !== undefined) return 'used';
   return invitation.expiresAtMs <= nowMs ? 'expired' : 'open';
 }
 
 /**
- * Revokes the credential and the invitations of a name, or else withdraws the invitation with this
+ * Revokes the credential, user and invitations of a name, or else withdraws the invitation with this
  * id. Returns which of the two it was. Throws if neither exists, or if the invitation was already
  * used by a client or by a node that is now a member.
  */
@@ -55,7 +82,8 @@ export async function revokeAccess(
   nameOrId: string,
 ): Promise<'name' | 'invitation'> {
   const { state } = await client.send({ kind: 'accessState' });
-  const holders = [...state.grants, ...state.invitations.map(({ offer }) => offer)];
+  const users = await listUsers(client);
+  const holders = [...state.grants, ...users, ...state.invitations.map(({ offer }) => offer)];
   if (holders.some((holder) => holder.role !== 'node' && holder.name === nameOrId)) {
     await changeAccess(client, { kind: 'revoke', name: nameOrId });
     return 'name';

@@ -11,6 +11,7 @@ export const KEY_COUNTS = 'omnikv.keycounts';
 
 function keyCounts(context: Context): Reply {
   return Array.from({ length: REDIS_DATABASES }, (_, index) => {
+    if ((context.rights.db ?? index) !== index) return [0, 0];
     const { keyCount, expiringCount } = context.database(index).counts();
     return [keyCount, expiringCount];
   }).flat();

@@ -36,22 +36,35 @@ const SHARD_SUFFIX = '\0\u00ffshard';
 const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
 const PAGE_KEYS = 1_000;
 
+export const SWITCH_MASTER = '+switch-master';
+/**
+ * Sentinel clients subscribe to these, and follow what they say. Therefore every user may subscribe
+ * to them, and none may publish.
+ */
+const SENTINEL_CHANNELS = new Set([SWITCH_MASTER, '+slave-reconf-done', '+replica-reconf-done']);
+
 /** Returns the sharded channel that a channel of the log stands for, if it stands for one. */
 export function shardChannelOf(channel: ByteString): ByteString | undefined {
   return channel.endsWith(SHARD_SUFFIX) ? channel.slice(0, -SHARD_SUFFIX.length) : undefined;
 }
 
-/** Returns the counts of every gateway. */
-function recordsOf(context: Context, kind: TopicKind): Hash[] {
+/** Returns the keys of the hidden database that begin with `prefix`. Some may be overdue. */
+export function hiddenKeys(context: Context, prefix: ByteString): ByteString[] {
   const db = context.database(SUBSCRIPTIONS_DATABASE);
   const keys = new Set<ByteString>();
   let cursor = 0;
   do {
-    const page = db.page(cursor, PAGE_KEYS, `${kind} `);
+    const page = db.page(cursor, PAGE_KEYS, prefix);
     for (const key of page.items) keys.add(key);
     ({ cursor } = page);
   } while (cursor !== 0);
-  return [...keys].flatMap((key) => db.collection(key, 'hash') ?? []);
+  return [...keys];
+}
+
+/** Returns the counts of every gateway. */
+function recordsOf(context: Context, kind: TopicKind): Hash[] {
+  const db = context.database(SUBSCRIPTIONS_DATABASE);
+  return hiddenKeys(context, `${kind} `).flatMap((key) => db.collection(key, 'hash') ?? []);
 }
 
 function countOf(records: readonly Hash[], name: ByteString): number {
@@ -81,6 +94,9 @@ function publish([, channel = '', message = '']: Arguments, context: Context): R
   checkChannel(context, channel);
   if (shardChannelOf(channel) !== undefined) {
     throw new DiscardError('ERR omnikv reserves the end of this name for sharded channels');
+  }
+  if (SENTINEL_CHANNELS.has(channel)) {
+    throw new DiscardError('NOPERM omnikv reserves this channel for Sentinel discovery');
   }
   let count = countOf(recordsOf(context, 'channel'), channel);
   for (const record of recordsOf(context, 'pattern')) {
@@ -113,7 +129,15 @@ const HELP = [
 function describe(args: Arguments, context: Context): Reply {
   const subcommand = args[1]!.toLowerCase();
   if (subcommand === 'help') return HELP.map((text) => ({ kind: 'status', text }));
-  if (subcommand === 'numpat') return namesOf(context, 'pattern').size;
+  if (subcommand === 'numpat') {
+    const { prefix } = context.rights;
+    const patterns = [...namesOf(context, 'pattern')];
+    return patterns.filter((name) => {
+      if (prefix === '') return true;
+      context.charge(name.length);
+      return new Glob(name).prefix.startsWith(prefix);
+    }).length;
+  }
   const kind = subcommand.startsWith('shard') ? 'shard' : 'channel';
   if (subcommand.endsWith('numsub')) {
     const records = recordsOf(context, kind);
@@ -138,6 +162,7 @@ function checkTopics([, kind, ...names]: Arguments, context: Context): Reply {
   for (const name of names) {
     checkLength(name);
     context.charge(name.length);
+    if (kind === 'channel' && SENTINEL_CHANNELS.has(name)) continue;
     context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
   }
   return OK;

@@ -6,6 +6,7 @@ import { SCRIPT_COMMANDS } from '../scripting/commands.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { DATA_COMMANDS } from './data-commands.js';
 import { FIGURE_COMMANDS } from './figures.js';
+import { GATEWAY_SERVICES } from './gateways.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 
 export const COMMANDS: readonly Command[] = [
@@ -14,6 +15,7 @@ export const COMMANDS: readonly Command[] = [
   ...SCRIPT_COMMANDS,
   ...PUBSUB_COMMANDS,
   ...FIGURE_COMMANDS,
+  ...GATEWAY_SERVICES,
 ];
 
 /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */

@@ -17,7 +17,7 @@ import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
 import type { Database, Meter } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { isNative, type Overlay } from './overlay.js';
-import { checkDatabase, checkName, checkWriter, type Rights } from './rights.js';
+import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
 
 /** What a view needs from the command, script or EXEC that uses it. */
 export interface ViewOwner extends Meter {

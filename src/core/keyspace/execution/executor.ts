@@ -35,7 +35,7 @@ import { checkSignature, unknownCommand } from '../model/signature.js';
 import { Budget, OutOfWork, type BudgetLimits } from './budget.js';
 import type { ChangeLog } from './change-log.js';
 import type { DraftMark } from './draft.js';
-import type { Rights } from './rights.js';
+import type { Rights } from '../model/rights.js';
 import { Postponed, UnitContext, type Scope } from './unit-context.js';
 
 /** How far the state may grow. `error` is the reply of a unit that does not fit. */

@@ -6,14 +6,14 @@ import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
 import type { Unit } from '../batch/batch.js';
 import { findCommand } from '../commands/table.js';
-import type { Arguments, Command, Context, Database, Wait } from '../model/command.js';
+import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
 import { CommandError, DiscardError } from '../model/errors.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
 import { checkValueSize, DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { Overlay, State } from './overlay.js';
-import { ALL_RIGHTS, checkName, checkWriter, type Rights } from './rights.js';
+import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
 
 /** What the units of one round, or of one batch of reads, share. */
 export interface Scope {
@@ -23,6 +23,8 @@ export interface Scope {
   readonly logMs: number;
   readonly wallMs: number;
   readonly random: () => number;
+  /** Without it, there are no users. */
+  readonly logIn?: Context['logIn'];
   /** See `Context.node`. */
   readonly node: object;
   /**
@@ -103,8 +105,8 @@ export class UnitContext implements Context, ViewOwner {
     return (this.#isRead ??= commands.every((args) => findCommand(args[0]!)?.access === 'read'));
   }
 
-  get mayWrite(): boolean {
-    return this.#rights.mayWrite;
+  get rights(): Rights {
+    return this.#rights;
   }
 
   get usage(): Context['usage'] {
@@ -141,6 +143,10 @@ export class UnitContext implements Context, ViewOwner {
 
   checkRights(name: ByteString): void {
     checkName(this.#rights, name);
+  }
+
+  logIn(name: ByteString, passwordHash: ByteString): Login | undefined {
+    return this.#scope.logIn?.(name, passwordHash);
   }
 
   publish(channel: ByteString, message: ByteString): void {

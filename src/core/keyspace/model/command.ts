@@ -4,6 +4,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { CollectionOf, CollectionType, Edit, RedisValue } from '../../kv/redis/effect.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
+import type { Rights } from './rights.js';
 
 /** A command's name, followed by its arguments. */
 export type Arguments = readonly ByteString[];
@@ -62,6 +63,12 @@ export interface Wait {
   readonly retry?: Arguments | undefined;
 }
 
+/** A user whose password has been verified. */
+export interface Login {
+  readonly serial: number;
+  readonly rights: Rights;
+}
+
 export interface Context extends Meter {
   /** The selected database. SELECT replaces it until the end of the EXEC or the script. */
   db: Database;
@@ -73,8 +80,8 @@ export interface Context extends Meter {
   readonly isRetry: boolean;
   /** Whether a script has called the command. */
   readonly isInScript: boolean;
-  /** Whether the user may write. */
-  readonly mayWrite: boolean;
+  /** For commands that omit what the user may not see. Each access is checked in any case. */
+  readonly rights: Rights;
   /** What the store uses and may use under the quota. */
   readonly usage: { readonly usedBytes: number; readonly quotaBytes: number | undefined };
 
@@ -84,6 +91,8 @@ export interface Context extends Meter {
   random(): number;
   /** Throws a `DiscardError` unless the user may use keys and channels that begin like `name`. */
   checkRights(name: ByteString): void;
+  /** Returns the user with this name, if its password has this SHA-256 in hex. */
+  logIn(name: ByteString, passwordHash: ByteString): Login | undefined;
   publish(channel: ByteString, message: ByteString): void;
   /** Returns the command with this name, in any case. */
   find(name: ByteString): Command | undefined;

@@ -183,7 +183,7 @@ function isPermitted(values: Value[], context: Context): boolean {
   if (command === UNKNOWN_COMMAND) fail('Invalid command passed to redis.acl_check_cmd()');
   const known = typeof command === 'string' ? context.find(args[0]!) : command;
   if (known === undefined) return true;
-  if (known.access === 'write' && !context.mayWrite) return false;
+  if (known.access === 'write' && !context.rights.mayWrite) return false;
   const [first, last, step] = known.keys;
   const end = last < 0 ? args.length + last : Math.min(last, args.length - 1);
   try {

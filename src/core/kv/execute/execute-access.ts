@@ -1,6 +1,6 @@
 /**
- * Executes changes of the access state: the clients' credentials ("grants"), the invitations, and
- * the roster, which lists the members and the joining nodes.
+ * Executes changes of the access state: the clients' credentials ("grants"), the invitations, the
+ * Redis users, and the roster, which lists the members and the joining nodes.
  *
  * Invariants: a node id is given out once (M15); an invitation admits one key, except that the
  * invitation of a node which can never vote opens again (M16); names are unique; and every list
@@ -10,7 +10,12 @@
 import { MAX_PID } from '../../limits.js';
 import type { Configuration } from '../../membership.js';
 import type { AccessState, Denial, Invitation, Redemption, RosterNode } from '../model/access.js';
-import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES } from '../model/format-constants.js';
+import {
+  MAX_GRANTS,
+  MAX_INVITATIONS,
+  MAX_ROSTER_NODES,
+  MAX_USERS,
+} from '../model/format-constants.js';
 import type { Access, AccessChange } from '../operations/access.js';
 import type { ReplyTo } from '../operations/index.js';
 
@@ -38,6 +43,8 @@ export function executeAccess(
       return invite(state, change, context);
     case 'redeem':
       return redeem(state, change, context);
+    case 'password':
+      return addUser(state, change, context);
     case 'revoke':
       return revoke(state, change.name);
     case 'withdraw': {
@@ -158,14 +165,28 @@ function redeemed(
   return { state: { ...state, invitations }, reply: { kind: 'redeemed', offer, serial, pid } };
 }
 
+function addUser(
+  state: AccessState,
+  { user, passwordHash, nowMs }: ChangeOf<'password'>,
+  { index }: AccessContext,
+): AccessResult {
+  const { users = [] } = state;
+  if (hasName(state, user.name)) return denied(state, 'nameTaken');
+  if (users.length === MAX_USERS) return denied(state, 'tooManyUsers');
+  const added = { ...user, serial: index, sinceMs: nowMs, passwordHash };
+  return changed({ ...state, users: [...users, added] });
+}
+
 function revoke(state: AccessState, name: string): AccessResult {
   const grants = state.grants.filter((grant) => grant.name !== name);
   const invitations = state.invitations.filter(({ offer }) => {
     return offer.role === 'node' || offer.name !== name;
   });
-  const isKnown =
-    grants.length < state.grants.length || invitations.length < state.invitations.length;
-  return isKnown ? changed({ ...state, grants, invitations }) : denied(state, 'unknownName');
+  if (!hasName(state, name) && invitations.length === state.invitations.length) {
+    return denied(state, 'unknownName');
+  }
+  const users = state.users?.filter((user) => user.name !== name) ?? [];
+  return changed({ ...state, grants, invitations, users: users.length > 0 ? users : undefined });
 }
 
 function remove(state: AccessState, pid: number, { configuration }: AccessContext): AccessResult {
@@ -210,8 +231,8 @@ function hasNode({ nodes }: AccessState, pid: number): boolean {
   return nodes.some((node) => node.pid === pid);
 }
 
-function hasName({ grants }: AccessState, name: string): boolean {
-  return grants.some((grant) => grant.name === name);
+function hasName({ grants, users = [] }: AccessState, name: string): boolean {
+  return [...grants, ...users].some((holder) => holder.name === name);
 }
 
 function changed(state: AccessState): AccessResult {

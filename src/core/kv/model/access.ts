@@ -1,9 +1,9 @@
 /**
- * The replicated access state: the nodes with their addresses, the clients' credentials, and the
- * invitations. The state is small and immutable; a change creates a new one.
+ * The replicated access state: the nodes with their addresses, the clients' credentials, the
+ * invitations, and the Redis users. The state is small and immutable; a change creates a new one.
  *
  * It holds no secret. The key of an invitation is derived from the cluster's CA key, which is in
- * neither the log nor a snapshot (N20).
+ * neither the log nor a snapshot (N20). Of a user's random password it has only a hash.
  */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
@@ -16,6 +16,7 @@ import {
   record,
   text,
   uint,
+  uintUpTo,
   type Field,
   type Fields,
 } from '../../codec/fields.js';
@@ -25,6 +26,8 @@ import {
   MAX_GRANT_PREFIX_BYTES,
   MAX_GRANTS,
   MAX_INVITATIONS,
+  MAX_USERS,
+  REDIS_DATABASES,
 } from './format-constants.js';
 import type { Role } from './rights.js';
 import type { Violation } from './validate.js';
@@ -51,6 +54,25 @@ export interface Grant extends ClientOffer {
   readonly serial: number;
   /** Unix time. */
   readonly sinceMs: number;
+}
+
+/** What a Redis client that gives a name and a password may do. */
+export interface UserOffer extends ClientOffer {
+  readonly role: Exclude<Role, 'admin'>;
+  /** The only database that the user may use, or undefined for all. */
+  readonly db: number | undefined;
+}
+
+export interface User extends UserOffer {
+  /** The log index of the user's creation. A later user of the same name has another. */
+  readonly serial: number;
+  /** Unix time. */
+  readonly sinceMs: number;
+}
+
+export interface StoredUser extends User {
+  /** The SHA-256 of the password, in hex. The password is random, so it needs no salt. */
+  readonly passwordHash: string;
 }
 
 export interface Redemption {
@@ -91,11 +113,17 @@ export interface Roster {
   readonly nodes: readonly RosterNode[];
 }
 
-export interface AccessState extends Roster {
+/** The part of the state that the request `accessState` returns, as it did before users existed. */
+export interface CertificateAccess extends Roster {
   /** In order of serial. */
   readonly grants: readonly Grant[];
   /** In order of creation. A used one stays for a while, so that a retry gets the same answer. */
   readonly invitations: readonly Invitation[];
+}
+
+export interface AccessState extends CertificateAccess {
+  /** In order of serial. There are none below feature level 4. */
+  readonly users?: readonly StoredUser[] | undefined;
 }
 
 /** Why a change had no effect, with the number that encodes each reason. */
@@ -113,6 +141,7 @@ const DENIALS = {
   needsNoAddress: 11,
   /** The leader has not recorded the members yet, so it is not known which ids are free. */
   noRoster: 12,
+  tooManyUsers: 13,
 } as const;
 
 export type Denial = keyof typeof DENIALS;
@@ -121,7 +150,7 @@ export type Denial = keyof typeof DENIALS;
 export const NO_ACCESS: AccessState = { lastPid: 0, nodes: [], grants: [], invitations: [] };
 
 export const INVITATION_ID_BYTES = 8;
-const KEY_HASH_BYTES = 32;
+const SHA256_BYTES = 32;
 const MAX_NAME_BYTES = 63;
 const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 const ADDRESS = /^[!-~]+$/;
@@ -152,6 +181,12 @@ export function checkOffer(offer: Offer): Violation | undefined {
     return usage('an admin cannot have a prefix, because it could invite a client without one');
   }
   return checkName(offer.name);
+}
+
+export function checkUser(user: UserOffer): Violation | undefined {
+  const { db = 0 } = user;
+  if (Number.isInteger(db) && db >= 0 && db < REDIS_DATABASES) return checkOffer(user);
+  return usage(`a database has a number from 0 to ${REDIS_DATABASES - 1}`);
 }
 
 export function checkAddress(address: string): Violation | undefined {
@@ -185,7 +220,7 @@ function hex(sizeBytes: number): Field<string> {
 
 export const invitationIdField = hex(INVITATION_ID_BYTES);
 export const denialField = oneOf<Denial>(DENIALS, 'denial');
-export const keyHashField = hex(KEY_HASH_BYTES);
+export const sha256Field = hex(SHA256_BYTES);
 export const nameField = checked(text(MAX_NAME_BYTES, 'name'), checkName);
 export const addressField = checked(text(MAX_ADDRESS_BYTES, 'address'), checkAddress);
 
@@ -228,7 +263,7 @@ export const ROSTER_FIELDS: Fields<Roster> = {
   ),
 };
 
-export const accessStateField = record<AccessState>({
+export const certificateAccessField = record<CertificateAccess>({
   ...ROSTER_FIELDS,
   grants: list(
     record<Grant>({
@@ -245,8 +280,40 @@ export const accessStateField = record<AccessState>({
       id: invitationIdField,
       offer: offerField,
       expiresAtMs: uint,
-      redemption: optional(record<Redemption>({ keyHash: keyHashField, serial: uint, pid })),
+      redemption: optional(record<Redemption>({ keyHash: sha256Field, serial: uint, pid })),
     }),
     MAX_INVITATIONS,
   ),
 });
+
+export const USER_OFFER_FIELDS: Fields<UserOffer> = {
+  role: oneOf<UserOffer['role']>({ reader: 1, writer: 2 }, 'role'),
+  name: nameField,
+  prefix: prefixField,
+  db: optional(uintUpTo(REDIS_DATABASES - 1, 'database')),
+};
+
+const USER_FIELDS: Fields<User> = { ...USER_OFFER_FIELDS, serial: uint, sinceMs: uint };
+
+export const usersField = list(record(USER_FIELDS), MAX_USERS);
+
+const storedUsersField = list(
+  record<StoredUser>({ ...USER_FIELDS, passwordHash: sha256Field }),
+  MAX_USERS,
+);
+
+/**
+ * The users are omitted if there are none, so that such a state has the bytes and the digest that it
+ * has in older versions. This field must therefore be the last of its input.
+ */
+export const accessStateField: Field<AccessState> = {
+  write: (writer, state) => {
+    const { users = [] } = state;
+    certificateAccessField.write(writer, state);
+    if (users.length > 0) storedUsersField.write(writer, users);
+  },
+  read: (reader) => {
+    const state = certificateAccessField.read(reader);
+    return reader.remainingBytes === 0 ? state : { ...state, users: storedUsersField.read(reader) };
+  },
+};

@@ -2,7 +2,7 @@
 
 import { OmnikvError, type ErrorId } from '../../errors.js';
 import type { Denial } from './access.js';
-import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES } from './format-constants.js';
+import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES, MAX_USERS } from './format-constants.js';
 
 const ERRORS: Record<Denial, readonly [ErrorId, string]> = {
   unknownInvitation: [
@@ -16,6 +16,7 @@ const ERRORS: Record<Denial, readonly [ErrorId, string]> = {
   unknownNode: ['OMNIKV_UNKNOWN_NODE', 'the cluster has no such node'],
   tooManyInvitations: ['OMNIKV_ACCESS_UNCHANGED', `${MAX_INVITATIONS} invitations are open`],
   tooManyGrants: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_GRANTS} credentials`],
+  tooManyUsers: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_USERS} Redis users`],
   tooManyNodes: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_ROSTER_NODES} nodes`],
   needsAddress: ['OMNIKV_USAGE', 'the invitation is for a node, so join needs --listen HOST:PORT'],
   needsNoAddress: ['OMNIKV_USAGE', 'the invitation is for a client, so join takes no --listen'],

@@ -10,15 +10,18 @@ import {
   checkName,
   checkOffer,
   invitationIdField,
-  keyHashField,
+  checkUser,
+  sha256Field,
+  USER_OFFER_FIELDS,
+  type UserOffer,
   MAX_LISTED_NODES,
   nameField,
   offerField,
   type Offer,
 } from '../model/access.js';
-import { NETWORK_LEVEL } from '../model/format-constants.js';
+import { NETWORK_LEVEL, REDIS_LEVEL } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration, Encoding } from './declaration.js';
 
 export type AccessChange =
   | {
@@ -38,7 +41,14 @@ export type AccessChange =
       /** A new node gets an id above this one, which the proposer knows to be in use. */
       readonly abovePid: number;
     }
-  /** Ends the credential and the invitations of a client. */
+  /** Creates a Redis user. See `StoredUser`. */
+  | {
+      readonly kind: 'password';
+      readonly user: UserOffer;
+      readonly passwordHash: string;
+      readonly nowMs: number;
+    }
+  /** Ends the credential and the invitations of a client, or a Redis user. */
   | { readonly kind: 'revoke'; readonly name: string }
   /** Ends an invitation. A node that has redeemed it, and is not a member yet, is not admitted. */
   | { readonly kind: 'withdraw'; readonly id: string }
@@ -61,7 +71,17 @@ type ChangeKind = AccessChange['kind'];
 type FieldsOf<Kind extends ChangeKind> = Omit<Extract<AccessChange, { kind: Kind }>, 'kind'>;
 
 const changeKind = oneOf<ChangeKind>(
-  { invite: 1, redeem: 2, revoke: 3, withdraw: 4, address: 5, roster: 6, remove: 7, reserve: 8 },
+  {
+    invite: 1,
+    redeem: 2,
+    revoke: 3,
+    withdraw: 4,
+    address: 5,
+    roster: 6,
+    remove: 7,
+    reserve: 8,
+    password: 9,
+  },
   'access change',
 );
 
@@ -69,11 +89,12 @@ const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
   invite: record({ id: invitationIdField, offer: offerField, nowMs: uint, expiresAtMs: uint }),
   redeem: record({
     id: invitationIdField,
-    keyHash: keyHashField,
+    keyHash: sha256Field,
     nowMs: uint,
     address: optional(addressField),
     abovePid: pid,
   }),
+  password: record({ user: record(USER_OFFER_FIELDS), passwordHash: sha256Field, nowMs: uint }),
   revoke: record({ name: nameField }),
   withdraw: record({ id: invitationIdField }),
   address: record({ pid, address: addressField }),
@@ -82,22 +103,25 @@ const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
   reserve: record({ abovePid: pid }),
 };
 
+const ofCertificates: Encoding<Access> = {
+  code: 40,
+  level: NETWORK_LEVEL,
+  write: (writer, { change }) => {
+    refuse(checkChange(change));
+    changeKind.write(writer, change.kind);
+    (FIELDS[change.kind] as Field<object>).write(writer, change);
+  },
+  read: (reader) => {
+    const kind = changeKind.read(reader);
+    return { kind: 'access', change: { kind, ...FIELDS[kind].read(reader) } as AccessChange };
+  },
+};
+
+const ofUsers: Encoding<Access> = { ...ofCertificates, code: 41, level: REDIS_LEVEL };
+
 export const access: Declaration<Access> = {
-  encodings: [
-    {
-      code: 40,
-      level: NETWORK_LEVEL,
-      write: (writer, { change }) => {
-        refuse(checkChange(change));
-        changeKind.write(writer, change.kind);
-        (FIELDS[change.kind] as Field<object>).write(writer, change);
-      },
-      read: (reader) => {
-        const kind = changeKind.read(reader);
-        return { kind: 'access', change: { kind, ...FIELDS[kind].read(reader) } as AccessChange };
-      },
-    },
-  ],
+  encodings: [ofCertificates, ofUsers],
+  encodingOf: ({ change }) => (change.kind === 'password' ? ofUsers : ofCertificates),
   role: 'admin',
   keysOf: () => [],
   check: ({ change }) => checkChange(change),
@@ -114,6 +138,8 @@ function checkChange(change: AccessChange): Violation | undefined {
       const { id, address } = change;
       return checkInvitationId(id) ?? (address === undefined ? undefined : checkAddress(address));
     }
+    case 'password':
+      return checkUser(change.user) ?? checkHash(change.passwordHash);
     case 'revoke':
       return checkName(change.name);
     case 'withdraw':
@@ -125,6 +151,11 @@ function checkChange(change: AccessChange): Violation | undefined {
     case 'reserve':
       return undefined;
   }
+}
+
+function checkHash(hash: string): Violation | undefined {
+  if (/^[0-9a-f]{64}$/.test(hash)) return undefined;
+  return { code: 'OMNIKV_USAGE', message: 'the hash of a password is 64 hex digits' };
 }
 
 export function checkInvitationId(id: string): Violation | undefined {

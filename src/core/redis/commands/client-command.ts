@@ -1,4 +1,4 @@
-/** CLIENT, which sees the connections of this gateway. */
+/** CLIENT, which sees the connections of this gateway that belong to the caller's user. */
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { integerOf } from '../../keyspace/model/arguments.js';
@@ -9,7 +9,7 @@ import { MAX_REDIS_NAME_BYTES } from '../../limits.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import { encodeError } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
+import { visibleClients, type ClientState, type GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
 type Filter = (client: ClientState) => boolean;
@@ -41,8 +41,8 @@ function setInfo([, , attribute = '', value = '']: Arguments, client: ClientStat
 }
 
 /** Includes no connection that is already closing, such as one that was killed. */
-function clientsOf({ gateway }: ClientState): ClientState[] {
-  return [...gateway.clients].filter(({ isClosing }) => !isClosing);
+function clientsOf(caller: ClientState): ClientState[] {
+  return visibleClients(caller).filter(({ isClosing }) => !isClosing);
 }
 
 function filterByType(word: ByteString): Filter {
@@ -64,6 +64,10 @@ function list(args: Arguments, caller: ClientState): Reply {
   }
   if (filter !== 'type' || args.length !== 4) throw syntaxError();
   return describe(clients.filter(filterByType(args[3]!)));
+}
+
+function userNameOf({ login }: ClientState): ByteString {
+  return login?.name ?? 'default';
 }
 
 function flagsOf(client: ClientState): string {
@@ -96,7 +100,7 @@ function describe(clients: readonly ClientState[]): Reply {
       omem: client.unreadBytes,
       'tot-mem': client.inputBytes + client.unreadBytes,
       cmd: client.lastCommand,
-      user: 'default',
+      user: userNameOf(client),
       resp: client.protocol,
       'lib-name': client.libraryName,
       'lib-ver': client.libraryVersion,
@@ -107,7 +111,7 @@ function describe(clients: readonly ClientState[]): Reply {
   return { kind: 'verbatim', text: lines.join('') };
 }
 
-function killFilterOf(option: string, value: ByteString): Filter {
+function killFilterOf(option: string, value: ByteString, caller: ClientState): Filter {
   switch (option) {
     case 'id': {
       const message = 'ERR client-id should be greater than 0';
@@ -122,8 +126,11 @@ function killFilterOf(option: string, value: ByteString): Filter {
     case 'laddr':
       return ({ localAddress }) => localAddress === value;
     case 'user':
-      if (value !== 'default') throw new CommandError(`ERR No such user '${asCString(value)}'`);
-      return () => true;
+      // The gateway knows only the users that are connected.
+      if (value !== 'default' && !clientsOf(caller).some((one) => userNameOf(one) === value)) {
+        throw new CommandError(`ERR No such user '${asCString(value)}'`);
+      }
+      return (client) => userNameOf(client) === value;
     default:
       throw syntaxError();
   }
@@ -138,7 +145,7 @@ function kill(args: Arguments, caller: ClientState): Reply {
   for (let at = 0; at < options.length; at += 2) {
     const [option, value] = [options[at]!.toLowerCase(), options[at + 1]!];
     if (option === 'skipme') skipsCaller = isFirstOf(value, 'yes', 'no');
-    else victims = victims.filter(killFilterOf(option, value));
+    else victims = victims.filter(killFilterOf(option, value, caller));
   }
   if (skipsCaller) victims = victims.filter((client) => client !== caller);
   for (const victim of victims) {

@@ -2,13 +2,16 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
+import type { Discovery } from '../events/discovery.js';
 import type { Subscriber, Subscriptions } from '../events/subscriptions.js';
+import type { ConnectedUser, Users } from '../events/users.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Caller, ConnectionCommand } from '../model/connection.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ScriptCache } from '../pipeline/script-cache.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
+import type { GuessThrottle } from './guess-throttle.js';
 import type { Settings } from './settings.js';
 import type { Totals } from './totals.js';
 
@@ -25,7 +28,6 @@ export interface GatewayState {
   readonly maxConnections: number;
   readonly uptimeMs: number;
   readonly clients: ReadonlySet<ClientState>;
-  readonly blockedCount: number;
   readonly totals: Totals;
   /** The highest `used_memory` that INFO has reported. */
   peakUsedBytes: number;
@@ -35,7 +37,13 @@ export interface GatewayState {
   readonly subscriptions: Subscriptions;
   readonly settings: Settings;
   readonly commands: readonly Command<never>[];
-  /** Undefined if the gateway has no password. */
+  readonly users: Users;
+  readonly guesses: GuessThrottle;
+  /** The name by which Sentinel clients ask for the master. */
+  readonly masterName: string;
+  /** Undefined if the gateway has no TCP port. */
+  readonly discovery: Discovery | undefined;
+  /** Undefined if the gateway has no password of its own. */
   readonly isPassword: ((candidate: ByteString) => boolean) | undefined;
 }
 
@@ -44,7 +52,13 @@ export interface ClientState extends Caller, Subscriber {
   readonly id: number;
   /** The client's `host:port`, or the socket's path followed by `:0`. */
   readonly address: ByteString;
+  /** `address` without the port. */
+  readonly host: ByteString;
   readonly localAddress: ByteString;
+  /** False for the Unix socket, which file permissions protect. */
+  readonly needsPassword: boolean;
+  /** Undefined before AUTH, and for a client that has the rights of the gateway itself. */
+  readonly login: ConnectedUser | undefined;
   /** The gateway's `uptimeMs` when the client connected, and when it last sent something. */
   readonly connectedAtMs: number;
   readonly activeAtMs: number;
@@ -60,7 +74,7 @@ export interface ClientState extends Caller, Subscriber {
   /** The memory of the commands that have no reply yet. */
   readonly inputBytes: number;
   readonly unreadBytes: number;
-  isAuthenticated: boolean;
+  readonly isAuthenticated: boolean;
   protocol: ProtocolVersion;
   db: number;
   replyMode: ReplyMode;
@@ -68,10 +82,16 @@ export interface ClientState extends Caller, Subscriber {
   name: ByteString;
   libraryName: ByteString;
   libraryVersion: ByteString;
+  authenticate(login: ConnectedUser | undefined): void;
   /** Returns to the state of a new connection, except for its subscriptions and its library. */
   reset(): void;
   /** Closes the connection after the reply to the current command. */
   quit(): void;
   /** Closes the connection at once. */
   destroy(): void;
+}
+
+/** A user sees only its own connections. A client with the gateway's rights sees all. */
+export function visibleClients({ gateway, user }: ClientState): ClientState[] {
+  return [...gateway.clients].filter((client) => user === 0 || client.user === user);
 }

@@ -56,8 +56,13 @@ async function get(args: Arguments, client: ClientState): Promise<Reply> {
   return { kind: 'map', items };
 }
 
+const NOT_FOR_USERS = errorReply(
+  'NOPERM this user may not change what all clients of a gateway share',
+);
+
 /** Sets all of the settings or none. */
 async function set(args: Arguments, client: ClientState): Promise<Reply> {
+  if (client.user !== 0) return NOT_FOR_USERS;
   if (args.length % 2 !== 0) return errorReply(`ERR ${wrongArity('config|set')}`);
   const { settings } = client.gateway;
   const wanted = new Map<string, string>();
@@ -84,7 +89,8 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
   return OK;
 }
 
-function resetTotals(_args: Arguments, { gateway }: ClientState): Reply {
+function resetTotals(_args: Arguments, { gateway, user }: ClientState): Reply {
+  if (user !== 0) return NOT_FOR_USERS;
   gateway.totals.reset();
   return OK;
 }

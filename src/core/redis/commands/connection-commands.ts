@@ -17,6 +17,7 @@ const HELLO_NEEDS_AUTH = errorReply(
     '<user> <pass> option can be used to authenticate the client and select the RESP protocol ' +
     'version at the same time',
 );
+const WRONG_PASSWORD = errorReply('WRONGPASS invalid username-password pair or user is disabled.');
 const NO_PASSWORD = errorReply(
   'ERR AUTH <password> called without any password configured for the default user. Are you sure ' +
     'your configuration is correct?',
@@ -34,30 +35,49 @@ function select([, text = '']: Arguments, client: ClientState): Reply {
     return errorReply('ERR value is out of range, value must between -2147483648 and 2147483647');
   }
   if (index < 0 || index >= REDIS_DATABASES) return errorReply('ERR DB index is out of range');
+  const { db = Number(index) } = client.login ?? {};
+  if (db !== Number(index)) return errorReply(`NOPERM this user may use only database ${db}`);
   client.db = Number(index);
   return OK;
 }
 
-function auth(args: Arguments, client: ClientState): Reply {
+async function auth(args: Arguments, client: ClientState): Promise<Reply> {
   if (args.length > 3) return SYNTAX_ERROR;
-  if (args.length === 2 && client.gateway.isPassword === undefined) return NO_PASSWORD;
-  return authenticate(client, args.length === 3 ? args[1]! : 'default', args.at(-1)!) ?? OK;
+  if (args.length === 2 && acceptsAnyPassword(client)) return NO_PASSWORD;
+  return (await authenticate(client, args.length === 3 ? args[1]! : 'default', args.at(-1)!)) ?? OK;
 }
 
-/** If the gateway has no password, the default user accepts any. A failure changes nothing. */
-function authenticate(
+function acceptsAnyPassword({ needsPassword, gateway }: ClientState): boolean {
+  return !needsPassword && gateway.isPassword === undefined;
+}
+
+/**
+ * The name `default` means the gateway's own password if it has one, and otherwise a user like any
+ * other. A failure changes nothing.
+ */
+async function authenticate(
   client: ClientState,
-  user: ByteString,
+  name: ByteString,
   password: ByteString,
-): ErrorReply | undefined {
-  if (user !== 'default' || client.gateway.isPassword?.(password) === false) {
-    return errorReply('WRONGPASS invalid username-password pair or user is disabled.');
+): Promise<ErrorReply | undefined> {
+  const { guesses, isPassword, users } = client.gateway;
+  if (client.needsPassword) await guesses.wait(client.host);
+  if (client.isClosing) return WRONG_PASSWORD;
+  const isOwn = name === 'default' && (isPassword !== undefined || !client.needsPassword);
+  const login = isOwn ? undefined : await users.verify(name, password);
+  if (isOwn ? isPassword?.(password) === false : login === undefined) {
+    guesses.noteFailure(client.host);
+    return WRONG_PASSWORD;
   }
-  client.isAuthenticated = true;
+  // The subscriptions would outlive the rights with which they were made.
+  if (client.isSubscribed && (login?.serial ?? 0) !== client.user) {
+    return errorReply('ERR a connection with subscriptions cannot change its user');
+  }
+  client.authenticate(login);
   return undefined;
 }
 
-function hello(args: Arguments, client: ClientState): Reply {
+async function hello(args: Arguments, client: ClientState): Promise<Reply> {
   const version = args[1] === undefined ? BigInt(client.protocol) : parseI64(args[1]);
   if (version === undefined) {
     return errorReply('ERR Protocol version is not an integer or out of range');
@@ -72,7 +92,8 @@ function hello(args: Arguments, client: ClientState): Reply {
     else return errorReply(`ERR Syntax error in HELLO option '${args[at]!}'`);
   }
   const error =
-    checkName('Client names', name) ?? (credentials && authenticate(client, ...credentials));
+    checkName('Client names', name) ??
+    (credentials && (await authenticate(client, ...credentials)));
   if (error !== undefined) return error;
   if (!client.isAuthenticated) return HELLO_NEEDS_AUTH;
   client.name = copyOf(name);

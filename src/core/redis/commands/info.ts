@@ -1,8 +1,11 @@
-/** The reply to INFO. Memory and keys are those of the cluster, and the rest is the gateway's. */
+/**
+ * The reply to INFO. Memory and keys are those of the cluster, and the rest is the gateway's. A user
+ * with a prefix or a database gets no counter that would show what other users do.
+ */
 
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { Reply } from '../../keyspace/model/reply.js';
-import type { ClientState, GatewayState } from './client-state.js';
+import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
 import { readFigures, type Figures } from './figures.js';
 
 /** The version whose behaviour the gateway follows. Clients choose their commands by it. */
@@ -10,7 +13,14 @@ export const REDIS_VERSION = '7.2.0';
 
 type Fields = Readonly<Record<string, string | number>>;
 
-const SECTIONS: Readonly<Record<string, (gateway: GatewayState, figures: Figures) => Fields>> = {
+interface View extends Figures {
+  readonly isConfined: boolean;
+  readonly clients: () => readonly ClientState[];
+}
+
+const SHARED_SECTIONS = new Set(['Stats', 'CPU', 'Errorstats']);
+
+const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => Fields>> = {
   Server: ({ version, port, uptimeMs }) => ({
     redis_version: REDIS_VERSION,
     omnikv_version: version,
@@ -21,21 +31,26 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, figures: Figures
     uptime_in_seconds: Math.floor(uptimeMs / 1_000),
     uptime_in_days: Math.floor(uptimeMs / 86_400_000),
   }),
-  Clients: ({ clients, maxConnections, blockedCount }) => ({
-    connected_clients: clients.size,
-    maxclients: maxConnections,
-    blocked_clients: blockedCount,
-    pubsub_clients: [...clients].filter(({ isSubscribed }) => isSubscribed).length,
-    tracking_clients: 0,
-  }),
-  Memory: (gateway, { usage }) => {
+  Clients: ({ maxConnections }, view) => {
+    const clients = view.clients();
+    return {
+      connected_clients: clients.length,
+      maxclients: maxConnections,
+      blocked_clients: clients.filter(({ waiter }) => waiter !== undefined).length,
+      pubsub_clients: clients.filter(({ isSubscribed }) => isSubscribed).length,
+      tracking_clients: 0,
+    };
+  },
+  Memory: (gateway, { usage, isConfined }) => {
     if (usage) gateway.peakUsedBytes = Math.max(gateway.peakUsedBytes, usage.usedBytes);
     return {
       ...(usage && size('used_memory', usage.usedBytes)),
       ...size('used_memory_rss', process.memoryUsage.rss()),
       ...(usage && size('used_memory_peak', gateway.peakUsedBytes)),
-      ...size('used_memory_scripts', gateway.scripts.sizeBytes),
-      number_of_cached_scripts: gateway.scripts.count,
+      ...(!isConfined && {
+        ...size('used_memory_scripts', gateway.scripts.sizeBytes),
+        number_of_cached_scripts: gateway.scripts.count,
+      }),
       ...(usage && size('maxmemory', usage.quotaBytes)),
       maxmemory_policy: 'noeviction',
     };
@@ -90,10 +105,13 @@ export async function info(args: Arguments, client: ClientState): Promise<Reply>
   const isAll = wanted.size === 0 || ['all', 'default', 'everything'].some((w) => wanted.has(w));
   const needsLeader = isAll || wanted.has('memory') || wanted.has('keyspace');
   const figures = needsLeader ? await readFigures(client) : {};
+  const isConfined = client.login?.isConfined === true;
+  const clients = () => (isConfined ? visibleClients(client) : [...client.gateway.clients]);
   const sections = Object.entries(SECTIONS)
     .filter(([title]) => isAll || wanted.has(title.toLowerCase()))
+    .filter(([title]) => !isConfined || !SHARED_SECTIONS.has(title))
     .map(([title, fieldsOf]) => {
-      const fields = Object.entries(fieldsOf(client.gateway, figures));
+      const fields = Object.entries(fieldsOf(client.gateway, { ...figures, isConfined, clients }));
       return `# ${title}\r\n${fields.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;
     });
   return { kind: 'verbatim', text: sections.join('\r\n') };

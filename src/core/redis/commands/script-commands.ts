@@ -8,25 +8,27 @@ import { sha1Of } from '../pipeline/script-cache.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
-function load([, , body = '']: Arguments, { gateway }: ClientState): Reply {
+function load([, , body = '']: Arguments, { gateway, user }: ClientState): Reply {
   const sha1 = sha1Of(body);
   const error = checkScript(body);
-  if (error === undefined) gateway.scripts.add(sha1, body);
-  else gateway.scripts.delete(sha1);
+  if (error === undefined) gateway.scripts.add(user, sha1, body);
+  else gateway.scripts.delete(user, sha1);
   return error ?? sha1;
 }
 
-function exists(args: Arguments, { gateway }: ClientState): Reply {
-  return args.slice(2).map((sha1) => Number(gateway.scripts.get(sha1.toLowerCase()) !== undefined));
+function exists(args: Arguments, { gateway, user }: ClientState): Reply {
+  return args
+    .slice(2)
+    .map((sha1) => Number(gateway.scripts.get(user, sha1.toLowerCase()) !== undefined));
 }
 
 function hasFlushMode(args: Arguments): boolean {
   return args.length === 2 || (args.length === 3 && /^a?sync$/i.test(args[2]!));
 }
 
-function flush(args: Arguments, { gateway }: ClientState): Reply {
+function flush(args: Arguments, { gateway, user }: ClientState): Reply {
   if (!hasFlushMode(args)) return errorReply('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-  gateway.scripts.clear();
+  gateway.scripts.clear(user);
   return OK;
 }
 

@@ -9,12 +9,13 @@ import { commandUnit, MAX_UNIT_BYTES } from '../model/units.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 
 async function subscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
-  const { batcher, subscriptions } = client.gateway;
+  const { batcher, subscriptions, users } = client.gateway;
   const names = args.slice(1);
   const unit = commandUnit([CHECK_TOPICS, kind, ...names], client);
   if (unitBytes(unit) > MAX_UNIT_BYTES) {
     return errorReply('ERR the command is too large; split it into several');
   }
+  users.noteSubscriber(client.user);
   const { result, sinceIdx } = await batcher.execute(unit, true);
   if (result.kind === 'discarded') return errorReply(result.error);
   if (!client.isClosing) await subscriptions.subscribe(client, kind, names, sinceIdx);

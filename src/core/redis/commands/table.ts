@@ -5,6 +5,7 @@ import type { GatewayCommand } from './client-state.js';
 import { CONFIG_COMMAND } from './config-command.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
 import { SCRIPT_CACHE_COMMANDS } from './script-commands.js';
+import { SENTINEL_COMMAND } from './sentinel-command.js';
 import { SERVER_COMMANDS } from './server-commands.js';
 import { SUBSCRIBE_COMMANDS } from './subscribe-commands.js';
 
@@ -15,4 +16,5 @@ export const GATEWAY_COMMANDS: readonly GatewayCommand[] = [
   ...SUBSCRIBE_COMMANDS,
   CLIENT_COMMAND,
   CONFIG_COMMAND,
+  SENTINEL_COMMAND,
 ];

@@ -10,6 +10,8 @@ import { isUnavailable } from '../requests/failures.js';
 export interface FeedReader {
   /** Receives the events of one response. The feed is idle until `poll` is called again. */
   onEvents(events: readonly RedisEvent[], nextIdx: number): void;
+  /** The events of a response are held back until the returned promise has resolved. */
+  beforeEvents?(): Promise<unknown> | undefined;
   /** The events from the cursor on can no longer be read. */
   onGap(): void;
 }
@@ -40,10 +42,16 @@ export class EventFeed {
       { kind: 'redisEvents', since, waitMs, wantsKeys, wantsMessages: !wantsKeys },
       {
         resolve: ({ changes, next }) => {
-          this.#cancellation = undefined;
-          const events = decodeEvents(changes);
-          if (events.ok) this.#reader.onEvents(events.value, Math.max(next, since));
-          else this.#reader.onGap();
+          const deliver = (): void => {
+            if (cancellation.aborted) return;
+            this.#cancellation = undefined;
+            const events = decodeEvents(changes);
+            if (events.ok) this.#reader.onEvents(events.value, Math.max(next, since));
+            else this.#reader.onGap();
+          };
+          const ready = changes.length > 0 ? this.#reader.beforeEvents?.() : undefined;
+          if (ready === undefined) deliver();
+          else void ready.then(deliver);
         },
         reject: (error) => {
           if (cancellation.aborted) return;

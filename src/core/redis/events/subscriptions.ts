@@ -20,6 +20,7 @@ import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventFeed } from './event-feed.js';
 import { SubscriberCounts } from './subscriber-counts.js';
+import type { Users } from './users.js';
 
 export interface Subscriber {
   /** The names to which the client is subscribed. Only `Subscriptions` changes them. */
@@ -79,10 +80,12 @@ export class Subscriptions {
   #renewal: Timer | undefined;
   #sizeBytes = 0;
 
-  constructor(cluster: Cluster, batcher: Batcher) {
+  constructor(cluster: Cluster, batcher: Batcher, users: Users) {
     this.#scheduler = cluster.ports.scheduler;
     this.#counts = new SubscriberCounts(cluster, batcher, () => this.#allTopics());
     this.#feed = new EventFeed(cluster, 'messages', {
+      // No user gets a message that was published after its revocation (G19).
+      beforeEvents: () => users.checkSubscribers(),
       onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),
       onGap: () => this.#unlessWriting(() => this.#onGap()),
     });
@@ -153,6 +156,13 @@ export class Subscriptions {
       for (const name of subscriber.topics[kind]) this.#leave(subscriber, kind, name);
     }
     return new Promise((resolve) => this.#write(resolve));
+  }
+
+  /** Sends a message of the gateway itself to its own subscribers. */
+  publishLocally(channel: ByteString, message: ByteString): void {
+    const receivers = new Set<Subscriber>();
+    this.#deliver({ kind: 'message', index: Number.MAX_SAFE_INTEGER, channel, message }, receivers);
+    for (const subscriber of receivers) subscriber.flush();
   }
 
   /** Resolves when the counts have been written. The subscribers must have been removed. */

@@ -4,17 +4,22 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 
 import type { Client } from '../../client/index.js';
+import type { TcpEndpoint } from '../../endpoint.js';
+import { SWITCH_MASTER } from '../../keyspace/commands/pubsub.js';
 import { CLOSE_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Random, Scheduler } from '../../platform/ports/index.js';
 import { LogThrottle } from '../../transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { GatewayState } from '../commands/client-state.js';
+import { GuessThrottle } from '../commands/guess-throttle.js';
 import { Settings } from '../commands/settings.js';
 import { GATEWAY_COMMANDS } from '../commands/table.js';
 import { Totals } from '../commands/totals.js';
+import { Discovery } from '../events/discovery.js';
 import { Engine } from '../pipeline/engine.js';
 import { DEFAULT_MEMORY_LIMITS, MemoryBudget, type MemoryLimits } from './memory-budget.js';
 import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
+import { Unauthenticated } from './unauthenticated.js';
 
 export interface GatewayOptions {
   readonly client: Client;
@@ -23,7 +28,10 @@ export interface GatewayOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly version: string;
+  /** Grants the gateway's own rights. Without it, a port serves only the cluster's users. */
   readonly password: string | undefined;
+  /** The name by which Sentinel clients ask for the master. Default: `mymaster`. */
+  readonly masterName?: string | undefined;
   readonly maxConnections: number;
   readonly memoryLimits?: MemoryLimits | undefined;
 }
@@ -38,6 +46,10 @@ export class Gateway implements GatewayState {
   readonly cluster: GatewayState['cluster'];
   readonly scripts: GatewayState['scripts'];
   readonly subscriptions: GatewayState['subscriptions'];
+  readonly users: GatewayState['users'];
+  readonly guesses: GuessThrottle;
+  readonly masterName: string;
+  discovery: Discovery | undefined;
   port = 0;
   peakUsedBytes = 0;
 
@@ -60,10 +72,14 @@ export class Gateway implements GatewayState {
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
     this.subscriptions = this.#engine.subscriptions;
+    this.users = this.#engine.users;
+    this.guesses = new GuessThrottle(ports);
+    this.masterName = options.masterName ?? 'mymaster';
     const throttle = new LogThrottle(logger, clock);
     this.#context = {
       gateway: this,
       budget: new MemoryBudget(options.memoryLimits ?? DEFAULT_MEMORY_LIMITS),
+      unauthenticated: new Unauthenticated(scheduler),
       scheduler,
       newClientId: () => ++this.#lastClientId,
       openPipeline: (connection) => this.#engine.open(connection),
@@ -91,9 +107,35 @@ export class Gateway implements GatewayState {
     return this.#engine.waiters.count;
   }
 
+  /** Whether the leader has answered in the last few seconds. It is false before `announce`. */
+  get hasQuorum(): boolean {
+    return this.discovery?.hasQuorum === true;
+  }
+
+  /** Offers this gateway to Sentinel clients, at the address at which they can reach it. */
+  announce(endpoint: TcpEndpoint): void {
+    const { masterName, batcher } = this;
+    this.discovery ??= new Discovery({
+      ...this.cluster.ports,
+      batcher,
+      masterName,
+      endpoint,
+      onSwitch: (from, to) => {
+        const words = [masterName, from.host, from.port, to.host, to.port];
+        this.subscriptions.publishLocally(SWITCH_MASTER, words.join(' '));
+      },
+      onIsolated: () => {
+        // A client of the Unix socket has no other gateway to go to.
+        for (const connection of this.clients) {
+          if (connection.needsPassword) connection.abort('the gateway has lost its quorum');
+        }
+      },
+    });
+  }
+
   /** The socket must allow half-open connections, so that a client can end its input early. */
   accept(socket: Duplex, peer: Peer): void {
-    if (this.clients.size >= this.maxConnections && !this.#evictUnauthenticated()) {
+    if (this.clients.size >= this.maxConnections && !this.#context.unauthenticated.evict()) {
       this.#reject(socket);
     } else this.clients.add(new RedisConnection(socket, peer, this.#context));
   }
@@ -103,10 +145,11 @@ export class Gateway implements GatewayState {
    * Resolves to the number of connections that had to be cut off after `graceMs`.
    */
   async close(graceMs: number): Promise<number> {
+    const withdrawn = this.discovery?.close();
     await new Promise<void>((resolve) => {
       const timer = this.#context.scheduler.after(graceMs, resolve);
       this.#onEmpty = () => {
-        void this.#engine.close().then(() => {
+        void Promise.all([this.#engine.close(), withdrawn]).then(() => {
           timer.cancel();
           resolve();
         });
@@ -117,19 +160,6 @@ export class Gateway implements GatewayState {
     const leftCount = this.clients.size;
     for (const connection of this.clients) connection.destroy();
     return leftCount;
-  }
-
-  /**
-   * Closes the oldest connection that has not authenticated, and returns whether there was one. Any
-   * local user can open TCP connections, which must not keep real clients out.
-   */
-  #evictUnauthenticated(): boolean {
-    for (const connection of this.clients) {
-      if (connection.isAuthenticated) continue;
-      connection.destroy();
-      return true;
-    }
-    return false;
   }
 
   #reject(socket: Duplex): void {

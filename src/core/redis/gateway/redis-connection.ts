@@ -11,11 +11,18 @@
 
 import type { Duplex } from 'node:stream';
 
-import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS, MAX_REDIS_UNREAD_BYTES } from '../../limits.js';
+import {
+  CLIENT_READ_TIMEOUT_MS,
+  CLOSE_TIMEOUT_MS,
+  MAX_REDIS_BYTES_BEFORE_AUTH,
+  MAX_REDIS_COMMANDS_BEFORE_AUTH,
+  MAX_REDIS_UNREAD_BYTES,
+} from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
+import type { ConnectedUser } from '../events/users.js';
 import type { Connection } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
 import { memoryOf } from '../model/units.js';
@@ -23,10 +30,12 @@ import type { Pipeline } from '../pipeline/pipeline.js';
 import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
 import type { MemoryBudget, MemoryUser } from './memory-budget.js';
 import { ReplyQueue } from './reply-queue.js';
+import type { Unauthenticated } from './unauthenticated.js';
 
 export interface ConnectionContext {
   readonly gateway: GatewayState;
   readonly budget: MemoryBudget;
+  readonly unauthenticated: Unauthenticated;
   readonly scheduler: Scheduler;
   newClientId(): number;
   openPipeline(connection: RedisConnection): Pipeline<RedisConnection>;
@@ -57,7 +66,9 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   readonly gateway: GatewayState;
   readonly id: number;
   readonly address: ByteString;
+  readonly host: ByteString;
   readonly localAddress: ByteString;
+  readonly needsPassword: boolean;
   readonly connectedAtMs: number;
   readonly topics: ClientState['topics'] = {
     channel: new Set(),
@@ -65,7 +76,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     shard: new Set(),
   };
   activeAtMs: number;
-  isAuthenticated: boolean;
+  isAuthenticated = false;
+  login: ConnectedUser | undefined;
   user = 0;
   protocol: ProtocolVersion = 2;
   db = 0;
@@ -78,7 +90,6 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   readonly #socket: Duplex;
   readonly #context: ConnectionContext;
-  readonly #needsPassword: boolean;
   readonly #parser = new RequestParser();
   readonly #queue: ReplyQueue;
   readonly #pipeline: Pipeline<RedisConnection>;
@@ -96,6 +107,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   #commandSizes: number[] = [];
   #answeredCount = 0;
   #unansweredBytes = 0;
+  /** What the client has sent since it connected or reset, while it was not authenticated. */
+  #beforeAuth = { sizeBytes: 0, commandCount: 0 };
 
   constructor(socket: Duplex, peer: Peer, context: ConnectionContext) {
     this.gateway = context.gateway;
@@ -104,12 +117,13 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.address = peer.address;
     this.localAddress = peer.localAddress ?? peer.address;
     this.connectedAtMs = this.activeAtMs = context.gateway.uptimeMs;
-    this.isAuthenticated = !peer.needsPassword;
-    this.#needsPassword = peer.needsPassword;
+    this.host = peer.address.replace(/:\d+$/, '');
+    this.needsPassword = peer.needsPassword;
     this.#socket = socket;
     this.#context = context;
     this.#queue = new ReplyQueue(socket);
     this.#pipeline = context.openPipeline(this);
+    this.#logOut();
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => this.#onDrain());
     socket.on('end', () => {
@@ -187,14 +201,21 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#stopExecuting();
   }
 
+  authenticate(login: ConnectedUser | undefined): void {
+    if (this.isClosing) return;
+    this.#setLogin(login);
+    this.isAuthenticated = true;
+    this.#context.unauthenticated.remove(this);
+  }
+
   reset(): void {
     this.#pipeline.reset();
     this.protocol = 2;
-    this.db = this.user = 0;
+    this.db = 0;
     this.replyMode = 'on';
     this.isNoEvict = false;
     this.name = '';
-    this.isAuthenticated = !this.#needsPassword;
+    this.#logOut();
   }
 
   quit(): void {
@@ -236,13 +257,34 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#queue.clear();
     this.#socket.destroy();
     this.#context.budget.release(this);
+    this.#context.unauthenticated.remove(this);
+    this.gateway.users.remove(this.user, this);
     this.#context.onClosed(this);
   }
 
+  #logOut(): void {
+    if (this.isAuthenticated) this.#beforeAuth = { sizeBytes: 0, commandCount: 0 };
+    this.#setLogin(undefined);
+    this.isAuthenticated = !this.needsPassword;
+    if (this.needsPassword) this.#context.unauthenticated.add(this);
+  }
+
+  #setLogin(login: ConnectedUser | undefined): void {
+    if (login?.serial === this.login?.serial) return;
+    this.gateway.users.remove(this.user, this);
+    this.login = login;
+    this.user = login?.serial ?? 0;
+    if (login !== undefined) this.gateway.users.add(login.serial, this);
+  }
+
   #onData(chunk: Buffer): void {
+    if (!this.isAuthenticated) this.#beforeAuth.sizeBytes += chunk.length;
     // A closing connection reads and discards its input. Unread input would reset a TCP connection,
     // and the client could lose the last replies.
-    if (this.#phase !== 'open') return;
+    if (this.#phase !== 'open') {
+      if (this.#hasSentTooMuchBeforeAuth()) this.destroy();
+      return;
+    }
     this.activeAtMs = this.gateway.uptimeMs;
     this.#parser.feed(chunk.toString('latin1'));
     this.#hasUnparsedInput = true;
@@ -309,17 +351,30 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   #parseOne(): void {
     this.#parser.isAuthenticated = this.isAuthenticated;
     const request = this.#parser.next();
+    if (!this.isAuthenticated) this.#limitBeforeAuth(request !== undefined);
     if (request === undefined) this.#hasUnparsedInput = false;
     else if (!Array.isArray(request)) this.#reject(request);
     else if (isHttp(request)) {
       this.#context.warn('http-request', { client: this.id });
-      this.#phase = 'finishing';
+      if (this.#phase === 'open') this.#phase = 'finishing';
     } else {
       const sizeBytes = memoryOf(request);
       this.#commandSizes.push(sizeBytes);
       this.#unansweredBytes += sizeBytes;
       this.#pipeline.push(request);
     }
+  }
+
+  /** The bytes count only when all were parsed, because a large pipeline may follow an AUTH. */
+  #limitBeforeAuth(hasRequest: boolean): void {
+    const isExceeded = hasRequest
+      ? ++this.#beforeAuth.commandCount > MAX_REDIS_COMMANDS_BEFORE_AUTH
+      : this.#hasSentTooMuchBeforeAuth();
+    if (isExceeded) this.abort('the client has sent too much without authenticating');
+  }
+
+  #hasSentTooMuchBeforeAuth(): boolean {
+    return !this.isAuthenticated && this.#beforeAuth.sizeBytes > MAX_REDIS_BYTES_BEFORE_AUTH;
   }
 
   #reject({ kind, message }: RequestError): void {

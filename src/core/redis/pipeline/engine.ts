@@ -2,6 +2,7 @@
 
 import type { Client } from '../../client/index.js';
 import { Subscriptions } from '../events/subscriptions.js';
+import { Users } from '../events/users.js';
 import { Waiters } from '../events/waiters.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
 import { Batcher } from '../requests/batcher.js';
@@ -16,6 +17,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly batcher: Batcher;
   readonly waiters: Waiters;
   readonly subscriptions: Subscriptions;
+  readonly users: Users;
   readonly scripts = new ScriptCache();
 
   constructor(
@@ -27,7 +29,8 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.cluster = new Cluster(client, ports);
     this.batcher = new Batcher(this.cluster);
     this.waiters = new Waiters(this.cluster, this.batcher);
-    this.subscriptions = new Subscriptions(this.cluster, this.batcher);
+    this.users = new Users(ports.scheduler, this.batcher);
+    this.subscriptions = new Subscriptions(this.cluster, this.batcher, this.users);
   }
 
   open(connection: C): Pipeline<C> {
@@ -37,6 +40,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   /** Stops following the log. The connections must have closed. */
   close(): Promise<void> {
     this.waiters.close();
+    this.users.close();
     return this.subscriptions.close();
   }
 }

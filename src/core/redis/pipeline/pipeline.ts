@@ -300,7 +300,7 @@ export class Pipeline<C extends Connection> implements Run {
         return;
       }
       if (step.bodies !== undefined && result.reply.startsWith('-ERR Error compiling script')) {
-        for (const sha1 of step.bodies.keys()) scripts.delete(sha1);
+        for (const sha1 of step.bodies.keys()) scripts.delete(step.unit.user, sha1);
       }
       this.#connection.reply(result.reply);
     }

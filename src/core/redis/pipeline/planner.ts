@@ -109,7 +109,8 @@ export class Planner<C extends Connection> {
 
   #planData(command: DataCommand, args: Arguments): Plan {
     const bodies: Bodies | undefined = isScript(command) ? new Map() : undefined;
-    const sent = bodies ? this.#context.scripts.prepare(command.name, args, bodies) : args;
+    const { user } = this.#connection;
+    const sent = bodies ? this.#context.scripts.prepare(user, command.name, args, bodies) : args;
     if (sent === undefined) return replyToUnknownScript(args);
     const step = new Step(commandUnit(sent, this.#connection), command.access === 'read');
     step.bodies = bodies;
@@ -184,15 +185,16 @@ export class Planner<C extends Connection> {
   /** Returns the command for the leader, or its reply, or undefined if the gateway executes it. */
   #partOf({ command, args }: Queued<C>, bodies: Bodies): Arguments | ByteString | undefined {
     const { scripts } = this.#context;
+    const { user } = this.#connection;
     // UNWATCH is the only transaction command that is queued, and EXEC forgets the keys anyway.
     if (command.kind === 'transaction') return OK_BYTES;
     if (command.kind === 'data') {
       if (!isScript(command)) return args;
-      return scripts.prepare(command.name, args, bodies) ?? replyToUnknownScript(args);
+      return scripts.prepare(user, command.name, args, bodies) ?? replyToUnknownScript(args);
     }
     // A later command of the transaction may call the script, before SCRIPT LOAD itself has run.
     if (command.name === 'script' && args[1]!.toLowerCase() === 'load') {
-      scripts.add(sha1Of(args[2]!), args[2]!);
+      scripts.add(user, sha1Of(args[2]!), args[2]!);
     }
     return command.inMulti === 'atLeader' ? args : undefined;
   }

@@ -1,6 +1,8 @@
 /**
  * The bodies of the scripts that this gateway's clients have loaded. The leader caches compiled
  * scripts, but may lack any of them, so the gateway supplies them again and clients see no NOSCRIPT.
+ *
+ * Each user has its own scripts, so that it can neither find nor flush those of another.
  */
 
 import { createHash } from 'node:crypto';
@@ -28,52 +30,60 @@ export class ScriptCache {
     return this.#scripts.size;
   }
 
-  get(sha1: string): ByteString | undefined {
-    const script = this.#scripts.get(sha1);
+  get(user: number, sha1: string): ByteString | undefined {
+    const script = this.#scripts.get(keyOf(user, sha1));
     if (script !== undefined) script.isUsed = true;
     return script?.body;
   }
 
-  add(sha1: string, body: ByteString): void {
-    if (this.get(sha1) !== undefined) return;
+  add(user: number, sha1: string, body: ByteString): void {
+    if (this.get(user, sha1) !== undefined) return;
     for (const [oldest, script] of this.#scripts) {
       const fits = this.sizeBytes + body.length <= MAX_REDIS_SCRIPT_CACHE_BYTES;
       if (fits && this.count < MAX_REDIS_SCRIPTS) break;
-      this.delete(oldest);
+      this.#remove(oldest);
       if (script.isUsed) this.#insert(oldest, script.body);
     }
-    this.#insert(sha1, copyOf(body));
+    this.#insert(keyOf(user, sha1), copyOf(body));
   }
 
-  delete(sha1: string): void {
-    this.sizeBytes -= this.#scripts.get(sha1)?.body.length ?? 0;
-    this.#scripts.delete(sha1);
+  delete(user: number, sha1: string): void {
+    this.#remove(keyOf(user, sha1));
   }
 
-  clear(): void {
-    this.#scripts.clear();
-    this.sizeBytes = 0;
+  clear(user: number): void {
+    const prefix = keyOf(user, '');
+    for (const key of this.#scripts.keys()) if (key.startsWith(prefix)) this.#remove(key);
   }
 
   /**
    * Returns the form in which EVAL, EVALSHA or their `_RO` variants are sent, and adds the script to
    * `bodies`. Returns undefined if the script is unknown.
    */
-  prepare(name: string, args: Arguments, bodies: Bodies): Arguments | undefined {
+  prepare(user: number, name: string, args: Arguments, bodies: Bodies): Arguments | undefined {
     const isBySha1 = name.startsWith('evalsha');
     const sha1 = isBySha1 ? args[1]!.toLowerCase() : sha1Of(args[1]!);
-    const known = this.get(sha1);
+    const known = this.get(user, sha1);
     if (known === undefined && isBySha1) return undefined;
     bodies.set(sha1, known ?? args[1]!);
-    if (known === undefined) this.add(sha1, args[1]!);
+    if (known === undefined) this.add(user, sha1, args[1]!);
     if (isBySha1 || known === undefined) return args;
     return args.with(0, name.replace('eval', 'evalsha')).with(1, sha1);
   }
 
-  #insert(sha1: string, body: ByteString): void {
-    this.#scripts.set(sha1, { body, isUsed: false });
+  #insert(key: string, body: ByteString): void {
+    this.#scripts.set(key, { body, isUsed: false });
     this.sizeBytes += body.length;
   }
+
+  #remove(key: string): void {
+    this.sizeBytes -= this.#scripts.get(key)?.body.length ?? 0;
+    this.#scripts.delete(key);
+  }
+}
+
+function keyOf(user: number, sha1: string): string {
+  return `${user} ${sha1}`;
 }
 
 /**

@@ -1,12 +1,11 @@
 /** A gateway with its listeners, on the real clock and real sockets. */
 
-import { randomBytes } from 'node:crypto';
 import type { Server } from 'node:net';
 
 import type { Client } from '../../client/index.js';
 import type { Cluster } from '../../cluster/directory/find-cluster.js';
 import type { GatewaySettings } from '../../cluster/redis/gateway-settings.js';
-import { formatEndpoint } from '../../endpoint.js';
+import { formatEndpoint, tcpEndpoint } from '../../endpoint.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../limits.js';
 import { readVersion } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
@@ -49,8 +48,8 @@ export class GatewayServer {
       random: nodeRandom,
       logger: options.logger,
       version: readVersion(),
-      // Without any password, the user `default` would accept every one, also from the network.
-      password: options.password ?? (network && randomBytes(32).toString('hex')),
+      password: options.password,
+      masterName: options.masterName,
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
     });
     if (network === undefined) return;
@@ -60,6 +59,7 @@ export class GatewayServer {
       cluster,
       handshakeLimit,
       logger,
+      onListening: () => this.#gateway.announce(network.advertise),
       onConnection: (socket) => acceptTcp(this.#gateway, socket),
     });
   }
@@ -87,6 +87,9 @@ export class GatewayServer {
     const server = await listenOnSocket(this.#gateway, path, logger);
     this.#unix = { server, path, identity: nodeSocketFiles.identityOf(path) };
     if (port !== undefined) this.#tcp ??= await listenOnPort(this.#gateway, port, logger);
+    if (this.port !== undefined && this.#network === undefined) {
+      this.#gateway.announce(tcpEndpoint('127.0.0.1', this.port));
+    }
     await (this.#networkOpened ??= this.#network?.listen());
     logger.info('listening', { socket: path, port: this.port, url: this.url, osPid: process.pid });
   }

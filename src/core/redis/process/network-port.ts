@@ -28,6 +28,7 @@ export interface NetworkPortOptions {
   /** The most connections that may be open before their TLS handshake is complete. */
   readonly handshakeLimit: number;
   readonly logger: Logger;
+  readonly onListening: () => void;
   readonly onConnection: (socket: Socket) => void;
 }
 
@@ -87,6 +88,7 @@ export class NetworkPort {
         address: formatEndpoint(bound),
         tls: this.#tls !== undefined,
       });
+      this.#options.onListening();
     });
   }
 

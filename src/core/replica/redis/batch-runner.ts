@@ -6,7 +6,7 @@ import { reasonOf } from '../../errors.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft } from '../../keyspace/execution/draft.js';
 import { Executor, type BatchOutcome, type FreeSpace } from '../../keyspace/execution/executor.js';
-import { ALL_RIGHTS, type Rights } from '../../keyspace/execution/rights.js';
+import { ALL_RIGHTS, commonRights, type Rights } from '../../keyspace/model/rights.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
 import { includesRole } from '../../kv/model/rights.js';
 import { hashKey } from '../../kv/table/key-hash.js';
@@ -18,6 +18,7 @@ import type { LogClock } from '../requests/log-clock.js';
 import type { MemoryBudget } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
 import type { ClockHold } from './clock-hold.js';
+import { UserIndex } from './user-index.js';
 
 export interface BatchRunnerOptions {
   readonly stateMachine: StateMachine;
@@ -45,10 +46,12 @@ export type RunOutcome = BatchOutcome | { readonly kind: 'malformed'; readonly r
 
 export class BatchRunner {
   readonly #options: BatchRunnerOptions;
+  readonly #users: UserIndex;
   #randomCount = 0;
 
   constructor(options: BatchRunnerOptions) {
     this.#options = options;
+    this.#users = new UserIndex(options.stateMachine);
   }
 
   /** Returns an executor for the applied state. */
@@ -63,6 +66,7 @@ export class BatchRunner {
       wallMs: Math.max(0, Math.floor(wallMs())),
       random: this.#random,
       node: this,
+      logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),
       freeSpace,
       onBug: (error) => logger.error('redisCommandFailed', { reason: reasonOf(error) }),
@@ -85,9 +89,18 @@ export class BatchRunner {
     );
   }
 
-  /** The rights of a user of the gateway with this credential, or undefined if either is revoked. */
+  /**
+   * The rights of a user of the gateway with this credential, or undefined if either is revoked. A
+   * gateway can name any user, so the result never exceeds the gateway's own rights (G19).
+   */
   rightsOf(serial: number | undefined, user: number): Rights | undefined {
-    if (user !== 0) return undefined;
+    const ofGateway = this.#rightsOfGateway(serial);
+    if (user === 0 || ofGateway === undefined) return ofGateway;
+    const ofUser = this.#users.rightsOf(user);
+    return ofUser && commonRights(ofUser, ofGateway);
+  }
+
+  #rightsOfGateway(serial: number | undefined): Rights | undefined {
     if (serial === undefined) return ALL_RIGHTS;
     const grant = this.#options.authorizer.grantOf(serial);
     if (typeof grant === 'string') return undefined;

@@ -285,6 +285,10 @@ export class Reader {
       case 'accessState':
         sink.reply(requestId, { kind: 'accessState', state: stateMachine.access });
         return;
+      case 'users':
+        // The encoding of this reply has no field for the hash of a password.
+        sink.reply(requestId, { kind: 'users', users: stateMachine.access.users ?? [] });
+        return;
       case 'rows':
         // The free rows that a page passes cost about as much as a thousand keys.
         this.#scannedCount += body.limit === 0 ? 1 : Math.max(body.limit, 1_000);

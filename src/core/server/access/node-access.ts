@@ -212,7 +212,8 @@ export class NodeAccess {
     const { access, appliedIdx, isLoading } = stateMachine;
     if (access !== this.#state && !isLoading && appliedIdx === replica.appliedIdx) {
       this.#state = access;
-      this.#usesNetwork = true;
+      // Redis users alone need no roster.
+      this.#usesNetwork ||= access.lastPid > 0 || access.invitations.length > 0;
       this.#book.update(access, appliedIdx);
       this.#polledAtMs = -Infinity;
       onChange();

@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import { REDIS_DATABASES } from '../../../kv/model/format-constants.js';
+import { checkDatabase } from '../../model/rights.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
 import {
   NO_KEYS,
@@ -46,7 +47,9 @@ function checkIndex(index: number): number {
 }
 
 function select(args: Arguments, context: Context): Reply {
-  context.db = context.database(databaseIndexOf(args[1]!));
+  const index = databaseIndexOf(args[1]!);
+  checkDatabase(context.rights, index);
+  context.db = context.database(index);
   return OK;
 }
 
@@ -65,6 +68,8 @@ function flushOne(args: Arguments, { db }: Context): Reply {
 
 function flushAll(args: Arguments, context: Context): Reply {
   if (!isFlushMode(args, 1)) throw syntaxError();
+  // The rights come first, because a gateway deletes the keys of a large database 0 in parts.
+  for (let index = 0; index < REDIS_DATABASES; index++) checkDatabase(context.rights, index);
   for (let index = 0; index < REDIS_DATABASES; index++) context.database(index).clear();
   return OK;
 }

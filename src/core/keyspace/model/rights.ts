@@ -1,7 +1,7 @@
 /** What the user of a command may do. Scripts compute their keys, so each access is checked (G12). */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { DiscardError } from '../model/errors.js';
+import { DiscardError } from './errors.js';
 
 export interface Rights {
   readonly mayWrite: boolean;
@@ -12,6 +12,14 @@ export interface Rights {
 }
 
 export const ALL_RIGHTS: Rights = { mayWrite: true, prefix: '', db: undefined };
+
+/** Returns what both allow, or undefined if they have no key in common. */
+export function commonRights(a: Rights, b: Rights): Rights | undefined {
+  const [shorter, prefix] = a.prefix < b.prefix ? [a.prefix, b.prefix] : [b.prefix, a.prefix];
+  const db = a.db ?? b.db;
+  if (!prefix.startsWith(shorter) || (b.db ?? db) !== db) return undefined;
+  return { mayWrite: a.mayWrite && b.mayWrite, prefix, db };
+}
 
 export function checkName({ prefix }: Rights, name: ByteString): void {
   if (name.startsWith(prefix)) return;

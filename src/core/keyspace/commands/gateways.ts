@@ -1,0 +1,78 @@
+/**
+ * The commands with which a gateway verifies passwords and finds the other gateways.
+ *
+ * The gateways of one group announce themselves in the hidden database, each under the key
+ * `gateway GROUP ADDRESS` with a TTL. The value is a rank that exceeds those of the gateways that were
+ * there before, so all gateways agree on which has served the longest.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { integerOf } from '../model/arguments.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../model/command.js';
+import { DiscardError } from '../model/errors.js';
+import type { Reply } from '../model/reply.js';
+import { checkWriter, commonRights } from '../model/rights.js';
+import { hiddenKeys } from './pubsub.js';
+
+/**
+ * `NAME PASSWORD_HASH` returns null, or the user's serial number, its database or -1, and the length of
+ * its prefix.
+ */
+export const LOG_IN = 'omnikv.login';
+/** `GROUP` returns the addresses of the group's gateways, oldest first, separated by spaces. */
+export const LIST_GATEWAYS = 'omnikv.gateways';
+/** `GROUP ADDRESS TTL_MS` adds or renews a gateway, and then lists them. A TTL of 0 removes it. */
+export const ANNOUNCE_GATEWAY = 'omnikv.announce';
+
+function logIn([, name = '', passwordHash = '']: Arguments, context: Context): Reply {
+  const login = context.logIn(name, passwordHash);
+  if (login === undefined) return null;
+  const rights = commonRights(login.rights, context.rights);
+  if (rights !== undefined) return [login.serial, rights.db ?? -1, rights.prefix.length];
+  throw new DiscardError("NOPERM this user's prefix is outside that of the gateway's credential");
+}
+
+function gatewaysOf(context: Context, group: ByteString): { address: ByteString; rank: number }[] {
+  const db = context.database(SUBSCRIPTIONS_DATABASE);
+  const prefix = `gateway ${group} `;
+  return hiddenKeys(context, prefix)
+    .filter((key) => db.has(key))
+    .map((key) => ({ address: key.slice(prefix.length), rank: Number(db.string(key)) }))
+    .sort((a, b) => a.rank - b.rank);
+}
+
+function list([, group = '']: Arguments, context: Context): Reply {
+  return gatewaysOf(context, group)
+    .map(({ address }) => address)
+    .join(' ');
+}
+
+function announce(args: Arguments, context: Context): Reply {
+  const [, group = '', address = '', ttl = ''] = args;
+  // All users are sent to this gateway, so its credential must cover all of their rights.
+  checkWriter(context.rights);
+  context.checkRights('');
+  const db = context.database(SUBSCRIPTIONS_DATABASE);
+  const key = `gateway ${group} ${address}`;
+  const ttlMs = integerOf(ttl);
+  if (ttlMs <= 0) db.delete(key);
+  else if (db.has(key)) db.expire(key, ttlMs);
+  else db.set(key, String((gatewaysOf(context, group).at(-1)?.rank ?? 0) + 1), ttlMs);
+  return list(args, context);
+}
+
+const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
+export const GATEWAY_SERVICES: readonly Command[] = [
+  readCommand(LOG_IN, 3, logIn, INTERNAL),
+  readCommand(LIST_GATEWAYS, 2, list, INTERNAL),
+  writeCommand(ANNOUNCE_GATEWAY, 4, announce, INTERNAL),
+];

@@ -1,0 +1,73 @@
+/** The subcommands of SENTINEL with which clients find a gateway. */
+
+import { createHash } from 'node:crypto';
+
+import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { CommandError } from '../../keyspace/model/errors.js';
+import { NULL_ARRAY, type Reply } from '../../keyspace/model/reply.js';
+import { REDIS_ANNOUNCEMENT_TTL_MS } from '../../limits.js';
+import type { GatewayGroup } from '../events/discovery.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+import { withSubcommands } from './subcommands.js';
+
+function describe(endpoint: TcpEndpoint, more: Readonly<Record<string, string | number>>): Reply {
+  const address = formatEndpoint(endpoint);
+  const fields = {
+    name: address,
+    ip: endpoint.host,
+    port: endpoint.port,
+    runid: createHash('sha1').update(address).digest('hex'),
+    'down-after-milliseconds': REDIS_ANNOUNCEMENT_TTL_MS,
+    ...more,
+  };
+  return { kind: 'map', items: Object.entries(fields).flat().map(String) };
+}
+
+function describeMaster({ master, others }: GatewayGroup, name: string): Reply {
+  return describe(master, {
+    name,
+    flags: 'master',
+    'role-reported': 'master',
+    'num-slaves': 0,
+    'num-other-sentinels': others.length,
+    quorum: 1,
+  });
+}
+
+/** A gateway without a quorum knows no master, which makes a client ask the next Sentinel. */
+async function groupOf(
+  args: Arguments,
+  { gateway }: ClientState,
+): Promise<GatewayGroup | undefined> {
+  return args[2] === gateway.masterName ? gateway.discovery?.group() : undefined;
+}
+
+async function masterAddress(args: Arguments, client: ClientState): Promise<Reply> {
+  const group = await groupOf(args, client);
+  return group === undefined ? NULL_ARRAY : [group.master.host, String(group.master.port)];
+}
+
+async function masters(_args: Arguments, { gateway }: ClientState): Promise<Reply> {
+  const group = await gateway.discovery?.group();
+  return group === undefined ? [] : [describeMaster(group, gateway.masterName)];
+}
+
+function aboutMaster(answer: (group: GatewayGroup, name: string) => Reply) {
+  const run = async (args: Arguments, client: ClientState): Promise<Reply> => {
+    const group = await groupOf(args, client);
+    if (group === undefined) throw new CommandError('ERR No such master with that name');
+    return answer(group, client.gateway.masterName);
+  };
+  return { arity: 3, usage: '<master-name>', run };
+}
+
+/** No gateway is a replica, so clients that prefer replicas use the master. */
+export const SENTINEL_COMMAND: GatewayCommand = withSubcommands('sentinel', {
+  'get-master-addr-by-name': { arity: 3, usage: '<master-name>', run: masterAddress },
+  masters: { arity: 2, run: masters },
+  master: aboutMaster(describeMaster),
+  sentinels: aboutMaster(({ others }) => others.map((one) => describe(one, { flags: 'sentinel' }))),
+  replicas: aboutMaster(() => []),
+  slaves: aboutMaster(() => []),
+});

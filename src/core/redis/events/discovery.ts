@@ -1,0 +1,153 @@
+/**
+ * What a gateway tells the clients that ask it as a Sentinel. Every gateway can serve every command, so
+ * the "master" is only a choice on which all agree: the gateway that has been announced the longest.
+ * An announcement is a write with a TTL, so it ends when its gateway dies or loses the quorum.
+ *
+ * Gateways on loopback addresses form a group of their own, because other hosts cannot reach them. They
+ * write nothing until a client has asked one of them, so that an unused cluster stays idle.
+ */
+
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import { OmnikvError } from '../../errors.js';
+import { ANNOUNCE_GATEWAY, LIST_GATEWAYS } from '../../keyspace/commands/gateways.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../limits.js';
+import type { Timer } from '../../platform/ports/index.js';
+import { commandUnit, GATEWAY } from '../model/units.js';
+import type { Batcher } from '../requests/batcher.js';
+import type { ClusterPorts } from '../requests/cluster.js';
+import { isUnavailable } from '../requests/failures.js';
+
+export interface DiscoveryOptions extends Pick<ClusterPorts, 'clock' | 'scheduler'> {
+  readonly batcher: Batcher;
+  readonly masterName: string;
+  /** The address at which clients reach this gateway. */
+  readonly endpoint: TcpEndpoint;
+  readonly onSwitch: (from: TcpEndpoint, to: TcpEndpoint) => void;
+  /** The gateway has had no quorum for long, and its clients know other gateways. */
+  readonly onIsolated: () => void;
+}
+
+export interface GatewayGroup {
+  readonly master: TcpEndpoint;
+  /** The announced gateways except this one. */
+  readonly others: readonly TcpEndpoint[];
+}
+
+/** The quorum counts as lost before the other gateways can see the announcement end. */
+const QUORUM_MS = REDIS_ANNOUNCEMENT_TTL_MS - REDIS_ANNOUNCE_MS;
+/** By this time, the other gateways have usually named another master. */
+const ISOLATED_MS = REDIS_ANNOUNCEMENT_TTL_MS + 2 * REDIS_ANNOUNCE_MS;
+/** A client that gets no master asks the next Sentinel, so it should not wait long. */
+const WAIT_MS = 1_000;
+const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/;
+
+export class Discovery {
+  readonly #options: DiscoveryOptions;
+  readonly #address: string;
+  readonly #groupName: string;
+  #isAnnouncing: boolean;
+  #group: GatewayGroup | undefined;
+  #answeredAtMs = -Infinity;
+  #isolatedAtMs = Infinity;
+  #refreshing: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: DiscoveryOptions) {
+    const isLoopback = LOOPBACK.test(options.endpoint.host);
+    this.#options = options;
+    this.#address = formatEndpoint(options.endpoint);
+    this.#groupName = `${isLoopback ? 'loopback' : 'network'}:${options.masterName}`;
+    this.#isAnnouncing = !isLoopback;
+    this.#onTick();
+  }
+
+  /** Whether the leader has answered this gateway in the last few seconds. */
+  get hasQuorum(): boolean {
+    return this.#options.clock.nowMs() - this.#answeredAtMs < QUORUM_MS;
+  }
+
+  /** Resolves to undefined if this gateway has no quorum, and so cannot know the master. */
+  async group(): Promise<GatewayGroup | undefined> {
+    const isFirstUse = !this.#isAnnouncing;
+    this.#isAnnouncing = true;
+    if (isFirstUse || !this.hasQuorum) await this.#briefly(this.#refresh());
+    return this.hasQuorum ? this.#group : undefined;
+  }
+
+  /** Withdraws the announcement, so that the other gateways name a new master at once. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    if (this.#isAnnouncing && this.hasQuorum) await this.#briefly(this.#announce(0));
+  }
+
+  #onTick(): void {
+    const { clock, scheduler, onIsolated } = this.#options;
+    this.#timer = scheduler.after(REDIS_ANNOUNCE_MS, () => this.#onTick());
+    void this.#refresh();
+    if (clock.nowMs() < this.#isolatedAtMs) return;
+    this.#isolatedAtMs = clock.nowMs() + ISOLATED_MS;
+    onIsolated();
+  }
+
+  #refresh(): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    return (this.#refreshing ??= this.#fetch().then((addresses) => {
+      this.#refreshing = undefined;
+      if (addresses !== undefined && !this.#isClosed) this.#onAnswer(addresses);
+    }));
+  }
+
+  /** A gateway that may not write, or finds the store full, can still name the others. */
+  async #fetch(): Promise<readonly string[] | undefined> {
+    let answer = this.#isAnnouncing ? await this.#announce(REDIS_ANNOUNCEMENT_TTL_MS) : 'rejected';
+    if (answer === 'rejected') answer = await this.#execute([LIST_GATEWAYS, this.#groupName], true);
+    return typeof answer === 'string' ? undefined : answer;
+  }
+
+  #announce(ttlMs: number) {
+    return this.#execute([ANNOUNCE_GATEWAY, this.#groupName, this.#address, String(ttlMs)], false);
+  }
+
+  async #execute(
+    args: Arguments,
+    isRead: boolean,
+  ): Promise<readonly string[] | 'rejected' | 'unavailable'> {
+    try {
+      const { result } = await this.#options.batcher.execute(commandUnit(args, GATEWAY), isRead);
+      if (result.kind !== 'reply' || !result.reply.startsWith('$')) return 'rejected';
+      return result.reply.split('\r\n')[1]!.match(/\S+/g) ?? [];
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      return isUnavailable(error) ? 'unavailable' : 'rejected';
+    }
+  }
+
+  #onAnswer(addresses: readonly string[]): void {
+    const { clock, endpoint, onSwitch } = this.#options;
+    const before = this.#group?.master;
+    const endpointsOf = (texts: readonly string[]): TcpEndpoint[] =>
+      texts.map((text) => readTcpEndpoint(text)).filter((each) => typeof each === 'object');
+    const master = endpointsOf(addresses)[0] ?? endpoint;
+    const others = endpointsOf(addresses.filter((address) => address !== this.#address));
+    this.#group = { master, others };
+    this.#answeredAtMs = clock.nowMs();
+    this.#isolatedAtMs = others.length > 0 ? this.#answeredAtMs + ISOLATED_MS : Infinity;
+    this.#isAnnouncing ||= others.length > 0;
+    if (before !== undefined && formatEndpoint(before) !== formatEndpoint(master)) {
+      onSwitch(before, master);
+    }
+  }
+
+  #briefly(work: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#options.scheduler.after(WAIT_MS, resolve);
+      void work.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * The users that are connected to one gateway. The leader verifies their passwords and checks their
+ * rights, so the gateway only has to notice that one was revoked, and close its connections.
+ */
+
+import { createHash } from 'node:crypto';
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { OmnikvError } from '../../errors.js';
+import { LOG_IN } from '../../keyspace/commands/gateways.js';
+import { CommandError } from '../../keyspace/model/errors.js';
+import { checkName } from '../../kv/model/access.js';
+import { REDIS_USER_CHECK_MS } from '../../limits.js';
+import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import { commandUnit, copyOf, GATEWAY } from '../model/units.js';
+import type { Batcher } from '../requests/batcher.js';
+import { isUnavailable } from '../requests/failures.js';
+
+export interface ConnectedUser {
+  readonly serial: number;
+  readonly name: ByteString;
+  /** The only database that the user may use, or undefined for all. */
+  readonly db: number | undefined;
+  /** Whether the user is limited to a prefix or a database. */
+  readonly isConfined: boolean;
+}
+
+interface UserConnection {
+  abort(reason: string): void;
+}
+
+interface Entry {
+  readonly connections: Set<UserConnection>;
+  hasSubscribed: boolean;
+}
+
+const LOGIN_REPLY = /^\*3\r\n:(\d+)\r\n:(-?\d+)\r\n:(\d+)/;
+/** Clients take this code for a failed connection, and try again or ask the next Sentinel. */
+const NO_QUORUM = 'LOADING omnikv cannot verify the password, because it has no quorum';
+
+export class Users {
+  readonly #scheduler: Scheduler;
+  readonly #batcher: Batcher;
+  readonly #entries = new Map<number, Entry>();
+  #timer: Timer | undefined;
+
+  constructor(scheduler: Scheduler, batcher: Batcher) {
+    this.#scheduler = scheduler;
+    this.#batcher = batcher;
+  }
+
+  /** Resolves to undefined if the name or the password is wrong. The leader gets only a hash. */
+  async verify(name: ByteString, password: ByteString): Promise<ConnectedUser | undefined> {
+    if (checkName(name) !== undefined) return undefined;
+    const hash = createHash('sha256').update(password, 'latin1').digest('hex');
+    try {
+      const unit = commandUnit([LOG_IN, name, hash], GATEWAY);
+      const { result } = await this.#batcher.execute(unit, true);
+      if (result.kind === 'discarded') throw new CommandError(result.error);
+      const match = result.kind === 'reply' ? LOGIN_REPLY.exec(result.reply) : null;
+      if (match === null) return undefined;
+      const db = match[2] === '-1' ? undefined : Number(match[2]);
+      const isConfined = db !== undefined || match[3] !== '0';
+      return { serial: Number(match[1]), name: copyOf(name), db, isConfined };
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      if (error.code === 'OMNIKV_UPGRADE_PENDING') return undefined;
+      throw isUnavailable(error) ? new CommandError(NO_QUORUM) : error;
+    }
+  }
+
+  add(serial: number, connection: UserConnection): void {
+    const entry = this.#entries.get(serial) ?? { connections: new Set(), hasSubscribed: false };
+    entry.connections.add(connection);
+    this.#entries.set(serial, entry);
+    this.#checkLater();
+  }
+
+  remove(serial: number, connection: UserConnection): void {
+    const entry = this.#entries.get(serial);
+    entry?.connections.delete(connection);
+    if (entry?.connections.size === 0) this.#entries.delete(serial);
+  }
+
+  noteSubscriber(serial: number): void {
+    const entry = this.#entries.get(serial);
+    if (entry !== undefined) entry.hasSubscribed = true;
+  }
+
+  /**
+   * Resolves when the subscribers whose users were revoked before this call are disconnected. Returns
+   * undefined if no user has subscribed.
+   */
+  checkSubscribers(): Promise<unknown> | undefined {
+    const subscribed = [...this.#entries].filter(([, { hasSubscribed }]) => hasSubscribed);
+    if (subscribed.length === 0) return undefined;
+    return Promise.all(subscribed.map(([serial]) => this.#check(serial)));
+  }
+
+  /** The connections must have closed. */
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #checkLater(): void {
+    if (this.#entries.size === 0) return;
+    this.#timer ??= this.#scheduler.after(REDIS_USER_CHECK_MS, () => {
+      void Promise.all([...this.#entries.keys()].map((serial) => this.#check(serial))).then(() => {
+        this.#timer = undefined;
+        this.#checkLater();
+      });
+    });
+  }
+
+  /** Asks the leader until it answers, or until the user has no connection. */
+  async #check(serial: number): Promise<void> {
+    const unit = commandUnit(['ping'], { ...GATEWAY, user: serial });
+    while (this.#entries.has(serial)) {
+      try {
+        const { result } = await this.#batcher.execute(unit, true);
+        if (result.kind === 'discarded') this.#disconnect(serial);
+        return;
+      } catch (error) {
+        if (!(error instanceof OmnikvError)) throw error;
+        if (error.code === 'OMNIKV_NOT_ALLOWED') this.#disconnect(serial);
+        else await new Promise<void>((done) => this.#scheduler.after(REDIS_USER_CHECK_MS, done));
+      }
+    }
+  }
+
+  #disconnect(serial: number): void {
+    const entry = this.#entries.get(serial);
+    this.#entries.delete(serial);
+    for (const connection of entry?.connections ?? []) connection.abort('the user was revoked');
+  }
+}

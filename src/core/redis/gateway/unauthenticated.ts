@@ -1,0 +1,50 @@
+/** Bounds the number and the lifetime of the connections that have not authenticated. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { MAX_REDIS_CONNECTIONS_BEFORE_AUTH, REDIS_AUTH_TIMEOUT_MS } from '../../limits.js';
+import type { Scheduler, Timer } from '../../platform/ports/index.js';
+
+interface Pending {
+  readonly host: ByteString;
+  destroy(): void;
+}
+
+export class Unauthenticated {
+  readonly #scheduler: Scheduler;
+  /** The connections of each host, oldest first, with their deadlines. */
+  readonly #byHost = new Map<ByteString, Map<Pending, Timer>>();
+  #count = 0;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+  }
+
+  add(connection: Pending): void {
+    if (this.#byHost.get(connection.host)?.has(connection) === true) return;
+    if (this.#count >= MAX_REDIS_CONNECTIONS_BEFORE_AUTH) this.evict();
+    const timers = this.#byHost.get(connection.host) ?? new Map<Pending, Timer>();
+    const timer = this.#scheduler.after(REDIS_AUTH_TIMEOUT_MS, () => connection.destroy());
+    this.#byHost.set(connection.host, timers.set(connection, timer));
+    this.#count++;
+  }
+
+  remove(connection: Pending): void {
+    const timers = this.#byHost.get(connection.host);
+    timers?.get(connection)?.cancel();
+    if (timers?.delete(connection) === true) this.#count--;
+    if (timers?.size === 0) this.#byHost.delete(connection.host);
+  }
+
+  /**
+   * Closes the oldest connection of the host that has the most, so that a flood from one host does not
+   * displace the clients of another. Returns whether there was a connection.
+   */
+  evict(): boolean {
+    let largest: ReadonlyMap<Pending, Timer> | undefined;
+    for (const timers of this.#byHost.values()) {
+      if (timers.size > (largest?.size ?? 0)) largest = timers;
+    }
+    largest?.keys().next().value!.destroy();
+    return largest !== undefined;
+  }
+}

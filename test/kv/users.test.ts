@@ -1,0 +1,118 @@
+/** Redis users in the replicated state: their names, their formats, and their rights at the leader. */
+
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+
+import { bytesOfHex } from '../../src/core/bytes.js';
+import { ALL_RIGHTS, commonRights } from '../../src/core/keyspace/model/rights.js';
+import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
+import type { ClientOffer, UserOffer } from '../../src/core/kv/model/access.js';
+import { MAX_USERS, REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
+import { decodeCommand } from '../../src/core/kv/operations/command-codec.js';
+import { levelOf } from '../../src/core/kv/operations/index.js';
+import { Authorizer } from '../../src/core/replica/access/authorizer.js';
+import { BatchRunner, type BatchRunnerOptions } from '../../src/core/replica/redis/batch-runner.js';
+import { decodeChunk } from '../../src/core/wire/snapshot-codec.js';
+import { LocalRedis } from '../keyspace/local-redis.js';
+import { AccessLog } from '../support/access-state.js';
+
+const SHOP: UserOffer = { role: 'writer', name: 'shop', prefix: 'shop:', db: 3 };
+const denied = (reason: string) => ({ kind: 'accessDenied', reason });
+
+function creationOf(user: UserOffer) {
+  return { kind: 'password', user, passwordHash: 'ab'.repeat(32), nowMs: 5 } as const;
+}
+
+describe('a user', () => {
+  it('shares the names of the certificates, until it is revoked', () => {
+    const log = new AccessLog();
+    const id = log.invite({ role: 'reader', name: 'shop', prefix: '' });
+    expect(log.change(creationOf(SHOP)).kind).toBe('accessChanged');
+    expect(log.change(creationOf(SHOP))).toEqual(denied('nameTaken'));
+    expect(log.redeem(id)).toEqual(denied('nameTaken'));
+    log.change({ kind: 'revoke', name: 'shop' });
+    log.redeem(log.invite({ role: 'reader', name: 'shop', prefix: '' }));
+    expect(log.state.users).toBeUndefined();
+    expect(log.change(creationOf(SHOP))).toEqual(denied('nameTaken'));
+  });
+
+  it('is rejected beyond the limit', () => {
+    const log = new AccessLog();
+    for (let n = 0; n < MAX_USERS; n++) log.change(creationOf({ ...SHOP, name: `u${n}` }));
+    expect(log.change(creationOf(SHOP))).toEqual(denied('tooManyUsers'));
+  });
+
+  it('is never written to a log that an older node may read', () => {
+    expect(levelOf({ kind: 'access', change: creationOf(SHOP) })).toBe(REDIS_LEVEL);
+    expect(levelOf({ kind: 'access', change: { kind: 'revoke', name: 'shop' } })).toBe(3);
+  });
+});
+
+it('the recorded log and snapshot with users keep their meaning', () => {
+  const text = readFileSync(new URL('../fixtures/users-4.txt', import.meta.url), 'utf8');
+  const [fromLog, fromSnapshot] = [new KvStateMachine(), new KvStateMachine()];
+  const rows = text
+    .trim()
+    .split('\n')
+    .map((line) => line.split(' '));
+  for (const [kind, hex = ''] of rows) {
+    if (kind === 'entry') {
+      const entry = decodeCommand(bytesOfHex(hex));
+      if (entry.ok) fromLog.apply(fromLog.appliedIdx, entry.value);
+    } else if (kind === 'chunk') {
+      const chunk = decodeChunk(bytesOfHex(hex));
+      if (chunk.ok && chunk.value.kind !== 'end') fromSnapshot.load(chunk.value);
+    }
+  }
+  fromSnapshot.endLoading(fromLog.appliedIdx);
+  for (const machine of [fromLog, fromSnapshot]) {
+    expect(['digest', machine.digest()]).toEqual(rows.at(-1));
+    expect(machine.access.users).toMatchObject([
+      { ...SHOP, passwordHash: 'ab'.repeat(32) },
+      { name: 'all', role: 'reader', db: undefined },
+    ]);
+  }
+});
+
+describe('a gateway', () => {
+  it.each<[Omit<ClientOffer, 'name'>, unknown]>([
+    [
+      { role: 'admin', prefix: '' },
+      { mayWrite: true, prefix: 'shop:', db: 3 },
+    ],
+    [
+      { role: 'reader', prefix: 's' },
+      { mayWrite: false, prefix: 'shop:', db: 3 },
+    ],
+    [
+      { role: 'writer', prefix: 'shop:eu:' },
+      { mayWrite: true, prefix: 'shop:eu:', db: 3 },
+    ],
+    [{ role: 'writer', prefix: 'bank:' }, undefined],
+  ])('with the credential %j gains nothing by naming a user', (offer, rights) => {
+    const log = new AccessLog();
+    log.change(creationOf(SHOP));
+    log.redeem(log.invite({ ...offer, name: 'gateway' }));
+    const stateMachine = log.machine;
+    const options = { stateMachine, authorizer: new Authorizer(stateMachine, 0) };
+    const runner = new BatchRunner(options as unknown as BatchRunnerOptions);
+    const [gateway, user] = [log.state.grants[0]!.serial, log.state.users![0]!.serial];
+    expect(runner.rightsOf(gateway, user)).toEqual(rights);
+    expect(runner.rightsOf(gateway, gateway)).toBeUndefined();
+    log.change({ kind: 'revoke', name: 'gateway' });
+    expect(runner.rightsOf(gateway, user)).toBeUndefined();
+  });
+
+  it('shares no rights with a user of another database', () => {
+    expect(commonRights({ ...ALL_RIGHTS, db: 0 }, { ...ALL_RIGHTS, db: 1 })).toBeUndefined();
+  });
+
+  it.each([{ mayWrite: false }, { prefix: 'shop:' }])(
+    'with %j cannot become the master',
+    (less) => {
+      const redis = new LocalRedis();
+      redis.rights = { ...ALL_RIGHTS, ...less };
+      expect(redis.run('omnikv.announce', 'network:mymaster', 'a:1', '5000')).toMatch(/^-NOPERM/);
+    },
+  );
+});

@@ -1,0 +1,115 @@
+/** BullMQ and Celery find three hosts through Sentinel discovery, with TLS, and outlive their failures. */
+
+import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { packagePath } from '../../src/core/package-path.js';
+import { HostCluster } from '../support/host-cluster.js';
+import { lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
+import { until } from '../support/until.js';
+
+const APPS = packagePath('test/redis-clients/sentinel');
+const PYTHON = packagePath('test/redis-clients/node_modules/.venv/bin/python');
+const PROGRESS_JOBS = 10;
+
+function lacksLibraries(): boolean {
+  if (existsSync(PYTHON)) return false;
+  process.stderr.write('skipped: first run node scripts/redis-clients.js --python\n');
+  return true;
+}
+
+/** The jobs that the processes of one application report. */
+class Application {
+  readonly #jobs = { added: new Set<number>(), ran: new Set<number>() };
+  readonly #processes: readonly HostProcess[];
+  #log = '';
+
+  constructor(...processes: HostProcess[]) {
+    this.#processes = processes;
+    for (const { child } of processes) {
+      child.stderr!.on('data', (chunk: Buffer) => (this.#log += chunk.toString()));
+      createInterface(child.stdout!).on('line', (line) => {
+        const [event, n] = line.split(' ');
+        if (event === 'added' || event === 'ran') this.#jobs[event].add(Number(n));
+      });
+    }
+  }
+
+  /** Waits until jobs that were added after this call have run, and returns the last one's number. */
+  async progress(): Promise<number> {
+    const wanted = Math.max(0, ...this.#jobs.added) + PROGRESS_JOBS;
+    const describeState = () => `job ${wanted}: ${this.#log.slice(-3_000)}`;
+    await until(() => Math.max(...this.#jobs.added) >= wanted, describeState);
+    await until(() => Math.max(...this.#jobs.ran) >= wanted, describeState);
+    expect(this.#processes.map(({ child }) => child.exitCode)).not.toContainEqual(
+      expect.any(Number),
+    );
+    return wanted;
+  }
+
+  /** The acknowledged jobs up to `last` that have not run. */
+  missing(last: number): number[] {
+    return [...this.#jobs.added].filter((n) => n <= last && !this.#jobs.ran.has(n));
+  }
+}
+
+async function startGateway(host: Host): Promise<void> {
+  writeFileSync(join(host.disk, 'config/redis.toml'), `listen = "${host.name}:6379"\n`);
+  await host.ok('start', 'redis');
+}
+
+describe.skipIf(lacksHosts() || lacksLibraries())('BullMQ and Celery on a fourth host', () => {
+  it(
+    "go on while the leader's host is cut off, and later destroyed and replaced",
+    { timeout: 900_000 },
+    async () => {
+      const cluster = await HostCluster.create(3);
+      const { hosts, app } = cluster;
+      onTestFinished(() => hosts.close());
+      // The oldest gateway is the master, so that the applications use the host that will fail.
+      const { leader: first } = await cluster.healthy();
+      const [second, third] = [1, 2, 3].filter((pid) => pid !== first) as [number, number];
+      for (const pid of [first, second, third]) await startGateway(cluster.db(pid));
+      const { password } = await app.json('access', 'password', 'jobs', '--role', 'writer');
+      copyFileSync(join(cluster.db(1).disk, 'tls/ca.pem'), join(app.disk, 'redis-ca.pem'));
+      const environment = {
+        SENTINELS: 'db1,db2,db3',
+        REDIS_USER: 'jobs',
+        REDIS_PASSWORD: String(password),
+        CA_FILE: 'redis-ca.pem',
+        PYTHONPATH: APPS,
+        PYTHONDONTWRITEBYTECODE: '1',
+        C_FORCE_ROOT: '1',
+      };
+      const start = (...command: string[]) => app.spawn(command, { environment });
+      const bullmq = new Application(start(process.execPath, join(APPS, 'bullmq-app.js')));
+      const celery = new Application(
+        start(PYTHON, '-m', 'celery_app'),
+        start(PYTHON, '-m', 'celery', '-A', 'celery_app', 'worker', '--concurrency', '1'),
+      );
+      const progress = () => Promise.all([bullmq.progress(), celery.progress()]);
+      await progress();
+
+      for (const name of ['app', `db${second}`, `db${third}`]) hosts.cut(`db${first}`, name);
+      await progress();
+      hosts.heal();
+      await cluster.healthy();
+
+      await app.ok('leader', 'move', String(second));
+      await hosts.destroy(`db${second}`);
+      await progress();
+      await cluster.addNode(4, cluster.db(third), '--replace', String(second));
+      await startGateway(cluster.db(4));
+      const [lastJob, lastTask] = await progress();
+
+      await until(
+        () => bullmq.missing(lastJob).length === 0,
+        () => `the jobs ${bullmq.missing(lastJob).join()}`,
+      );
+      // The worker has one BRPOP open at a time, so each of the two failures can cost one task.
+      expect(celery.missing(lastTask).length).toBeLessThanOrEqual(2);
+    },
+  );
+});
