@@ -66,6 +66,27 @@ export function* sampleCommands(size: number): Generator<Arguments> {
 /** The keys that `sampleCommands` creates. */
 export const SAMPLE_KEY_COUNT = 16;
 
+/** Adds small keys of every type up to `keyCount` keys. One hash has as many fields. */
+export function* manyKeys(keyCount: number): Generator<Arguments> {
+  yield* sampleCommands(10_000);
+  for (let from = 0; from < keyCount; from += 1_000) {
+    yield ['HSET', 'huge', ...Array.from({ length: 2_000 }, (_, at) => `${2 * from + at}`)];
+  }
+  for (let at = SAMPLE_KEY_COUNT + 1; at < keyCount; at++) {
+    if (at % 250_000 === 0) yield ['SELECT', String(at / 250_000)];
+    const [key, value] = [`key:${at}`, `value ${at}`];
+    const collections = [
+      ['HSET', key, 'field', value],
+      ['RPUSH', key, value, 'b'],
+      ['SADD', key, value, 'b'],
+      ['ZADD', key, `${at / 3}`, value],
+      ['XADD', key, `${at}-1`, 'field', value],
+    ];
+    yield collections[at % 10] ?? ['SET', key, value];
+    if (at % 7 === 0) yield ['EXPIRE', key, '36000'];
+  }
+}
+
 const READS: Readonly<Record<string, (key: string) => Arguments>> = {
   string: (key) => ['GET', key],
   list: (key) => ['LRANGE', key, '0', '-1'],
