@@ -92,7 +92,11 @@ describe('omnikv run', () => {
   it('names the variable that raises its heap budget, which its metrics show', async () => {
     await cluster.ok('init', '--nodes', '1');
     const budget = async (): Promise<number> => {
-      return Number(/^omnikv_heap_budget_bytes (\d+)$/m.exec(await cluster.ok('metrics'))?.[1]);
+      return Number(
+        /^omnikv_heap_budget_bytes (\d+)$/m.exec(
+          await cluster.ok('metrics', '--timeout', '60s'),
+        )?.[1],
+      );
     };
     const withHeap = async (megabytes: number): Promise<RunProcess> => {
       const NODE_OPTIONS = `--max-semi-space-size=8 --max-old-space-size=${megabytes}`;
@@ -103,15 +107,18 @@ describe('omnikv run', () => {
     const small = await withHeap(48);
     const smallBytes = await budget();
     const put = (key: string) => ['put', key, '--text', '-', '--timeout', '60s'];
-    let stderr = '';
-    for (let count = 0; stderr === '' && count < 30; count++) {
-      ({ stderr } = await cluster.run(put(`key${count}`), { input: 'x'.repeat(1_000_000) }));
+    const input = 'x'.repeat(1_000_000);
+    let last = await cluster.run(put('key'), { input });
+    for (let count = 0; last.status === 0 && count < 30; count++) {
+      last = await cluster.run(put(`key${count}`), { input });
     }
-    expect(stderr).toContain('(NODE_OPTIONS=--max-old-space-size=MEGABYTES in the environment');
+    expect(last.stderr).toContain(
+      '(NODE_OPTIONS=--max-old-space-size=MEGABYTES in the environment',
+    );
     await small.stop('SIGTERM');
     await withHeap(256);
     expect(await budget()).toBeGreaterThan(smallBytes);
-    expect((await cluster.run(put('more'), { input: 'x'.repeat(1_000_000) })).status).toBe(0);
+    expect((await cluster.run(put('more'), { input })).status).toBe(0);
   });
 
   it('warns about a token that every user can read', async () => {
