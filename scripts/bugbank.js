@@ -61,10 +61,10 @@ function prepare(mutant, applyEdits) {
   return directory;
 }
 
-function hunt(directory) {
+function hunt(directory, firstSeed = 1n) {
   return new Promise((done) => {
     const args = [directory, join(place, 'source'), String(options.cap), String(options.minutes)];
-    const child = spawn(process.execPath, [worker, ...args], {
+    const child = spawn(process.execPath, [worker, ...args, String(firstSeed)], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     let text = '';
@@ -112,7 +112,7 @@ const total = waiting.length;
 
 async function work() {
   for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
-    const found = await hunt(prepare(mutant, applyEdits));
+    const found = await hunt(prepare(mutant, applyEdits), mutant.firstSeed);
     results.push({ mutant, found });
     process.stdout.write(`${String(mutant.id).padStart(3)} ${describe(found)}\n`);
   }

@@ -1,14 +1,14 @@
 /**
- * One mutant over the seeds 1, 2, 3 … until one is noticed. For scripts/bugbank.js.
+ * One mutant over consecutive seeds until one is noticed. For scripts/bugbank.js.
  *
- * Arguments: the place of the mutant, that of the source, the cap of seeds and of minutes. Writes one
- * line of JSON.
+ * Arguments: the place of the mutant, that of the source, the cap of seeds and of minutes, and the
+ * first seed. Writes one line of JSON.
  */
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const [mutantPlace, sourcePlace, capText, minutesText] = process.argv.slice(2);
+const [mutantPlace, sourcePlace, capText, minutesText, firstSeedText] = process.argv.slice(2);
 
 async function simulatorAt(place) {
   const file = join(place, 'src/core/simulator/index.js');
@@ -32,7 +32,7 @@ const endsAtMs = Date.now() + Number(minutesText) * 60_000;
 
 function hunt() {
   let tried = 0;
-  for (let seed = 1n; tried < Number(capText) && Date.now() < endsAtMs; seed++) {
+  for (let seed = BigInt(firstSeedText); tried < Number(capText) && Date.now() < endsAtMs; seed++) {
     tried += 1;
     const violation = violationOf(mutated, seed);
     if (violation === undefined || violationOf(source, seed) !== undefined) continue;

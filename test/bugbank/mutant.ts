@@ -25,6 +25,8 @@ export interface Mutant {
   readonly edits: readonly Edit[];
   /** Passes on the source as it is; throws where the bug shows. */
   readonly kill: (load: Load) => void | Promise<void>;
+  /** The seed at which the search in the simulator begins. Default: 1. */
+  readonly firstSeed?: bigint;
   /** Where no seed of the simulator can see it: why. */
   readonly unseenBySimulator?: string;
 }

@@ -13,12 +13,13 @@ import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
+import { REDIS_MUTANTS } from './mutants/redis.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 94;
+export const INCIDENT_COUNT = 106;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -33,6 +34,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COORDINATION_MUTANTS,
   ...ACCESS_MUTANTS,
   ...USER_MACHINE_MUTANTS,
+  ...REDIS_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

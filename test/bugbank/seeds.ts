@@ -1,8 +1,8 @@
 /**
  * For each mutant the first seed of the simulator that notices it, as `npm run bugbank` found it.
  *
- * The hunt tries the seeds 1, 2, 3 …: a seed up to 1,000 is one of the simulator's own tests. Written
- * anew by `npm run bugbank -- --write`, as whatever changes what a seed does may require.
+ * The hunt tries consecutive seeds from the mutant's `firstSeed`, as the simulator's own tests do.
+ * Written anew by `npm run bugbank -- --write`, as whatever changes what a seed does may require.
  */
 
 /** By the number of the mutant. */

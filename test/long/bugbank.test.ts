@@ -6,7 +6,9 @@ import { MUTANTS } from '../bugbank/mutants.js';
 import { isNoticedBySimulator } from '../bugbank/noticed-by-simulator.js';
 import { SEEDS } from '../bugbank/seeds.js';
 
-const EASY = MUTANTS.filter(({ id }) => (SEEDS.get(id) ?? Infinity) <= 12);
+const EASY = MUTANTS.filter(
+  ({ id, firstSeed = 1n }) => (SEEDS.get(id) ?? Infinity) < firstSeed + 12n,
+);
 
 it.each(EASY)('the simulator notices mutant $id: $title', { timeout: 900_000 }, async ({ id }) => {
   expect(await isNoticedBySimulator(id, 200), `npm run bugbank -- --only ${id}`).toBe(true);

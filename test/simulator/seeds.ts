@@ -6,6 +6,8 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
+import { REDIS_MARKS } from '../../src/core/simulator/base/marks.js';
+import { FIRST_REDIS_SEED } from '../../src/core/simulator/base/plan.js';
 import { MARKS, simulate } from '../../src/core/simulator/index.js';
 
 const SEEDS_PER_TEST = 25;
@@ -46,7 +48,9 @@ export function describeSeeds(first: number, count: number): void {
     afterAll(() => {
       if (count < ENOUGH_SEEDS) return;
       // What is never met proves nothing (a hole in the generators, or in the marks).
-      expect(MARKS.filter((mark) => !met.has(mark) && !RARE.has(mark))).toEqual([]);
+      const ofRedis: ReadonlySet<string> = new Set(REDIS_MARKS);
+      const wanted = MARKS.filter((mark) => ofRedis.has(mark) === first >= FIRST_REDIS_SEED);
+      expect(wanted.filter((mark) => !met.has(mark) && !RARE.has(mark))).toEqual([]);
     });
   });
 }

@@ -131,6 +131,7 @@ export class RelayMarks {
       const isFar = message.hopsLeft === 1;
       this.#marks.hit(isFar ? 'request relayed over two hops' : 'request relayed');
     }
+    if (message.kind === 'busy') this.#marks.hit('busy notice sent');
     if (message.kind !== 'chunk' || message.bytes === undefined) return;
     const key = `${to} ${message.snapshotIdx}`;
     if ((this.#sources.get(key) ?? from) !== from) {

@@ -7,7 +7,7 @@
  */
 
 import { checkHistory } from '../checker/index.js';
-import { drawPlan } from './base/plan.js';
+import { drawPlan, FIRST_REDIS_SEED, type RunPlan } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import {
   checkFetches,
@@ -65,6 +65,7 @@ export type SimulationVerdict =
     };
 
 const COORDINATING_CLIENTS = [4, 5];
+const REDIS_CLIENTS = [6, 7];
 const DEFAULT_SAFETY_MS = 6_000;
 /** The checker's step limit, which is far more than the history of a run needs. */
 const MAX_CHECK_STEPS = 5_000_000;
@@ -72,7 +73,8 @@ const MAX_CHECK_STEPS = 5_000_000;
 export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
-  const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs });
+  const mayUseRedis = workload === undefined && options.seed >= FIRST_REDIS_SEED;
+  const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs, mayUseRedis });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.
   const nemesisBox: { nemesis?: Nemesis } = {};
@@ -94,6 +96,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   for (const pid of world.pids) world.start(pid);
   for (const client of world.clients.values()) client.start();
   nemesis.start();
+  startRedisClients(world, plan);
   const { coordination } = plan;
   if (coordination !== undefined && workload === undefined) {
     world.run(Math.min(coordination.startMs, safetyMs / 2) * 1_000);
@@ -111,6 +114,13 @@ export function simulate(options: SimulationOptions): SimulationReport {
   if (world.violation === undefined) checkFetches(world);
   if (world.violation === undefined) checkEnd(world);
   return report(options, world, plan.faults);
+}
+
+function startRedisClients(world: World, { redis, safetyMs }: RunPlan): void {
+  if (redis === undefined) return;
+  world.queue.after(Math.min(redis.startMs, safetyMs / 2) * 1_000, () => {
+    for (const id of REDIS_CLIENTS) world.addRedisClient(id, redis).start();
+  });
 }
 
 /** Runs the checks that need the complete run. */

@@ -17,6 +17,7 @@ import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
 import { CoordinationMix } from './clients/coordination-mix.js';
 import { Holders, LockUser } from './clients/lock-user.js';
 import { machineMix } from './clients/machine-mix.js';
+import { RedisUser } from './clients/redis-user.js';
 import { Watcher } from './clients/watcher.js';
 import { SimulatedClient } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
@@ -45,7 +46,7 @@ import type { CutLink } from './network/partitions.js';
 import { SimulatedNetwork } from './network/simulated-network.js';
 import type { LinkWeather } from './network/path.js';
 import { PeerReceiver } from './node/peer-traffic.js';
-import type { CoordinationPlan, RunPlan } from './base/plan.js';
+import type { CoordinationPlan, RedisPlan, RunPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import type { Workload } from './base/workload.js';
 import { RecordedHistory } from './recorded-history.js';
@@ -206,6 +207,27 @@ export class World {
           return new Watcher({ process, prng: prng.split(`watcher ${i}`), log, marks });
         }),
       ],
+    });
+    this.clients.set(id, client);
+    return client;
+  }
+
+  /** Adds a client that sends batches of Redis commands, without starting it. */
+  addRedisClient(id: number, plan: RedisPlan): SimulatedClient {
+    const prng = this.#options.prng.split(`client ${id}`);
+    const { invariants, marks } = this;
+    const client = new SimulatedClient({
+      id,
+      prng,
+      queue: this.queue,
+      network: this.clientNetwork,
+      history: this.history.recorder,
+      plan: { ...drawClientPlan(prng.split('plan')), callerCount: 0 },
+      actorsFor: (process) =>
+        Array.from({ length: plan.userCount }, (_, i) => {
+          const name = `u${id}.${i}`;
+          return new RedisUser({ name, process, plan, prng: prng.split(name), invariants, marks });
+        }),
     });
     this.clients.set(id, client);
     return client;

@@ -5,6 +5,22 @@
  * really reached, and a mark that is never hit is a gap in the coverage.
  */
 
+/** Only the runs with Redis clients reach these marks. */
+export const REDIS_MARKS = [
+  'Redis batch executed',
+  'Redis batch answered in part',
+  'outcome of a Redis batch unknown',
+  'Redis read checked',
+  'Redis read stopped at an overdue key',
+  'overdue key deleted by a round',
+  'collection expired',
+  'EXEC with watched keys committed',
+  'EXEC aborted by a watched key',
+  'Redis script discarded',
+  'Redis command rejected by a full store',
+  'busy notice sent',
+] as const;
+
 export const MARKS = [
   'leader ready',
   'leadership lost',
@@ -85,6 +101,7 @@ export const MARKS = [
   'watch synced with the state',
   'watch history gone',
   'invitation redeemed',
+  ...REDIS_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

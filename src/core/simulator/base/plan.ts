@@ -18,6 +18,7 @@ export type DiskPlan = Readonly<ReturnType<typeof drawDisk>>;
 export type CrashWeights = Readonly<ReturnType<typeof drawCrash>>;
 export type NetworkPlan = Readonly<ReturnType<typeof drawNetwork>>;
 export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
+export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
@@ -30,9 +31,16 @@ export const MAX_NODES = 14;
 /** No clock runs faster or slower than true time by more than this fraction. */
 export const MAX_CLOCK_DRIFT = 0.04;
 
+/**
+ * Half of the runs from this seed on have Redis clients. The lower seeds have none, so the seeds that
+ * the bug bank records for other mutants do not depend on Redis commands.
+ */
+export const FIRST_REDIS_SEED = 1_001n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
+  readonly mayUseRedis?: boolean;
 }
 
 export function drawPlan(prng: Prng, options: DrawOptions) {
@@ -42,6 +50,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const network = drawNetwork(prng.split('network'), faults);
   const nemesis = drawNemesis(prng.split('nemesis'), faults);
   const isCoordinating = prng.split('coordinates').chance(0.4);
+  const usesRedis = options.mayUseRedis === true && prng.split('uses Redis').chance(0.5);
   const clientCount = prng.split('clients').int(1, 3);
   return {
     /**
@@ -50,6 +59,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
      * of these features, even if this is set.
      */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
+    redis: usesRedis ? drawRedis(prng.split('Redis')) : undefined,
     cluster,
     disk,
     network,
@@ -126,6 +136,23 @@ export function drawCoordination(prng: Prng) {
     },
     /** The share of transactions with the statements of the Redis gateway. */
     guardedShare: prng.pick([0, 0, 0.3]),
+  };
+}
+
+/** How the clients use Redis commands, which need feature level 4. */
+function drawRedis(prng: Prng) {
+  return {
+    startMs: prng.pick([0, 0, 700]),
+    /** The users of one client share its connections and sessions. */
+    userCount: prng.pick([1, 2, 3]),
+    thinkUs: prng.pick([5_000, 30_000, 100_000]),
+    maxTtlMs: prng.pick([10, 50, 500]),
+    /** The share of calls that are native writes of the keys of the Redis commands. */
+    nativeShare: prng.pick([0, 0.2, 0.5]),
+    /** Whether some native writes set a small quota. */
+    hasQuota: prng.chance(0.3),
+    /** How often a script exceeds its budget, for which the nodes hold their clocks (G13). */
+    greedyShare: prng.pick([0, 0, 0.3]),
   };
 }
 

@@ -62,6 +62,15 @@ const BUG_ERRORS: readonly ErrorId[] = [
   'OMNIKV_INTERNAL',
 ];
 
+/** Fails if the error of a call, or one of its causes, can only mean a bug. */
+export function assertNoBug(call: string, error: OmnikvError): void {
+  for (let cause: unknown = error; cause instanceof Error; cause = cause.cause) {
+    const code = errorIdOf(cause);
+    const isBug = code !== undefined && BUG_ERRORS.includes(code);
+    assert(!isBug, `a ${call} ended with ${error.code}: ${error.message}`);
+  }
+}
+
 export class Caller {
   readonly #options: CallerOptions;
   readonly #mix: Mix;
@@ -161,11 +170,7 @@ export class Caller {
 
   #failed(call: Call, error: OmnikvError): void {
     const { plan } = this.#options;
-    for (let cause: unknown = error; cause instanceof Error; cause = cause.cause) {
-      const code = errorIdOf(cause);
-      const isBug = code !== undefined && BUG_ERRORS.includes(code);
-      assert(!isBug, `a ${call.operation.kind} ended with ${error.code}: ${error.message}`);
-    }
+    assertNoBug(call.operation.kind, error);
     if (error instanceof UnknownOutcomeError) {
       const { requestId } = error;
       const isRepeated = requestId !== undefined && this.#choices.chance(plan.repeatShare);

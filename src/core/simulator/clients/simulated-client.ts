@@ -19,7 +19,7 @@ import type { ClientNetwork } from './client-network.js';
 import { drawClientPlan, type ClientPlan } from './client-plan.js';
 import type { Mix } from './operation-mix.js';
 
-/** One activity of a client process: a caller, a watcher or a user of locks. */
+/** One activity of a client process: a caller, a watcher, or a user of locks or of Redis. */
 export interface Actor {
   /** Whether nothing is pending and nothing will be started. */
   readonly isIdle: boolean;
@@ -28,9 +28,12 @@ export interface Actor {
   stopNew(): void;
 }
 
-/** What actors use to reach the cluster. This sender knows all nodes and is never closed. */
+/** What actors use to reach the cluster. */
 export interface ClientProcess {
+  /** This sender knows all nodes and is never closed. */
   readonly sender: Sender;
+  /** Returns the callers' current handle, which may know only one node, and may be closed. */
+  readonly handle: () => Sender;
   readonly ports: ClientPorts;
 }
 
@@ -89,7 +92,8 @@ export class SimulatedClient {
         mix: options.mixFor?.(id * MAX_CALLERS + index, prng.split(`mix ${index}`)),
       });
     });
-    const others = options.actorsFor?.({ sender: this.#openHandle(false), ports }) ?? [];
+    const handle = (): Sender => this.#handle;
+    const others = options.actorsFor?.({ sender: this.#openHandle(false), handle, ports }) ?? [];
     this.#actors = [...this.#callers, ...others];
     if (plan.closeEveryMs < Infinity) this.#closeLater(plan.closeEveryMs, prng.split('closing'));
   }

@@ -19,6 +19,7 @@ import { CoordinationCheck, type CoordinationOptions, type Execution } from './c
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
+import { RedisCheck } from './redis.js';
 
 const REDIS_BATCH = { kind: 'redis', batch: new Uint8Array() } as const;
 
@@ -54,6 +55,7 @@ export class Application {
   readonly #arrivalsUs = new Map<string, number>();
   readonly #nowUs: () => number;
   readonly coordination: CoordinationCheck;
+  readonly redis: RedisCheck;
   readonly #access: AccessCheck;
 
   constructor(
@@ -65,7 +67,8 @@ export class Application {
     this.#machine = newStateMachine(REPLAYING);
     this.#decided = decided;
     this.#nowUs = options.nowUs;
-    this.coordination = new CoordinationCheck(this.#machine, options);
+    this.redis = new RedisCheck(this.#machine, options);
+    this.coordination = new CoordinationCheck(this.#machine, options, this.redis);
     this.#access = new AccessCheck(this.#machine, options.mark);
   }
 
@@ -217,6 +220,7 @@ export class Application {
       this.#replies.push(reply);
       const execution = this.#rememberOutcome(command, { idx, reply });
       this.coordination.onFolded(idx, command, execution);
+      this.redis.onFolded(idx, command, execution);
       this.#access.onFolded(idx, command, execution?.reply);
       if (machine.appliedIdx % DIGEST_INTERVAL === 0) {
         this.#digests.set(machine.appliedIdx, machine.digest());

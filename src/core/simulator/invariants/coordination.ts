@@ -7,7 +7,7 @@
  * machine did. Unlike any node it knows the true time at which each request arrived.
  */
 
-import { NETWORK_LEVEL } from '../../kv/model/format-constants.js';
+import { NETWORK_LEVEL, REDIS_LEVEL } from '../../kv/model/format-constants.js';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import type { Value } from '../../kv/model/value.js';
@@ -17,9 +17,9 @@ import type { Effect } from '../../kv/redis/effect.js';
 import { nativeKeyOf } from '../../kv/redis/native-keys.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import type { AnswerTo, RequestOf } from '../../wire/requests.js';
-import { MAX_CLOCK_DRIFT } from '../base/plan.js';
 import type { Mark } from '../base/marks.js';
 import { InvariantViolation } from './invariant-violation.js';
+import { checkLeaseEnd, type Lease } from './leases.js';
 
 /**
  * The bytes that the manual says each key and ticket adds to the quota's usage. They are repeated
@@ -28,6 +28,8 @@ import { InvariantViolation } from './invariant-violation.js';
 const KEY_BYTES = 96;
 const TICKET_BYTES = 256;
 
+const LEVELS: Partial<Record<Command['kind'], number>> = { clock: 2, effects: REDIS_LEVEL };
+
 const utf8 = new TextEncoder();
 
 /** The first execution of a request. `arrivedUs` is when it first reached any node. */
@@ -35,12 +37,6 @@ export interface Execution {
   readonly operation: Operation;
   readonly reply: OperationReply;
   readonly arrivedUs: number;
-}
-
-interface Lease {
-  readonly ttlMs: number;
-  readonly arrivedUs: number;
-  readonly appliedUs: number;
 }
 
 interface KnownTicket {
@@ -54,6 +50,12 @@ interface KnownTicket {
 export interface CoordinationOptions {
   readonly nowUs: () => number;
   readonly mark: (mark: Mark) => void;
+}
+
+interface KeyListener {
+  /** The entry that is being applied has changed a native key or its TTL. */
+  onNativeChange(key: string): void;
+  onEffect(effect: Effect): void;
 }
 
 export class CoordinationCheck {
@@ -75,16 +77,26 @@ export class CoordinationCheck {
   #quotaBytes = Infinity;
   #level = 1;
 
-  /** `machine` is the reference state machine, which applies ("folds") the decided log once. */
-  constructor(machine: KvStateMachine, options: CoordinationOptions) {
+  /**
+   * `machine` is the reference state machine, which applies ("folds") the decided log once. It has
+   * only one observer, so this class passes the changes on to `next`.
+   */
+  constructor(machine: KvStateMachine, options: CoordinationOptions, next: KeyListener) {
     this.#machine = machine;
     this.#options = options;
+    const onChange = (change: KeyChange): void => {
+      this.changes.push(change);
+      next.onNativeChange(change.key);
+    };
     machine.store.observe({
-      onPut: (index, key, value) => this.changes.push({ kind: 'put', index, key, value }),
-      onDelete: (index, key, isExpired) =>
-        this.changes.push({ kind: 'delete', index, key, isExpired }),
+      onPut: (index, key, value) => onChange({ kind: 'put', index, key, value }),
+      onDelete: (index, key, isExpired) => onChange({ kind: 'delete', index, key, isExpired }),
+      onTouch: (key) => next.onNativeChange(key),
       onTicket: (ticket) => this.#changedTickets.add(ticket),
-      onEffect: (_index, effect) => this.#effects.push(effect),
+      onEffect: (_index, effect) => {
+        this.#effects.push(effect);
+        next.onEffect(effect);
+      },
       onLoaded: () => undefined,
     });
   }
@@ -98,8 +110,10 @@ export class CoordinationCheck {
     return this.#level;
   }
 
-  get leaseCount(): number {
-    return this.#leases.size + this.#tickets.size;
+  /** The TTLs of all native keys and tickets, by name. */
+  get leases(): readonly (readonly [string, Lease])[] {
+    const tickets = [...this.#tickets].map(([id, { lease }]) => [`ticket ${id}`, lease] as const);
+    return [...this.#leases, ...tickets];
   }
 
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
@@ -111,16 +125,6 @@ export class CoordinationCheck {
     if (this.#changedTickets.size > 0) this.#onTickets(index, execution?.operation);
     this.#effects.length = 0;
     this.#checkUsage(index);
-  }
-
-  /** Checks for overdue expiries, given that a leader has served since `healthySinceUs`. */
-  checkOverdue(healthySinceUs: number, allowanceMs: number): void {
-    const tickets = [...this.#tickets].map(([id, { lease }]) => [`ticket ${id}`, lease] as const);
-    for (const [name, { ttlMs, appliedUs }] of [...this.#leases, ...tickets]) {
-      const livedMs = (this.#options.nowUs() - Math.max(appliedUs, healthySinceUs)) / 1_000;
-      if (livedMs <= ttlMs / (1 - MAX_CLOCK_DRIFT) + allowanceMs) continue;
-      throw new InvariantViolation(22, `${name} has lived ${livedMs} ms with a TTL of ${ttlMs} ms`);
-    }
   }
 
   /** Checks a node's response to one poll of a watch against the log. */
@@ -155,7 +159,7 @@ export class CoordinationCheck {
       if (this.changes.length > 0) this.#options.mark('level raised in a cluster with data');
     }
     const needed =
-      'operation' in command ? levelOf(command.operation) : command.kind === 'clock' ? 2 : 1;
+      'operation' in command ? levelOf(command.operation) : (LEVELS[command.kind] ?? 1);
     if (needed <= this.#level) return;
     throw new InvariantViolation(
       26,
@@ -238,6 +242,10 @@ export class CoordinationCheck {
     const key = 'key' in effect ? nativeKeyOf(effect.db, effect.key) : undefined;
     const keepsTtl = effect.kind === 'patch' || (effect.kind === 'set' && effect.keepsTtl);
     if (key === undefined || keepsTtl) return;
+    // If the entry sets an overdue key again, only this effect shows that the key has expired.
+    if (effect.kind === 'drop' && effect.isExpired && this.#leases.has(key)) {
+      this.#checkEnd(`key ${key}`, this.#leases.get(key), this.appliedIdx - 1);
+    }
     const ttlMs = effect.kind === 'expire' ? effect.ttlMs : undefined;
     if (ttlMs === undefined || this.#machine.store.get(key) === undefined) this.#leases.delete(key);
     else this.#leases.set(key, leaseOf(ttlMs));
@@ -321,13 +329,7 @@ export class CoordinationCheck {
   }
 
   #checkEnd(name: string, lease: Lease | undefined, index: number): void {
-    if (lease === undefined) {
-      throw new InvariantViolation(21, `${name} has no TTL, but expired at entry ${index}`);
-    }
-    const livedMs = (this.#options.nowUs() - lease.arrivedUs) / 1_000;
-    if (livedMs >= lease.ttlMs / (1 + MAX_CLOCK_DRIFT)) return;
-    const what = `expired at entry ${index} after ${livedMs} of ${lease.ttlMs} ms`;
-    throw new InvariantViolation(21, `${name} ${what}`);
+    checkLeaseEnd(name, lease, { index, nowUs: this.#options.nowUs() });
   }
 
   #checkUsage(index: number): void {

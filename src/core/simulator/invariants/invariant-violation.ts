@@ -38,6 +38,10 @@ export const INVARIANTS = {
   29: 'an invitation is redeemed once, and exactly the redeemed and unrevoked names have credentials',
   30: "all replicas of a user's machine have equal results and states",
   31: "a command of a user's machine that throws changes nothing",
+  32: 'the replies and effects of a Redis batch are those of its commands at the index of its entry',
+  33: 'a Redis batch takes effect once if it is acknowledged, never if it is rejected, else at most once',
+  34: 'a batch of Redis reads sees one applied state between its start and its end',
+  35: 'effects are never forwarded, and are decided only at the index for which they were computed',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

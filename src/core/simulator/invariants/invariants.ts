@@ -5,8 +5,8 @@
  * | hook             | when                                             | checks            |
  * |------------------|--------------------------------------------------|-------------------|
  * | `afterEvent`     | after every event that a live node handled       | 1 2 4 5 6 8* 12 17 18 |
- * | `onSend`         | a message leaves its node                        | 1 4 5 8 12 17     |
- * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 28 29 |
+ * | `onSend`         | a message leaves its node                        | 1 4 5 8 12 17 35  |
+ * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 28 29 32 33 35 |
  * | `onChanges`      | a node answers a watch                           | 24                |
  * | `onLoaded`       | the state machine has loaded a snapshot          | 7 15              |
  * | `onRemoved`      | the removal of a file has become durable         | 8 15 16           |
@@ -40,6 +40,7 @@ import type { ConfigurationHistory } from './configuration-history.js';
 import { Leadership } from './leadership.js';
 import { MembershipCheck } from './membership.js';
 import type { ObservedNode } from './observed-node.js';
+import { checkForwarded, type RedisCheck } from './redis.js';
 import { SnapshotFold } from './snapshot-fold.js';
 import { checkMessageSize, checkQueues } from './queue-limits.js';
 
@@ -102,6 +103,10 @@ export class Invariants {
     return this.#application.coordination;
   }
 
+  get redis(): RedisCheck {
+    return this.#application.redis;
+  }
+
   /** A client's write has reached a node. */
   onRequested(command: Command): void {
     this.#application.onRequested(command);
@@ -131,6 +136,7 @@ export class Invariants {
       this.#membership.checkMessage(node, body);
       this.#agreement.checkMessage(node, body);
       checkMessageSize(node.pid, body);
+      if (body.kind === 'proposalForward') checkForwarded(node.pid, body.entries);
     });
   }
 

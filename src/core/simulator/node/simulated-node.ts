@@ -9,6 +9,7 @@
 
 import { OmnikvError } from '../../errors.js';
 import type { Command, CommandReply, KvStateMachine } from '../../kv/index.js';
+import { REDIS_TRIAL_WORK } from '../../limits.js';
 import { membershipOf, type FlexibleQuorum, type Membership } from '../../membership.js';
 import type { Message } from '../../omnipaxos/model/messages.js';
 import { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
@@ -306,6 +307,8 @@ export class SimulatedNode implements ObservedNode {
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.coordination && { historySizes: plan.coordination.historySizes }),
       ...(plan.coordination?.knowsVersions === true && { versionOf: () => Infinity }),
+      // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
+      ...(plan.redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
       firstRelayId: this.life * 2 ** 32,
       snapshots: {
         store: opened.snapshots,
