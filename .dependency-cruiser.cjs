@@ -38,7 +38,7 @@ const MODULES = {
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
   compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
-  simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client'] },
+  simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'keyspace/batch', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'keyspace/model'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/node-random', BALLOT, LINK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'platform', 'storage', 'transport/health-server', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },

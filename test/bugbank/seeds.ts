@@ -1,5 +1,5 @@
 /**
- * For each mutant the first seed of the simulator that notices it, as `npm run bugbank` found it.
+ * For each mutant, a seed of the simulator that notices it.
  *
  * The hunt tries consecutive seeds from the mutant's `firstSeed`, as the simulator's own tests do.
  * Written anew by `npm run bugbank -- --write`, as whatever changes what a seed does may require.
@@ -66,4 +66,14 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [90, 20n],
   [93, 2n],
   [94, 2n],
+  [96, 1006n],
+  [97, 1006n],
+  [98, 1005n],
+  [99, 1005n],
+  [101, 1008n],
+  [102, 1008n],
+  [103, 1011n],
+  [104, 1011n],
+  [105, 1018n],
+  [106, 1005n],
 ]);

@@ -15,6 +15,7 @@ import type { Message } from '../../omnipaxos/model/messages.js';
 import { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
 import type { Logger, Random, SyncPace } from '../../platform/ports/index.js';
 import { Replica } from '../../replica/replica.js';
+import type { ReplicaOptions } from '../../replica/replica-options.js';
 import { TickDriver } from '../../replica/tick-driver.js';
 import {
   bytesCodec,
@@ -305,10 +306,7 @@ export class SimulatedNode implements ObservedNode {
       tickMs: cluster.tickMs,
       // Only runs with a user's machine simulate the Unix time. The nodes' clocks drift apart.
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
-      ...(plan.coordination && { historySizes: plan.coordination.historySizes }),
-      ...(plan.coordination?.knowsVersions === true && { versionOf: () => Infinity }),
-      // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
-      ...(plan.redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
+      ...optionsForClients(plan),
       firstRelayId: this.life * 2 ** 32,
       snapshots: {
         store: opened.snapshots,
@@ -401,6 +399,16 @@ export class SimulatedNode implements ObservedNode {
     };
     return { info: log, warn: log, error: log };
   }
+}
+
+/** The settings of a replica that depend on the features that the run's clients use. */
+function optionsForClients({ coordination, redis }: RunPlan): Partial<ReplicaOptions> {
+  return {
+    ...(coordination && { historySizes: coordination.historySizes }),
+    ...(coordination?.knowsVersions === true && { versionOf: () => Infinity }),
+    // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
+    ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
+  };
 }
 
 /** Whether a start failed permanently, because the node does not trust its data. */
