@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.js';
 import { startTlsGateway } from '../support/tls-gateway.js';
-import { PYTHON } from './flows.js';
+import { PYTHON } from './programs.js';
 
 const NODE_PROGRAM = `
 import Redis from 'ioredis';

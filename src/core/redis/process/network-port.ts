@@ -34,6 +34,8 @@ export interface NetworkPortOptions {
 
 /** Without keep-alive, a client whose host has died would stay blocked or subscribed for ever. */
 const TCP_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
+/** A JVM that has just started can need many seconds for its first handshake, if it has little CPU. */
+const HANDSHAKE_TIMEOUT_MS = 20_000;
 const NOT_TLS = '-ERR this port needs TLS: use a rediss:// URL, or redis-cli --tls\r\n';
 
 export class NetworkPort {
@@ -59,6 +61,7 @@ export class NetworkPort {
       limit: options.handshakeLimit,
       scheduler: realScheduler,
       isPublic: true,
+      timeoutMs: HANDSHAKE_TIMEOUT_MS,
       notTlsReply: NOT_TLS,
       start: (raw) => void this.#tls?.emit('connection', raw),
       onDropped: (address, cause, reason) => this.#dropped(address, cause, reason),

@@ -47,8 +47,7 @@ export async function runGateway(
   try {
     const client = await connectToCluster(location);
     const server = new GatewayServer({ ...settings, client, cluster: directory, logger });
-    if (settings.network?.tls !== undefined)
-      options.onReloadable(() => server.reloadCertificate());
+    if (settings.network?.tls !== undefined) options.onReloadable(() => server.reloadCertificate());
     if (cluster === undefined) await serveSocket(server, options);
     else
       await serveDirectory({

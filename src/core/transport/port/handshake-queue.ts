@@ -31,6 +31,8 @@ export interface HandshakeQueueOptions {
    * then always evicts an older one, and handshakes that stall hold no others back.
    */
   readonly isPublic?: boolean;
+  /** The time for a handshake. Default: `NETWORK_HANDSHAKE_TIMEOUT_MS`. */
+  readonly timeoutMs?: number;
   /** Sent to a caller that does not speak TLS. */
   readonly notTlsReply?: string;
   /** Starts the handshake. The bytes that were read have been put back into the socket. */
@@ -80,7 +82,7 @@ export class HandshakeQueue {
     const key = keyOf(raw);
     const stale = this.#entries.get(key);
     if (stale !== undefined) this.#destroy(stale);
-    const timeout = this.#timeoutOf(key, NETWORK_HANDSHAKE_TIMEOUT_MS);
+    const timeout = this.#timeoutOf(key, this.#options.timeoutMs ?? NETWORK_HANDSHAKE_TIMEOUT_MS);
     const entry: Entry = { raw, key, address, isFromNode, chunks: [], timeout };
     this.#entries.set(key, entry);
     this.#silent.add(entry);
