@@ -38,8 +38,8 @@ describe.skipIf(!hasRedis)('the gateway and redis-server', () => {
   beforeAll(async () => {
     const args = ['--port', '0', '--unixsocket', paths[1], '--save', ''];
     server = execa('redis-server', args, { cwd: cluster.directory, reject: false });
-    await cluster.ok('init', '--nodes', '1');
-    await cluster.ok('start', 'redis');
+    await cluster.ok('init', '--nodes', '1', '--redis');
+    await cluster.ok('start');
     await untilListening(paths[1]);
   });
   afterAll(async () => {
