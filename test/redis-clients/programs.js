@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { execa, execaSync } from 'execa';
 
+export const OMNIKV = [process.execPath, join(import.meta.dirname, '../../bin/run.js')];
+
 export const succeeds = (program, ...args) => !execaSync(program, args, { reject: false }).failed;
 
 export const HAS_REDIS_CLI = succeeds('redis-cli', '--version');

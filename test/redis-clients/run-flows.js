@@ -4,10 +4,12 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { execa } from 'execa';
 import { expect } from 'vitest';
 
 import { until } from '../support/until.js';
 import { Clients } from './clients.js';
+import { OMNIKV } from './programs.js';
 
 /** The kills follow the start of a round by these times in turn, so they hit different steps. */
 const KILL_DELAYS_MS = [40, 0, 170, 10, 90];
@@ -26,16 +28,11 @@ export async function runOnce({ open, lacks }, clients, skip) {
   expect(clients.errors).toEqual([]);
 }
 
-/** A busy machine may hold an election at any time, and there is no leader to kill meanwhile. */
-const killLeader = (cluster) =>
+/** A busy machine may hold an election at any time, so this asks until a node leads. */
+const findLeader = ({ dir }) =>
   until(async () => {
-    try {
-      await cluster.crash('leader');
-      return true;
-    } catch (error) {
-      if (error.code !== 'OMNIKV_NO_QUORUM') throw error;
-      return false;
-    }
+    const { failed, stdout } = await execa({ reject: false })`${OMNIKV} leader --json --dir ${dir}`;
+    return !failed && JSON.parse(stdout).leader;
   }, 'a leader');
 
 export async function runThroughKills(flows, cluster, killCount) {
@@ -45,6 +42,8 @@ export async function runThroughKills(flows, cluster, killCount) {
     // After one round, the programs of all flows have started.
     await Promise.all(rounds.map((round) => round(newKey())));
     for (let kills = 0; kills < killCount; kills++) {
+      // The flows keep this process busy, so the leader is found before they start.
+      const leader = await findLeader(cluster);
       // Every flow is in the middle of a round when the leader dies, and runs one more afterwards.
       let isKilled = false;
       const loops = rounds.map(async (round) => {
@@ -52,7 +51,7 @@ export async function runThroughKills(flows, cluster, killCount) {
         await round(newKey());
       });
       const killed = sleep(KILL_DELAYS_MS[kills % KILL_DELAYS_MS.length])
-        .then(() => killLeader(cluster))
+        .then(() => cluster.crash(String(leader)))
         .finally(() => (isKilled = true));
       await Promise.all([...loops, killed]);
       await cluster.recover();

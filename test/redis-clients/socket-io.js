@@ -8,9 +8,8 @@ import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { expect } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
 import { until, untilListening } from '../support/until.js';
-import { startService } from './programs.js';
+import { OMNIKV, startService } from './programs.js';
 
 /** The default of 5 s would make the test depend on the machine's speed. */
 const REQUESTS_TIMEOUT_MS = 60_000;
@@ -39,8 +38,7 @@ async function startSite(clients, url) {
 
 export async function socketIo(clients) {
   const socket = join(clients.dir, 'run/second.sock');
-  const omnikv = [process.execPath, join(ROOT, 'bin/run.js')];
-  startService(clients, [...omnikv, 'redis', '--dir', clients.dir, '--socket', socket]);
+  startService(clients, [...OMNIKV, 'redis', '--dir', clients.dir, '--socket', socket]);
   await untilListening(socket);
   const sites = [
     await startSite(clients, clients.url),
