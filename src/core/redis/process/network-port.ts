@@ -32,7 +32,7 @@ export interface NetworkPortOptions {
   readonly onConnection: (socket: Socket) => void;
 }
 
-/** Without keep-alive, a client whose host has died would stay blocked or subscribed for ever. */
+/** Without keep-alive, a client whose host has died would stay blocked or subscribed forever. */
 const TCP_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
 /** A JVM that has just started can need many seconds for its first handshake, if it has little CPU. */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
