@@ -85,9 +85,6 @@ export default class Run extends ClusterCommand {
       this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
     };
     fitAdvice();
-    if (process.env.OMNIKV_NODE_OPTIONS !== undefined) {
-      logger.warn('variable-ignored', { variable: 'OMNIKV_NODE_OPTIONS', use: 'NODE_OPTIONS' });
-    }
     const makePrivate = (directory: string): void => {
       const count = removeGroupAccess(directory);
       if (count > 0) logger.info('group-access-removed', { count });

@@ -97,6 +97,9 @@ async function run(): Promise<void> {
   const version = readVersion();
   const events = new RecentEvents(logger, nodeClock);
   events.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
+  if (isSupervised && process.env.OMNIKV_NODE_OPTIONS !== undefined) {
+    logger.warn('variable-ignored', { variable: 'OMNIKV_NODE_OPTIONS', use: 'NODE_OPTIONS' });
+  }
   const node = await ServerNode.open({
     layout,
     clusterId,
