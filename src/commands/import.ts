@@ -62,7 +62,7 @@ interface Stored {
 }
 
 export default class Import extends BatchCommand {
-  static override summary = 'Store the keys of a JSON, CSV or .env file, of etcd, Consul or Redis.';
+  static override summary = 'Store the keys of JSON, CSV, .env, etcd, Consul or Redis.';
   static override description =
     'The format is detected: JSON Lines, a JSON array or object, CSV, TSV, .env, etcdctl get -w json ' +
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +

@@ -8,7 +8,7 @@ import { resumeNodes } from '../core/cluster/index.js';
 import { resolveSelectors } from '../core/admin/index.js';
 
 export default class Resume extends ClusterCommand {
-  static override summary = 'Let paused nodes run again, all of them unless some are named.';
+  static override summary = 'Let paused nodes run again, all unless some are named.';
   static override examples = ['<%= config.bin %> resume', '<%= config.bin %> resume 2 --json'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (the paused ones)' }),

@@ -10,7 +10,7 @@ const DEFAULT_INTERVAL_MS = 500;
 
 export default class Top extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Watch the cluster: throughput, nodes, links, and what happens.';
+  static override summary = 'Watch the cluster: throughput, nodes, links and events.';
   static override description =
     'Redraws on a terminal until Ctrl-C; elsewhere each event is a line. Events: leader changes ' +
     'with their reason, links cut and healed, nodes down, paused and back, relays; on a terminal also ' +

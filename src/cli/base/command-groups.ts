@@ -46,7 +46,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     title: 'Keep it running',
     about:
       'Run nodes and the Redis gateway as services, monitor and restart them, and limit the data.',
-    commands: ['run', 'redis', 'metrics', 'restart', 'leader move', 'wait', 'quota'],
+    commands: ['run', 'token', 'redis', 'metrics', 'restart', 'leader move', 'wait', 'quota'],
   },
   {
     title: 'Members',
@@ -56,7 +56,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Other hosts',
     about: 'Let nodes and clients on other hosts join, and take their access away.',
-    commands: ['invite', 'join', 'token', 'access password', 'access list', 'access revoke'],
+    commands: ['invite', 'join', 'access password', 'access list', 'access revoke'],
   },
   {
     title: 'Keep a copy',

@@ -5,8 +5,7 @@ import { listUsers } from '../../core/admin/index.js';
 
 export default class AccessList extends StoreCommand {
   static override readonly effect = 'reads';
-  static override summary =
-    'List the credentials of clients, the Redis users, and the open invitations.';
+  static override summary = 'List credentials, Redis users and open invitations.';
   static override description = 'It shows no secret. omnikv member list shows the nodes.';
   static override examples = [
     '<%= config.bin %> access list',
