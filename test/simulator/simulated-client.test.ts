@@ -135,7 +135,8 @@ test('drawn plans reach every operation, every result and every way of sending',
     if (result !== undefined) results.add(result.kind);
   }
   expect([...operations].sort()).toEqual(['compareAndSet', 'delete', 'get', 'increment', 'put']);
-  expect([...sent].sort()).toEqual(['Get', 'OneShot', 'Register', 'Request']);
+  // A delete with an idempotency key reads its floor by a scan, because its key may hold a collection.
+  expect([...sent].sort()).toEqual(['Get', 'OneShot', 'Register', 'Request', 'scan']);
   const [changed, unchanged] = [
     ['deleted', 'number', 'stored', 'swapped', 'value'],
     ['conditionFailed', 'notANumber'],
