@@ -9,7 +9,7 @@
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
-import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.js';
+import { KEY_OVERHEAD_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
@@ -181,7 +181,9 @@ export class Overlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
-    this.growthBytes += (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
+    const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
+    // Subscriptions take memory but are outside the quota, so dropping one frees none of it.
+    if (growthBytes > 0 || db !== SUBSCRIPTIONS_DATABASE) this.growthBytes += growthBytes;
     return edited;
   }
 

@@ -87,7 +87,7 @@ export const MAX_ADDRESS_BYTES = 259;
 /** The Redis databases that clients can select. */
 export const REDIS_DATABASES = 16;
 /** A further database, in which gateways record their subscriptions. No client can select it. */
-export const SUBSCRIPTIONS_DATABASE = REDIS_DATABASES;
+export const SUBSCRIPTIONS_DATABASE = 16;
 /** The limit on a Redis key or channel. Values, fields and members have `MAX_VALUE_BYTES`. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
 /** The limit on a stream entry: its id, and its fields and values with their lengths. */

@@ -8,20 +8,20 @@
 
 import { createRequire } from 'node:module';
 
-import type { RedisConfig } from '../../config/redis-config.js';
-import { formatEndpoint } from '../../endpoint.js';
-import { OmnikvError } from '../../errors.js';
-import { requireOwner } from '../../platform/node/ownership.js';
-import type { Logger } from '../../platform/ports/index.js';
-import type { GatewayCompanion } from '../../supervision.js';
-import { ensureDirectory } from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { prepareSocketDirectory } from '../directory/socket-directory.js';
-import { requireValid } from '../directory/validate-cluster.js';
-import { checkCopy } from './copied-cluster.js';
-import { dataError } from './launch-nodes.js';
-import { inspectNodes, isLive } from './node-process.js';
-import { serverEntryOf } from './spawn-node.js';
+import type { RedisConfig } from '../config/redis-config.js';
+import { formatEndpoint } from '../endpoint.js';
+import { OmnikvError } from '../errors.js';
+import { requireOwner } from '../platform/node/ownership.js';
+import type { Logger } from '../platform/ports/index.js';
+import type { GatewayCompanion } from '../supervision.js';
+import { ensureDirectory } from './directory/cluster-files.js';
+import type { Cluster } from './directory/find-cluster.js';
+import { prepareSocketDirectory } from './directory/socket-directory.js';
+import { requireValid } from './directory/validate-cluster.js';
+import { checkCopy } from './processes/copied-cluster.js';
+import { dataError } from './processes/launch-nodes.js';
+import { inspectNodes, isLive } from './processes/node-process.js';
+import { serverEntryOf } from './processes/spawn-node.js';
 
 export interface RunHereOptions {
   /** May be omitted if the directory holds only one node. */
@@ -81,7 +81,7 @@ async function superviseGateway(
   pid: number,
   { flags, logger }: NonNullable<RunHereOptions['redis']>,
 ): Promise<GatewayCompanion> {
-  const { GatewaySupervisor } = await import('../redis/gateway-supervisor.js');
+  const { GatewaySupervisor } = await import('./redis/gateway-supervisor.js');
   const layout = cluster.layout.withGateway(cluster.pids.length > 1 ? `redis${pid}` : 'redis');
   const supervisor = new GatewaySupervisor({ ...cluster, layout }, flags, logger);
   await supervisor.start();
@@ -98,7 +98,7 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
 
 /** The file decides where a node listens, so a volume of another node must not go unnoticed. */
 async function requireAddress(cluster: Cluster, pid: number, address: string): Promise<void> {
-  const { loadNodeConfig } = await import('../../config/node-config.js');
+  const { loadNodeConfig } = await import('../config/node-config.js');
   const { network } = loadNodeConfig({
     fileSystem: cluster.fileSystem,
     layout: cluster.layout,
