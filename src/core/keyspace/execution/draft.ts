@@ -14,11 +14,13 @@ export interface DraftMark {
 
 export class Draft {
   readonly #state: State;
-  readonly #writer = new ByteWriter(new Uint8Array(64));
+  readonly #writer: ByteWriter;
   readonly #effects: Effect[] = [];
   overlay: Overlay;
 
-  constructor(state: State) {
+  /** The draft encodes its effects into `buffer` until they outgrow it. */
+  constructor(state: State, buffer: Uint8Array = new Uint8Array(64)) {
+    this.#writer = new ByteWriter(buffer);
     this.#state = state;
     this.overlay = new Overlay(state);
   }

@@ -26,6 +26,7 @@ import { DiscardError, MissingScript } from '../model/errors.js';
 import {
   errorReply,
   NULL_ARRAY,
+  OK,
   type LazyReply,
   type ProtocolVersion,
   type Reply,
@@ -78,8 +79,13 @@ export type BatchOutcome = Executed | { readonly kind: 'long' | 'overdue' };
 
 type UnitOutcome = UnitResult | LazyReply | { readonly kind: Stop | 'long' | 'overdue' };
 
+/** A shared buffer for results. This is safe, as batches run synchronously and are not nested. */
+const scratch = new Uint8Array(32 * 1_024);
+
 const UNIT_UNITS = 20;
 const REPLAY_UNITS = 40;
+/** The most common reply is not encoded again. */
+const ENCODED_OK = '+OK\r\n';
 const DROPPED: UnitResult = { kind: 'reply', reply: '' };
 
 export class Executor {
@@ -113,11 +119,11 @@ export class Executor {
   }
 
   #runUnits(reader: BatchReader, options: BatchOptions, mark: DraftMark): BatchOutcome {
-    const writer = new ByteWriter(new Uint8Array(64));
+    const writer = new ByteWriter(scratch);
     const executed = (end: Stop | 'rest', rest?: Executed['rest']): Executed => {
       endResults(writer, end);
       const effects = this.#options.draft.encodedSince(mark);
-      return { kind: 'executed', effects, results: writer.finish(), rest };
+      return { kind: 'executed', effects, results: writer.copy(), rest };
     };
     beginResults(writer, options.sinceIdx);
     for (let count = 0; ; count++) {
@@ -207,6 +213,10 @@ export class Executor {
   }
 
   #encode(reply: Reply, unit: Unit, context: UnitContext): ByteString {
+    if (reply === OK) {
+      context.countReply(ENCODED_OK.length + 4);
+      return ENCODED_OK;
+    }
     let encoded = '';
     const writer = new ReplyWriter((bytes) => {
       encoded += bytes;

@@ -68,7 +68,7 @@ export const configuration = record<Configuration>({
   lastPid: pid,
 });
 
-const SCRATCH_BYTES = 1_024;
+const SCRATCH_BYTES = 64 * 1_024;
 
 /** A shared buffer for small commands. This is safe, as encoding is synchronous and not nested. */
 const scratch = new Uint8Array(SCRATCH_BYTES);

@@ -10,7 +10,7 @@ import { ALL_RIGHTS, commonRights, type Rights } from '../../keyspace/model/righ
 import type { Scope } from '../../keyspace/execution/unit-context.js';
 import { includesRole } from '../../kv/model/rights.js';
 import { hashKey } from '../../kv/table/key-hash.js';
-import { MAX_REDIS_ALLOCATED_BYTES, REDIS_TRIAL_WORK } from '../../limits.js';
+import { MAX_REDIS_ALLOCATED_BYTES, REDIS_ROUND_BYTES, REDIS_TRIAL_WORK } from '../../limits.js';
 import type { Logger } from '../../platform/ports/index.js';
 import type { Authorizer } from '../access/authorizer.js';
 import type { StateMachine } from '../ports/state-machine.js';
@@ -48,6 +48,8 @@ export class BatchRunner {
   readonly #options: BatchRunnerOptions;
   readonly #users: UserIndex;
   #randomCount = 0;
+  /** Every round reuses this for its effects, which its entries copy. */
+  #buffer: Uint8Array | undefined;
 
   constructor(options: BatchRunnerOptions) {
     this.#options = options;
@@ -57,7 +59,10 @@ export class BatchRunner {
   /** Returns an executor for the applied state. */
   begin(mode: Scope['mode'], freeSpace?: FreeSpace): { executor: Executor; draft: Draft } {
     const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
-    const draft = new Draft(stateMachine.store);
+    const draft = new Draft(
+      stateMachine.store,
+      mode === 'round' ? (this.#buffer ??= new Uint8Array(REDIS_ROUND_BYTES)) : undefined,
+    );
     const executor = new Executor({
       state: stateMachine.store,
       draft,
