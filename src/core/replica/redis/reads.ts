@@ -18,7 +18,7 @@ import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
-  /** The first id of a part. It is far from those of other nodes, and of earlier runs. */
+  /** The first id of a part. Other nodes and earlier runs use distant ids. */
   readonly firstId: number;
 }
 
@@ -91,7 +91,7 @@ export class Reads {
     const executors: Partial<Record<Scope['mode'], Executor>> = {};
     const postponed: WaitingRead[] = [];
     for (const waiting of this.#takeWaiting()) {
-      // A read waits for the removal of an overdue key, but not for ever (V9).
+      // A read waits for the removal of an overdue key, but only briefly (V9).
       const hasWaited = nowMs - (waiting.overdueAtMs ?? nowMs) >= OVERDUE_READ_WAIT_MS;
       const mode = hasWaited ? 'seesOverdue' : 'awaitsExpiry';
       const executor = (executors[mode] ??= runner.begin(mode).executor);
