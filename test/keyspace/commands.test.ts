@@ -272,3 +272,15 @@ test.each([
 ])('the score %d is printed as %s, with a tie rounded to even', (score, text) => {
   expect(formatDouble(score)).toBe(text);
 });
+
+test('a gateway records subscribers only for the topics within its prefix', () => {
+  const redis = new LocalRedis();
+  redis.rights = { mayWrite: true, prefix: 'shop:', db: undefined };
+  const record = (kind: string, name: string): string =>
+    redis.run('omnikv.subscribers', 'gateway', '1000', 'update', kind, name, '1');
+  expect(record('channel', 'bank:news')).toMatch(/^-NOPERM /);
+  expect(record('shard', '+switch-master')).toMatch(/^-NOPERM /);
+  expect(record('pattern', 'shop*')).toMatch(/^-NOPERM /);
+  expect(record('pattern', 'shop:*')).toBe('*2\r\n:0\r\n:1\r\n');
+  expect(record('channel', '+switch-master')).toBe('*2\r\n:1\r\n:2\r\n');
+});

@@ -158,13 +158,15 @@ function describe(args: Arguments, context: Context): Reply {
   return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
 }
 
-function checkTopics([, kind, ...names]: Arguments, context: Context): Reply {
-  for (const name of names) {
-    checkLength(name);
-    context.charge(name.length);
-    if (kind === 'channel' && SENTINEL_CHANNELS.has(name)) continue;
-    context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
-  }
+function checkTopic(context: Context, kind: ByteString, name: ByteString): void {
+  checkLength(name);
+  if (context.rights.prefix === '' || (kind === 'channel' && SENTINEL_CHANNELS.has(name))) return;
+  context.charge(name.length);
+  context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
+}
+
+function checkTopics([, kind = '', ...names]: Arguments, context: Context): Reply {
+  for (const name of names) checkTopic(context, kind, name);
   return OK;
 }
 
@@ -181,6 +183,8 @@ function recordSubscribers(args: Arguments, context: Context): Reply {
   for (let at = 4; at < args.length; at += 3) {
     const [key, field, count] = [`${args[at]!} ${gateway}`, args[at + 1]!, args[at + 2]!];
     if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
+    // The hidden database checks no rights, and every user's PUBLISH examines what is stored there.
+    checkTopic(context, args[at]!, field);
     if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
     else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }
