@@ -75,7 +75,7 @@ export class RedisImport {
       passwordFile === undefined
         ? (address.password ?? passwordOfEnvironment())
         : (await readOption('--password-file', passwordFile)).replace(/\r?\n$/, '');
-    const authority = authorityFile && (await readOption('--redis-ca', authorityFile));
+    const authority = authorityFile === undefined ? undefined : await readAuthority(authorityFile);
     const connection = await RedisConnection.open(
       { ...address, password },
       { authority, timeoutMs: SILENCE_MS },
@@ -165,6 +165,13 @@ function passwordOfEnvironment(): string | undefined {
 
 function placeOf({ db, key }: Place): string {
   return `${db} ${key}`;
+}
+
+/** Node would treat an empty file as no setting, and trust the system's authorities. */
+async function readAuthority(path: string): Promise<string> {
+  const text = await readOption('--redis-ca', path);
+  if (text.includes('CERTIFICATE-----')) return text;
+  throw new OmnikvError('OMNIKV_USAGE', 'the file of --redis-ca holds no certificate in PEM');
 }
 
 async function readOption(flag: string, path: string): Promise<string> {
