@@ -1,8 +1,9 @@
 /** The effects of one round: their encoding for the log, and the overlay that shows them. */
 
+import { ByteReader } from '../../codec/byte-reader.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import type { Collection, Effect } from '../../kv/redis/effect.js';
-import { writeEffect } from '../../kv/redis/effect-codec.js';
+import { readEffect, writeEffect } from '../../kv/redis/effect-codec.js';
 import { Overlay, type State } from './overlay.js';
 
 /** A point to which a draft can return. */
@@ -49,6 +50,21 @@ export class Draft {
   /** Returns a view of the effects since the mark, which is valid until the next `rewind`. */
   encodedSince(mark: DraftMark): Uint8Array {
     return this.#writer.view(mark.sizeBytes);
+  }
+
+  /**
+   * Decodes the effects since the mark as every node will, and throws if the decoder rejects one. In
+   * the log, such an effect would stop all nodes at every start (G11). Commands build their edits
+   * themselves, whereas the other effects are checked where they are created, so this skips effects
+   * without any edit.
+   */
+  checkDecodable(mark: DraftMark): void {
+    const effects = this.#effects;
+    let at = mark.effectCount;
+    while (at < effects.length && effects[at]!.kind !== 'edit') at += 1;
+    if (at === effects.length) return;
+    const reader = new ByteReader(this.encodedSince(mark));
+    while (reader.remainingBytes > 0) readEffect(reader);
   }
 
   /**

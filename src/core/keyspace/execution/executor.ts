@@ -162,6 +162,7 @@ export class Executor {
     try {
       const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
       this.#checkSpace(mark);
+      draft.checkDecodable(mark);
       return result;
     } catch (error) {
       this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);
