@@ -14,6 +14,7 @@ import type {
 } from '../../kv/redis/effect.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
+import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { isNative, type Overlay } from './overlay.js';
@@ -138,10 +139,12 @@ export class DatabaseView implements Database {
   }
 
   edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type> {
-    this.collection(key, type);
+    const oldSize = this.collection(key, type)?.size ?? 0;
     // A stream entry packs several values, and XADD has checked it against a limit of its own.
     if (edit.kind !== 'streamAdd') checkEdit(edit);
-    return this.#write({ kind: 'edit', db: this.index, key, edit }) as CollectionOf<Type>;
+    const edited = this.#write({ kind: 'edit', db: this.index, key, edit })!;
+    this.#chargeConversion(edited, oldSize);
+    return edited as CollectionOf<Type>;
   }
 
   clear(): void {
@@ -208,6 +211,14 @@ export class DatabaseView implements Database {
     return ttlMs;
   }
 
+  /** Every node converts a collection whose size crosses the limit of the flat form. */
+  #chargeConversion(collection: Collection, oldSize: number): void {
+    if (collection.type === 'list' || collection.type === 'stream') return;
+    const maxSize = maxFlatSizeOf(collection);
+    const [wasFlat, isFlat] = [oldSize <= maxSize, collection.size <= maxSize];
+    if (wasFlat !== isFlat) this.#owner.charge(conversionUnits(collection));
+  }
+
   #nativeKeys(): readonly ByteString[] {
     const keys: ByteString[] = [];
     let sizeBytes = 0;
@@ -265,7 +276,7 @@ export function checkValueSize(sizeBytes: number): void {
   );
 }
 
-/** Checks every string of an edit, so that no node gets an effect that its decoder rejects. */
+/** Checks every string of an edit against the limit on values. */
 function checkEdit(part: unknown): void {
   if (typeof part === 'string') checkValueSize(part.length);
   else if (typeof part === 'object' && part !== null) {

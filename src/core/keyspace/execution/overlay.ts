@@ -59,6 +59,8 @@ interface Layer {
  * the order of their 30-bit hashes (G4).
  */
 export const FIRST_HASH_CURSOR = 2 ** 30;
+/** Passing this many rows takes about as long as listing one key. */
+const ROWS_PER_KEY = 64;
 const MAX_U64_DIGITS = 20;
 const DIGIT_9 = 0x39;
 
@@ -130,8 +132,7 @@ export class Overlay {
     const nativeCount = hasNative ? this.#state.keyCount : 0;
     const rank = Math.floor(random * (nativeCount + (base?.size ?? 0)));
     if (rank >= nativeCount) return base?.size ? base.keyAt(rank - nativeCount) : undefined;
-    const { rowCount } = this.#state.listRows({ fromRow: 0, limit: 0, prefix: '' });
-    const fromRow = Math.floor((rank / nativeCount) * rowCount);
+    const fromRow = Math.floor((rank / nativeCount) * this.#rowCount);
     const [key] = this.#state.listRows({ fromRow, limit: 1, prefix: '' }).keys;
     return key && bytesOfText(key);
   }
@@ -151,6 +152,10 @@ export class Overlay {
     } while (fromRow !== 0);
   }
 
+  get #rowCount(): number {
+    return this.#state.listRows({ fromRow: 0, limit: 0, prefix: '' }).rowCount;
+  }
+
   #basePage({ base, hasNative }: Layer, { db, cursor, count, prefix }: PageRequest): ExaminedPage {
     const offset = db === 0 ? FIRST_HASH_CURSOR : 0;
     let items: ByteString[] = [];
@@ -159,7 +164,9 @@ export class Overlay {
       const range = { fromRow: cursor, limit: count, prefix: textPrefixOf(prefix) };
       const { keys, nextRow } = this.#state.listRows(range);
       items = keys.map(bytesOfText).filter((key) => key.startsWith(prefix));
-      examined = Math.min(count, this.#state.keyCount);
+      // Deleted keys leave free rows, which a page must pass.
+      const passedRows = Math.max(0, (nextRow || this.#rowCount) - cursor);
+      examined = Math.min(count, this.#state.keyCount) + Math.floor(passedRows / ROWS_PER_KEY);
       if (nextRow !== 0) return { items, cursor: nextRow, examined };
     }
     const from = Math.max(0, cursor - offset);

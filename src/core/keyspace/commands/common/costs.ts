@@ -1,7 +1,12 @@
 /** What the loops of commands charge the meter. One unit stands for 10 to 20 ns. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
+import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
+import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/flat-arrays.js';
 import type { Meter } from '../../model/command.js';
+
+/** A collection that is a flat array while it is small, and has an index of its names otherwise. */
+export type Indexable = Hash | MemberSet | SortedSet;
 
 /** One step of an iterator over a collection. */
 export const STEP_UNITS = 3;
@@ -20,6 +25,25 @@ export function seekUnits(size: number): number {
 /** Looking an element up among `size` others hashes and compares all of its bytes. */
 export function lookupUnits(element: ByteString, size = 0): number {
   return seekUnits(size) + (element.length >>> 3);
+}
+
+export function hashUnits(name: ByteString): number {
+  return name.length >>> 4;
+}
+
+export function maxFlatSizeOf({ type }: Indexable): number {
+  return type === 'set' ? MAX_FLAT_MEMBERS : MAX_FLAT_SIZE;
+}
+
+/** Converting between the flat and the indexed form visits every element. */
+export function conversionUnits(collection: Indexable): number {
+  const { size } = collection;
+  let units = size * SEEK_UNITS;
+  if (collection.type === 'set') for (const name of collection.members()) units += hashUnits(name);
+  else if (collection.type === 'hash') {
+    for (const [field] of collection.entries()) units += hashUnits(field);
+  } else for (const { member } of collection.range(0, size)) units += hashUnits(member);
+  return units;
 }
 
 /** Comparing or copying bytes runs in native code. */

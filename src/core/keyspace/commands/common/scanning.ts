@@ -8,7 +8,13 @@ import type { Arguments, Context, Meter } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
-import { reserveItems, SEEK_UNITS } from './costs.js';
+import {
+  conversionUnits,
+  maxFlatSizeOf,
+  reserveItems,
+  SEEK_UNITS,
+  type Indexable,
+} from './costs.js';
 
 const CURSOR = /^(?:([+-]?)0{0,64}(\d{1,20}))?$/;
 const DEFAULT_COUNT = 10;
@@ -18,6 +24,8 @@ export interface ScanOptions {
   readonly count: number;
   readonly type: string | undefined;
 }
+
+type Paged<Item> = { page(cursor: number, count: number): Page<Item> } & Indexable;
 
 /** Parses a cursor like C's `strtoul`, which accepts a sign and the empty string. */
 export function cursorOf(bytes: ByteString): number {
@@ -69,7 +77,7 @@ export function boundedPage<Item>(
 export function scanElements<Item>(
   args: Arguments,
   context: Context,
-  fetch: (key: ByteString) => { page(cursor: number, count: number): Page<Item> } | undefined,
+  fetch: (key: ByteString) => Paged<Item> | undefined,
   stringsOf: (item: Item) => readonly [ByteString, ByteString?],
 ): Reply {
   const cursor = cursorOf(args[2]!);
@@ -80,7 +88,9 @@ export function scanElements<Item>(
     context,
     count,
     (limit) => {
-      const { items, cursor: next } = collection.page(cursor, limit);
+      // A flat collection may build a temporary index for each page.
+      if (collection.size <= maxFlatSizeOf(collection)) context.charge(conversionUnits(collection));
+      const { items, cursor: next }: Page<Item> = collection.page(cursor, limit);
       context.charge(items.length * SEEK_UNITS);
       return { items: items.map(stringsOf), cursor: next };
     },

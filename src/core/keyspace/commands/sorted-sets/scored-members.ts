@@ -5,7 +5,7 @@ import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/coll
 import type { Context, Database } from '../../model/command.js';
 import { doubleReply } from '../../model/double.js';
 import type { Reply } from '../../model/reply.js';
-import { seekUnits } from '../common/costs.js';
+import { hashUnits, seekUnits } from '../common/costs.js';
 import { mapped, pairsReply, type Span } from '../common/elements.js';
 
 /** Printing a score takes much longer than writing any other item of a reply. */
@@ -56,13 +56,15 @@ export function storeMembers(
 export function removeRanks(
   context: Context,
   key: ByteString,
-  { size }: SortedSet,
+  zset: SortedSet,
   { from, to }: Span,
 ): void {
+  const { size } = zset;
   const count = to - from;
   if (count === size) context.db.delete(key);
   else if (count > 0) {
     context.charge(count * seekUnits(size));
+    for (const { member } of zset.range(from, to)) context.charge(hashUnits(member));
     context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count });
   }
 }

@@ -2,13 +2,11 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { MemberSet, Page, SetEdit } from './collection.js';
-import { MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
+import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
 import { hashOfName, NameIndex, type Named } from './name-index.js';
 import { bisect } from './tree.js';
 import { COLLECTION_BYTES, ELEMENT_BYTES, INDEXED_BYTES } from './usage.js';
 
-/** Redis keeps a set of up to this many integers in numeric order. */
-const MAX_FLAT_MEMBERS = 512;
 const INTEGER = /^-?\d{1,19}$/;
 const MINUS = 0x2d;
 

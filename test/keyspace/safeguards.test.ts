@@ -1,0 +1,76 @@
+/** No command stops a node: its effects can be decoded, and its work is charged (G13). */
+
+import { expect, onTestFinished, test, vi } from 'vitest';
+
+import { findCommand } from '../../src/core/keyspace/commands/table.js';
+import type { Edit } from '../../src/core/kv/redis/effect.js';
+import { MIN_ID } from '../../src/core/kv/redis/stream/id.js';
+import { typeOfEdit } from '../../src/core/kv/redis/values.js';
+import { LocalRedis } from './local-redis.js';
+
+const OUT_OF_WORK = /^-ERR .*units of work/;
+
+function names(count: number, length = 0): string[] {
+  return Array.from({ length: count }, (_, at) => `e${at}`.padEnd(length, '.'));
+}
+
+/** Runs the commands `count` times in one EXEC, and returns the start of its reply. */
+function repeat(redis: LocalRedis, count: number, ...commands: string[][]): string {
+  redis.limits = { ...redis.limits, workUnits: 200_000 };
+  return redis.exec(...Array.from({ length: count }, () => commands).flat()).slice(0, 200);
+}
+
+test.each<Edit>([
+  { kind: 'zsetPut', member: 'member', score: NaN },
+  { kind: 'streamRemove', id: 'short' },
+  { kind: 'groupPut', group: 'g'.repeat(100_000), lastId: MIN_ID, readCount: undefined },
+])('a faulty command whose $kind cannot be decoded changes nothing', (edit) => {
+  const faulty = vi.spyOn(findCommand('persist')!, 'run').mockImplementation((args, { db }) => {
+    return db.edit(args[1]!, typeOfEdit(edit), edit).size;
+  });
+  onTestFinished(() => faulty.mockRestore());
+  const redis = new LocalRedis();
+  // `LocalRedis` throws the exception that a node logs as a bug.
+  expect(() => redis.exec(['RPUSH', 'list', 'a'], ['PERSIST', 'key'])).toThrow(/score|id|name/);
+  expect(redis.run('DBSIZE')).toBe(':0\r\n');
+});
+
+test.each([
+  { add: (name: string) => ['SADD', 'key', name], remove: 'SREM', flatSize: 512 },
+  { add: (name: string) => ['HSET', 'key', name, '1'], remove: 'HDEL', flatSize: 128 },
+  { add: (name: string) => ['ZADD', 'key', '1', name], remove: 'ZREM', flatSize: 128 },
+])('converting a collection is charged: $remove', ({ add, remove, flatSize }) => {
+  const redis = new LocalRedis();
+  redis.exec(...names(flatSize - 1).map(add));
+  expect(repeat(redis, 100, add('last'), [remove, 'key', 'last'])).toMatch(/^\*200/);
+  redis.run(...add('more'));
+  expect(repeat(redis, 100, add('last'), [remove, 'key', 'last'])).toMatch(OUT_OF_WORK);
+});
+
+test('a scan that must index a flat collection is charged for all its elements', () => {
+  const redis = new LocalRedis();
+  redis.run('SADD', 'flat', ...names(512));
+  redis.run('SADD', 'indexed', ...names(513));
+  expect(repeat(redis, 100, ['SSCAN', 'indexed', '0', 'COUNT', '1'])).toMatch(/^\*100/);
+  expect(repeat(redis, 100, ['SSCAN', 'flat', '0', 'COUNT', '1'])).toMatch(OUT_OF_WORK);
+});
+
+test('removing a range of a sorted set is charged for the bytes of its members', () => {
+  const redis = new LocalRedis();
+  redis.run('ZADD', 'short', ...names(200).flatMap((name) => ['1', name]));
+  redis.run('ZADD', 'long', ...names(200, 10_000).flatMap((name) => ['1', name]));
+  const trim = ['ZREMRANGEBYRANK', 'copy', '1', '-1'];
+  expect(repeat(redis, 10, ['COPY', 'short', 'copy', 'REPLACE'], trim)).toMatch(/^\*20/);
+  expect(repeat(redis, 10, ['COPY', 'long', 'copy', 'REPLACE'], trim)).toMatch(OUT_OF_WORK);
+});
+
+test('listing keys is charged for the free rows of deleted ones', () => {
+  const redis = new LocalRedis();
+  const { limits } = redis;
+  redis.run('SET', 'kept', '1');
+  expect(repeat(redis, 200, ['KEYS', 'k*'])).toMatch(/^\*200/);
+  redis.limits = limits;
+  redis.run('MSET', ...names(10_000).flatMap((name) => [name, '1']));
+  redis.run('DEL', ...names(10_000));
+  expect(repeat(redis, 200, ['KEYS', 'k*'])).toMatch(OUT_OF_WORK);
+});
