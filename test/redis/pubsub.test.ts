@@ -76,6 +76,26 @@ test('a client that subscribes and leaves during a stream gets all that counted 
   expect(subscriber.messages.map(([, , message]) => message)).toEqual(counted);
 });
 
+test('a client that leaves gets a message that counted it in the same log entry', async () => {
+  await subscriber.run('SUBSCRIBE a');
+  const { sender } = gateway.client;
+  const send = sender.send.bind(sender);
+  // The feed is slower than the writes, as it is at a follower.
+  sender.send = (request, options, settle) => {
+    const resolve: typeof settle.resolve = (reply) => {
+      gateway.life.after(50, () => settle.resolve(reply));
+    };
+    send(request, options, request.kind === 'redisEvents' ? { ...settle, resolve } : settle);
+  };
+  const local = gateway.connect();
+  await cluster.pass(2_500);
+  await local.run('PUBLISH a 1');
+  await cluster.pass(100);
+  const replies = Promise.all([local.send('PUBLISH a 2'), subscriber.send('UNSUBSCRIBE a')]);
+  expect(await cluster.until(replies)).toEqual([[1], [['unsubscribe', 'a', 0]]]);
+  expect(subscriber.messages.map(([, , message]) => message)).toEqual(['1', '2']);
+});
+
 test('the subscribers of a stalled gateway stop counting, and count again afterwards', async () => {
   await subscriber.run('SUBSCRIBE a');
   await cluster.pass(REDIS_SUBSCRIBERS_TTL_MS + 1_000);

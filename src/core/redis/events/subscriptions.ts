@@ -35,8 +35,8 @@ export interface Subscriber {
 class Topic {
   /** The index from which each subscriber gets messages. It is infinite until the confirmation. */
   readonly subscribers = new Map<Subscriber, number>();
-  /** The subscribers that no longer count, but still get the messages published while they did. */
-  readonly leaving = new Set<Subscriber>();
+  /** The subscribers that no longer count, and the last entry whose messages each still gets. */
+  readonly leaving = new Map<Subscriber, number>();
   readonly glob: Glob | undefined;
 
   constructor(
@@ -137,11 +137,19 @@ export class Subscriptions {
     const topics = names.filter((name) => own.has(name)).map((n) => this.topics[kind].get(n)!);
     if (topics.length > 0) {
       for (const topic of topics) {
-        topic.leaving.add(subscriber);
+        topic.leaving.set(subscriber, Infinity);
         this.#counts.noteChange(topic);
       }
-      const sinceIdx = await new Promise<number | undefined>((resolve) => this.#write(resolve));
-      if (sinceIdx !== undefined) await this.#deliverUpTo(sinceIdx);
+      const sinceIdx = await new Promise<number | undefined>((resolve) => {
+        this.#write((index) => {
+          for (const { leaving } of topics) {
+            if (leaving.has(subscriber)) leaving.set(subscriber, index ?? Infinity);
+          }
+          resolve(index);
+        });
+      });
+      // The entry may also hold messages of this gateway's clients that still counted the subscriber.
+      if (sinceIdx !== undefined) await this.#deliverUpTo(sinceIdx + 1);
     }
     for (const name of names.length > 0 ? names : [null]) {
       if (name !== null) this.#leave(subscriber, kind, name);
@@ -267,7 +275,7 @@ export class Subscriptions {
     const { index, channel, message } = event;
     const send = (topic: Topic | undefined, items: readonly Reply[]): void => {
       for (const [subscriber, fromIdx] of topic?.subscribers ?? []) {
-        if (index < fromIdx) continue;
+        if (index < fromIdx || index > (topic!.leaving.get(subscriber) ?? index)) continue;
         receivers.add(subscriber);
         subscriber.push(items);
       }
