@@ -59,7 +59,7 @@ it('a master without a quorum is replaced, closes its TCP connections, and does 
   expect(client.isClosed).toBe(false);
   await cluster.pass(7_000);
   expect(listener.messages).toEqual([['message', '+switch-master', 'mymaster a 6379 b 6379']]);
-  expect([client.isClosed, local.isClosed, a.gateway.hasQuorum]).toEqual([true, false, false]);
+  expect([client.isClosed, local.isClosed]).toEqual([true, false]);
   expect(await local.run(GET_MASTER, 'sentinel masters')).toEqual(['*-1', []]);
 
   a.intercept = () => undefined;

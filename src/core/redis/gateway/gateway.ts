@@ -107,11 +107,6 @@ export class Gateway implements GatewayState {
     return this.#engine.waiters.count;
   }
 
-  /** Whether the leader has answered in the last few seconds. It is false before `announce`. */
-  get hasQuorum(): boolean {
-    return this.discovery?.hasQuorum === true;
-  }
-
   /** Offers this gateway to Sentinel clients, at the address at which they can reach it. */
   announce(endpoint: TcpEndpoint): void {
     const { masterName, batcher } = this;
