@@ -246,6 +246,18 @@ describe('many keys', () => {
     ]);
     expect(await redis.run('FLUSHDB', 'DBSIZE')).toEqual(['+OK', 0]);
   });
+
+  test('are reported as deleted if only the last step of a flush fails', async () => {
+    const count = MAX_FLUSHED_NATIVE_KEYS + 1;
+    await redis.run(['MSET', ...range(count).flatMap((at) => [`k${at}`, ''])]);
+    gateway.intercept = ({ kind }) =>
+      kind === 'redis' && gateway.requests.some((earlier) => earlier.kind === 'delete')
+        ? new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum')
+        : undefined;
+    expect(await redis.run('FLUSHDB')).toEqual([
+      `-ERR omnikv deleted ${count} keys and then stopped: no quorum`,
+    ]);
+  });
 });
 
 describe("omnikv's own limits", () => {

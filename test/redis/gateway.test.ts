@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   CLIENT_READ_TIMEOUT_MS,
   MAX_REDIS_COMMAND_BYTES,
+  MAX_REDIS_UNREAD_BYTES,
   MAX_REDIS_WAITING_BYTES,
 } from '../../src/core/limits.js';
 import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/gateway/memory-budget.js';
@@ -50,6 +51,7 @@ describe('connection commands', () => {
     ['CONFIG SET save "" hash-max-ziplist-value 1kb\nCONFIG GET hash-max-l*-value', /OK.*1024/s],
     ['CONFIG SET notify-keyspace-events KEA', /^-ERR CONFIG SET failed .* only the value ''/],
     ['COMMAND GETKEYS ZUNIONSTORE a 1 b WEIGHTS 2', '*2\r\n$1\r\na\r\n$1\r\nb\r\n'],
+    ['COMMAND GETKEYS SORT a STORE x STORE b GET store ALPHA', '*2\r\n$1\r\na\r\n$1\r\nb\r\n'],
     ['MULTI\nSUBSCRIBE a\nEXEC', /not allowed inside a transaction\r\n-EXECABORT/],
     ['INFO', /omnikv_version:1\.2\.3\r\n.*\r\n\r\n# Persistence\r\nloading:0\r\n/s],
     ['INFO CLUSTER', '$30\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n'],
@@ -64,6 +66,25 @@ describe('connection commands', () => {
     const received = await harness.ask(harness.connect(), `${commands}\n`);
     if (typeof expected === 'string') expect(received).toBe(expected);
     else expect(received).toMatch(expected);
+  });
+
+  it('stop running in a transaction whose reply has become too large', async () => {
+    const harness = new GatewayHarness();
+    const queued = 'CLIENT GETNAME\n'.repeat(MAX_REDIS_UNREAD_BYTES / KiB);
+    const commands = `CLIENT SETNAME ${'n'.repeat(KiB)}\nMULTI\n${queued}EXEC\nPING\n`;
+    const received = await harness.ask(harness.connect(), commands);
+    expect(received.slice(-300)).toMatch(/-ERR omnikv did not run this command.*\r\n\+PONG\r\n$/);
+  });
+
+  it('close only their own connection if they meet a bug', async () => {
+    const harness = new GatewayHarness();
+    harness.gateway.scripts.clear = () => {
+      throw new TypeError('a bug');
+    };
+    const socket = harness.connect();
+    await harness.ask(socket, 'SET a 1\nSCRIPT FLUSH\nPING\n');
+    expect(socket).toMatchObject({ received: NO_QUORUM, isEnded: true });
+    expect(await harness.ask(harness.connect(), 'PING\n')).toBe(PONG);
   });
 
   it('wait for the data commands before them', async () => {
@@ -155,6 +176,7 @@ describe('bad input', () => {
         harness.scheduler.advance(CLIENT_READ_TIMEOUT_MS);
       }
       expect(harness.warnings).not.toContain('connection-failed');
+      expect(harness.warnings).not.toContain('connection-aborted');
     },
   );
 });

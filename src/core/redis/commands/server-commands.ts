@@ -60,7 +60,19 @@ function listCommands(args: Arguments, { gateway }: ClientState): Reply {
   return names.filter((name) => glob.matches(name));
 }
 
+/** The last STORE counts, and the values of the other options may be spelled like one. */
+function keysOfSort(args: Arguments): Arguments {
+  const keys = [args[1]!];
+  for (let at = 2; at < args.length - 1; at++) {
+    const option = args[at]!.toLowerCase();
+    if (option === 'store') keys[1] = args[++at]!;
+    else if (option === 'by' || option === 'get') at += 1;
+  }
+  return keys;
+}
+
 function keysOf(command: Command<never>, args: Arguments): Arguments {
+  if (command.name === 'sort') return keysOfSort(args);
   if (command.name.startsWith('xread')) {
     const rest = args.slice(args.findIndex((word) => word.toLowerCase() === 'streams') + 1);
     return rest.slice(0, rest.length / 2);

@@ -19,10 +19,10 @@ import { encodeError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';
 import { isNoOp, type Run } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
-import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
+import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { Inbox, type Incoming } from './inbox.js';
-import { encodeDiscarded, type Outcome, type Plan, type Step } from './plan.js';
+import { encodeDiscarded, encodeFailure, type Outcome, type Plan, type Step } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-cache.js';
 
@@ -120,6 +120,9 @@ export class Pipeline<C extends Connection> implements Run {
     this.#isStarting = true;
     try {
       while (!this.#isBusy && !this.isIdle && !this.#connection.isCongested) this.#startNext();
+    } catch (error) {
+      // The caller may be delivering a batch, which also has the replies of other connections.
+      this.#abort(String(error));
     } finally {
       this.#isStarting = false;
     }
@@ -189,7 +192,7 @@ export class Pipeline<C extends Connection> implements Run {
     const mayRead = !this.isRead && !isUnavailable(error);
     for (const plan of plans.toReversed()) {
       const isKept = typeof plan === 'string' || (mayRead && plan.isRead);
-      this.#planned.push(isKept ? plan : encodeError(replyOfFailure(error, plan).text));
+      this.#planned.push(isKept ? plan : encodeFailure(error, plan));
     }
     this.#isReadNext = mayRead;
     this.run();
@@ -312,11 +315,11 @@ export class Pipeline<C extends Connection> implements Run {
       return;
     }
     this.#isBusy = true;
-    deleteNativeKeys(this.#context.cluster).then(
+    deleteNativeKeys(this.#context.cluster, (count) => (step.deletedCount += count)).then(
       () => this.#resume(step),
       (failure: unknown) => {
         if (isUnknownOutcome(failure)) this.#abort(failure.message);
-        else this.#resume(encodeError(replyOfFailure(failure, step).text));
+        else this.#resume(encodeFailure(failure, step));
       },
     );
   }

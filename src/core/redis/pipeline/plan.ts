@@ -1,6 +1,7 @@
 /** What a command becomes before it is executed. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
+import { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
 import { NO_REPLY, type Answer, type Caller, type ConnectionCommand } from '../model/connection.js';
@@ -23,6 +24,8 @@ export class Step {
   finish: ((replies: readonly ByteString[]) => Outcome) | undefined;
   /** How often the native keys may still be deleted in parts, to make a flush fit one entry. */
   nativeFlushesLeft = 0;
+  /** How many native keys those parts have deleted. */
+  deletedCount = 0;
 
   constructor(
     public unit: Unit,
@@ -59,6 +62,16 @@ export function runLocally<C extends Caller>(
 
 export function encodeFailedRead(error: unknown): ByteString {
   return encodeError(replyOfFailure(error, { isRead: true }).text);
+}
+
+/** The reply to a step whose last request certainly had no effect. */
+export function encodeFailure(error: unknown, step: Step): ByteString {
+  if (step.deletedCount === 0 || !(error instanceof OmnikvError)) {
+    return encodeError(replyOfFailure(error, step).text);
+  }
+  // The usual error would say that nothing has happened.
+  const reason = bytesOfText(error.message);
+  return encodeError(`ERR omnikv deleted ${step.deletedCount} keys and then stopped: ${reason}`);
 }
 
 /** The reply to a unit that changed nothing because of a limit or a missing right. */

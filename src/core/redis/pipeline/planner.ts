@@ -5,6 +5,7 @@ import { integerOf } from '../../keyspace/model/arguments.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { NULL_ARRAY } from '../../keyspace/model/reply.js';
 import { checkSignature } from '../../keyspace/model/signature.js';
+import { MAX_REDIS_UNREAD_BYTES } from '../../limits.js';
 import type { Connection } from '../model/connection.js';
 import { encodeError, encodeReply, OK_BYTES } from '../model/encode-reply.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
@@ -30,6 +31,9 @@ const QUEUED = '+QUEUED\r\n';
 const OVERLOADED = 'OMNIKV_OVERLOADED too many large transactions are open at once';
 const NO_AUTH = 'NOAUTH Authentication required.';
 const NO_SCRIPT = encodeError('NOSCRIPT No matching script. Please use EVAL.');
+const REPLY_TOO_LARGE = encodeError(
+  `ERR omnikv did not run this command, because the replies before it exceed ${MAX_REDIS_UNREAD_BYTES} bytes`,
+);
 const SUBSCRIBER_COMMANDS = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
 const SHA1_LENGTH = 40;
 /** Other clients can add native keys while a flush deletes them. */
@@ -207,6 +211,8 @@ export class Planner<C extends Connection> {
   ): Promise<ByteString> {
     let bytes = `*${queued.length}\r\n`;
     let next = 0;
+    // The leader limits its own replies, but a short COMMAND or CLIENT LIST has a long one (G2).
+    let localBytes = 0;
     for (const [at, { command, args }] of queued.entries()) {
       const part = parts[at];
       if (typeof part === 'string') bytes += part;
@@ -214,9 +220,12 @@ export class Planner<C extends Connection> {
         const reply = replies[next++]!;
         if (command.name === 'select' && reply === OK_BYTES) this.#connection.db = Number(args[1]);
         bytes += reply;
-      } else if (command.kind === 'connection') {
+      } else if (localBytes > MAX_REDIS_UNREAD_BYTES) bytes += REPLY_TOO_LARGE;
+      else if (command.kind === 'connection') {
         // Every command needs an element in the array, also CLIENT REPLY OFF.
-        bytes += (await runLocally(command, args, this.#connection)) || OK_BYTES;
+        const reply = (await runLocally(command, args, this.#connection)) || OK_BYTES;
+        localBytes += reply.length;
+        bytes += reply;
       }
     }
     return bytes;
