@@ -92,6 +92,7 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['member replace', ['1'], /^omnikv join /],
   ['metrics', ['1'], /^omnikv_is_leader 1$/m],
   ['invite', ['reader', 'bob'], /^omnikv join /],
+  ['access password', ['shop', '--role', 'reader'], /\S{16}/],
   ['access list', [], /ada/],
   ['access revoke', ['bob'], /^bob is revoked$/],
 ];

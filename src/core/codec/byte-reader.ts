@@ -7,7 +7,7 @@
  * cannot overflow the stack.
  */
 
-import { bufferOf, readByteString, type ByteString } from './byte-string.js';
+import { fastViewOf, readByteString, type ByteString } from './byte-string.js';
 import { readUtf8 } from './utf8.js';
 import { DecodeFailure } from './decode-failure.js';
 import { readU64 } from './fixed-width.js';
@@ -112,7 +112,7 @@ export class ByteReader {
   byteString(maxBytes: number, what: string): ByteString {
     const length = this.uintUpTo(maxBytes, what);
     this.skip(length);
-    this.#buffer ??= bufferOf(this.source);
+    this.#buffer ??= fastViewOf(this.source);
     return readByteString(this.#buffer, this.#position - length, this.#position);
   }
 

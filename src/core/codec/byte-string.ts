@@ -43,8 +43,13 @@ export function arrayOfBytes(bytes: ByteString): Uint8Array {
   return Buffer.from(bytes, 'latin1');
 }
 
-/** Returns a view on which `readByteString` and `writeByteString` are fastest. */
-export function bufferOf(bytes: Uint8Array): Buffer {
+/** Returns a view of the bytes from which `readByteString` reads fastest. */
+export function fastViewOf(bytes: Uint8Array): Uint8Array {
+  return bufferOf(bytes);
+}
+
+/** This is not exported, because the package's types must not need those of Node. */
+function bufferOf(bytes: Uint8Array): Buffer {
   if (bytes instanceof Buffer) return bytes;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

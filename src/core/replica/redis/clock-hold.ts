@@ -15,6 +15,11 @@ import type { Consensus } from '../ports/consensus.js';
 /** A hold allows for a machine that is five times slower than a unit of work assumes. */
 const MS_PER_WORK_UNIT = 1e-4;
 const MAX_HOLD_MS = MAX_REDIS_WORK_LIMIT * MS_PER_WORK_UNIT;
+/**
+ * Applying effects can take several times as long as computing them: it also updates the indexes of
+ * keys and deadlines, and the nodes may share a machine.
+ */
+const APPLY_FACTOR = 4;
 /** An announcement that no command uses within this many ticks is withdrawn. */
 const UNUSED_TICKS = 20;
 
@@ -54,8 +59,7 @@ export class ClockHold {
   }
 
   /**
-   * Runs the announced command. Every node takes up to as long again to apply its effects, so the
-   * hold goes on for that time if it has any.
+   * Runs the announced command. If it has effects, the hold goes on while the nodes apply them.
    */
   runLong<T>(run: () => T, hasEffects: (result: T) => boolean): T {
     const { clock } = this.#options;
@@ -65,7 +69,8 @@ export class ClockHold {
       return (result = run());
     } finally {
       this.#announcedTicks = undefined;
-      this.#notify(result !== undefined && hasEffects(result) ? clock.nowMs() - startedAtMs : 0);
+      const applyMs = APPLY_FACTOR * (clock.nowMs() - startedAtMs);
+      this.#notify(result !== undefined && hasEffects(result) ? applyMs : 0);
     }
   }
 
