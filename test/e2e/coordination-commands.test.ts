@@ -62,7 +62,7 @@ it('status shows the quota and warns when it is nearly used up', async () => {
   const { stdout, stderr } = await cluster.run(['status']);
   expect(stdout).toContain('(100 %)');
   expect(stderr).toContain('the quota is used up');
-  expect((await jsonOf('status')).store).toMatchObject({ level: 3, usedBytes, ticketCount: 0 });
+  expect((await jsonOf('status')).store).toMatchObject({ level: 4, usedBytes, ticketCount: 0 });
   await cluster.ok('quota', 'none');
   expect(await cluster.ok('status')).not.toContain('quota');
 });

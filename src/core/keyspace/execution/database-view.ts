@@ -32,7 +32,9 @@ export interface ViewOwner extends Meter {
 }
 
 const LOOKUP_UNITS = 20;
-const LISTED_KEY_UNITS = 15;
+/** A page costs less for a key that it passes than for one that has the prefix. */
+const EXAMINED_KEY_UNITS = 5;
+const LISTED_KEY_UNITS = 10;
 const BYTES_PER_UNIT = 32;
 const MAX_PAGE_KEYS = 10_000;
 const RANDOM_KEY_ATTEMPTS = 16;
@@ -170,7 +172,8 @@ export class DatabaseView implements Database {
     this.#checkAccess(prefix);
     const limit = Math.max(1, Math.min(count, MAX_PAGE_KEYS));
     const page = this.#owner.overlay.page(this.index, cursor, limit, prefix);
-    this.#owner.charge(LOOKUP_UNITS + page.examined * LISTED_KEY_UNITS);
+    const keyUnits = page.examined * EXAMINED_KEY_UNITS + page.items.length * LISTED_KEY_UNITS;
+    this.#owner.charge(LOOKUP_UNITS + keyUnits);
     return page;
   }
 
