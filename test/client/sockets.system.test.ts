@@ -153,6 +153,7 @@ it('R4: gets a hundred large values at once', async () => {
       },
       handOver: () => undefined,
       checkRights: () => undefined,
+      grantOf: () => 'later',
     },
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),

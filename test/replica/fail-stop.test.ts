@@ -86,6 +86,7 @@ describe('the applier', () => {
       stateMachine: new KvStateMachine(),
       clock: { nowMs: () => 0 },
       listener: nobody,
+      onEffects: () => undefined,
       snapshots: undefined,
     });
     expect(() => applier.applySlice()).toThrow(/cannot decode decided entry 1/);
@@ -107,6 +108,7 @@ describe('the applier', () => {
       stateMachine,
       clock,
       listener: nobody,
+      onEffects: () => undefined,
       snapshots: undefined,
     });
     expect(applier.applySlice()).toBe(true);

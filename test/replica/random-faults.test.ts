@@ -15,7 +15,10 @@ const SEEDS = sweep({ part: 10, whole: 30 });
 const STEPS = 250;
 const NODE_COUNT = 3;
 
-type ClientCommand = Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' }>;
+type ClientCommand = Exclude<
+  Command,
+  { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }
+>;
 
 /** One caller with a session: repeats a request whose outcome is unknown until it is known. */
 class Caller {

@@ -82,6 +82,7 @@ function benchOf() {
     isLoading: () => false,
     roundTripMs: () => 0,
     makeSnapshot: () => undefined,
+    readRedis: () => undefined,
   });
   const replies = new Map<number, ServerReplyBody>();
   const sink = { reply: (id: number, body: ServerReplyBody) => void replies.set(id, body) };
@@ -174,6 +175,7 @@ describe('R1: confirmed reads that wait for their index', () => {
       isLoading: () => false,
       roundTripMs: () => 0,
       makeSnapshot: () => undefined,
+      readRedis: () => undefined,
     });
     /** Submits and confirms `count` reads, and returns how many of them the reader holds. */
     const hold = (count: number, body: RequestFor<'reader'>): number => {

@@ -61,6 +61,7 @@ function setUp() {
       submit: (sink, request) => submitted.push({ sink, request }),
       handOver: (request, done) => handOvers.push({ ...request, done }),
       checkRights: () => undefined,
+      grantOf: () => 'later',
     },
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
     invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),

@@ -19,7 +19,10 @@ function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {
     new RejectionError('ERR unknown command');
   const exchange = async (_db: number, commands: readonly (readonly string[])[]) =>
     await Promise.resolve(commands.map(answerTo));
-  return new RedisSource(exchange as Exchange, { db: undefined, name: 'redis://source:6379' });
+  return new RedisSource(exchange as unknown as Exchange, {
+    db: undefined,
+    name: 'redis://source:6379',
+  });
 }
 
 describe('a source', () => {

@@ -29,7 +29,7 @@ import { bodyOf, join, readAll, valueOf } from './frames.js';
 
 const request = (
   operation: Operation,
-): Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' }> => ({
+): Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }> => ({
   kind: 'request',
   sessionId: 1,
   sequence: 1,
@@ -147,7 +147,7 @@ describe('frames of clients', () => {
   it('hands on the bytes of a command as the log takes them', () => {
     const command = put('key', u64) as Exclude<
       Command,
-      { kind: 'configure' | 'stopSign' | 'clock' | 'level' }
+      { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }
     >;
     const frame = encodeClientRequest({ id: 9, deadlineMs: 1, body: { kind: 'execute', command } });
     const received = valueOf(decodeClientRequest(bodyOf(frame)));

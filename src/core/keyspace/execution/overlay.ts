@@ -59,8 +59,8 @@ interface Layer {
  * the order of their 30-bit hashes (G4).
  */
 export const FIRST_HASH_CURSOR = 2 ** 30;
-/** Passing this many rows takes about as long as listing one key. */
-const ROWS_PER_KEY = 64;
+/** Passing this many rows takes about as long as examining one key. */
+const ROWS_PER_KEY = 20;
 const MAX_U64_DIGITS = 20;
 const DIGIT_9 = 0x39;
 
