@@ -70,16 +70,21 @@ async function useNewGateway(lab) {
     if (answer !== undefined) throw new Error(`the new gateway did not start: ${answer.stderr}`);
     await sleep(20);
   }
-  const [current, old] = [path, join(lab.directory, GATEWAY_SOCKET)].map(connectToGateway);
+  const oldPath = join(lab.directory, GATEWAY_SOCKET);
+  const [current, old, other] = [path, oldPath, oldPath].map(connectToGateway);
   try {
     await current.expect('HSET hash field 1', ':1');
     await old.expect('INCR hash', /^-/);
+    // The old gateway combines these with each other and with the load's commands, which must not fail.
+    for (let count = 1; count <= 20; count++) {
+      await Promise.all([old.expect('INCR hash', /^-/), other.expect('INCR beside', `:${count}`)]);
+    }
     await old.expect('SET shared 1', '+OK');
     await current.expect('INCR shared', ':2');
     await old.expect('GET shared', '2');
     await current.expect('HGETALL hash', '[field 1]');
   } finally {
-    for (const connection of [current, old]) connection.close();
+    for (const connection of [current, old, other]) connection.close();
     for (const { osPid } of await processesOf(path)) killIfAlive(osPid, 'SIGTERM');
     await exited;
   }

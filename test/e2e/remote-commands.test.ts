@@ -95,6 +95,7 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['access password', ['shop', '--role', 'reader'], /\S{16}/],
   ['access list', [], /ada/],
   ['access revoke', ['bob'], /^bob is revoked$/],
+  ['access revoke', ['shop'], /^shop is revoked$/],
 ];
 const FROM_INPUT = [
   ['batch', 'put b 1\nget b\n'],

@@ -22,7 +22,7 @@ import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import type { RequestMeter } from './monitor/request-meter.js';
-import { forOlderClient, OVER_QUOTA } from './older-clients.js';
+import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
 import { ticketBytes } from '../kv/locks.js';
 
@@ -122,9 +122,10 @@ export class ClientGateway {
       connection.reply({ id: request.id, body: refusal });
     } else if (connection.version < COORDINATION_VERSION && this.#exceedsQuota(request)) {
       connection.reply({ id: request.id, body: OVER_QUOTA });
-    } else if (isReplicaRequest(request))
-      this.#options.replica.submit(this.#metered(sink, request), request);
-    else if (isHandledBy(body, 'gateway') && this.#allows(connection, request)) {
+    } else if (isReplicaRequest(request)) {
+      const translated = forOlderGateway(sink, connection.version, body);
+      this.#options.replica.submit(this.#metered(translated, request), request);
+    } else if (isHandledBy(body, 'gateway') && this.#allows(connection, request)) {
       this.#serve(connection, sink, { ...request, body });
     }
   }

@@ -1,10 +1,12 @@
 /**
- * Translates responses for clients from before the quota existed. Such a client closes its
+ * Translates responses for clients of earlier releases. Such a client closes its
  * connection over an error id or a reply that it does not know, and would then report an unknown
  * outcome (O6).
  */
 
-import type { ServerReplyBody } from '../wire/client-messages.js';
+import type { ReplySink } from '../replica/requests/request.js';
+import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
+import { NETWORK_VERSION } from '../wire/handshake-codec.js';
 
 /** Older clients know this id as "there is no space, and nothing was changed". */
 export const OVER_QUOTA: ServerReplyBody = {
@@ -25,4 +27,30 @@ export function forOlderClient(body: ServerReplyBody): ServerReplyBody {
   if (body.kind !== 'executed' || body.reply.kind !== 'executed') return body;
   if (body.reply.reply.kind !== 'quotaExceeded') return body;
   return { kind: 'executed', reply: { kind: 'executed', reply: { kind: 'overflow' } } };
+}
+
+/**
+ * A Redis gateway of protocol 9 combines the commands of many clients in one request. If one of its
+ * keys holds a collection, the rejection needs an id for which that gateway sends the commands one
+ * by one. It would otherwise fail them all (G3).
+ */
+export function forOlderGateway(
+  sink: ReplySink,
+  version: number,
+  body: ClientRequestBody,
+): ReplySink {
+  if (version !== NETWORK_VERSION || !mayBeCombined(body)) return sink;
+  return {
+    reply: (requestId, reply) => {
+      const isWrongType = reply.kind === 'refused' && reply.code === 'OMNIKV_INVALID_KEY';
+      sink.reply(requestId, isWrongType ? { ...reply, code: 'OMNIKV_UPGRADE_PENDING' } : reply);
+    },
+  };
+}
+
+function mayBeCombined(body: ClientRequestBody): boolean {
+  if (body.kind === 'getMany') return body.keys.length > 1;
+  if (body.kind !== 'execute' || body.command.kind !== 'request') return false;
+  const { operation } = body.command;
+  return operation.kind === 'transaction' && operation.onError === 'continue';
 }
