@@ -90,6 +90,12 @@ describe.each(RELEASES)('release %s', (release) => {
     const missing = Object.entries(recorded).flatMap(([command, facts]) =>
       facts
         .filter((fact) => answers[command]?.includes(fact) !== true)
+        // In every release, a node that has just applied a write may report no digest.
+        .filter(
+          (fact) =>
+            fact !== '.nodes[].digest: string' ||
+            answers[command]?.some((other) => other.startsWith('.nodes[].digest')) !== true,
+        )
         .map((fact) => `${command}: ${fact}`),
     );
     expect(missing).toEqual([]);
