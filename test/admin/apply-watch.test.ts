@@ -1,12 +1,10 @@
-/**
- * When a new node has applied enough to be let in (M2).
- */
+/** When a new node has applied enough of the log to become a member (M2). */
 
 import { expect, it } from 'vitest';
 
 import { ApplyWatch } from '../../src/core/admin/members/apply-watch.js';
 
-it('a new node is behind until it has applied what it had at the last look, although writes go on', () => {
+it('a new node counts as behind until it has applied what was decided at the previous poll', () => {
   const watch = new ApplyWatch();
   watch.isBehind(4, { appliedIdx: 0, decidedIdx: 0 });
   expect(watch.isBehind(4, { appliedIdx: 100, decidedIdx: 900 })).toBe(true);
@@ -15,7 +13,7 @@ it('a new node is behind until it has applied what it had at the last look, alth
   expect(watch.isBehind(4, { appliedIdx: 950, decidedIdx: 1_000 })).toBe(false);
 });
 
-it('so is one that loads its snapshot, although no log follows that', () => {
+it('a new node counts as behind while it loads its snapshot, even if no log follows it', () => {
   expect(new ApplyWatch().isBehind(4, { appliedIdx: 9, decidedIdx: 9, isLoading: true })).toBe(
     true,
   );

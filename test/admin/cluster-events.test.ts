@@ -1,6 +1,4 @@
-/**
- * What happened between two looks at a cluster, as the lines that `top` prints.
- */
+/** The events between two polls of a cluster, as the lines that `top` prints. */
 
 import { describe, expect, it } from 'vitest';
 import { timedLine } from '../../src/cli/views/event-lines.js';
@@ -131,17 +129,17 @@ const CASES: readonly (readonly [string, Lab, Lab, readonly string[]])[] = [
 ];
 
 describe('events', () => {
-  it.each(CASES)('tell of %s', (_, before, after, lines) => {
+  it.each(CASES)('report %s', (_, before, after, lines) => {
     expect(events(before, after)).toEqual(lines);
   });
 
-  it('are lines with the time since the start', () => {
+  it('are printed with the time since the start', () => {
     expect(timedLine({ atMs: 2_512, text: 'node 3 is down' })).toBe('+  2.5 s  node 3 is down');
   });
 });
 
 describe('throughput', () => {
-  it('is what was decided over the time between the samples', () => {
+  it('is the number of entries decided per second between the samples', () => {
     expect(decidedPerSecond([])).toBeUndefined();
     expect(decidedPerSecond([{ atMs: 0, decidedIdx: 5 }])).toBeUndefined();
     const samples = [
@@ -154,7 +152,7 @@ describe('throughput', () => {
     expect(sparkline(samples.slice(0, 1))).toBe('');
   });
 
-  it('is not negative where the node that knew most is down', () => {
+  it('is not negative when the node with the highest decided index goes down', () => {
     const samples = [
       { atMs: 0, decidedIdx: 100 },
       { atMs: 500, decidedIdx: 90 },
@@ -189,7 +187,7 @@ describe('top', () => {
     expect(lines.filter((line) => line.includes(' ago  '))).toHaveLength(10);
   });
 
-  it('never has more lines than the terminal, and its head whatever else is left out', () => {
+  it("fits the terminal's height, and always keeps its header", () => {
     for (let rows = 8; rows < 60; rows++) {
       const lines = drawTop(view, { ...drawing, rows });
       expect(lines[0]).toMatch(/^watching for/);

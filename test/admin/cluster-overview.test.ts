@@ -1,6 +1,4 @@
-/**
- * What is true of a cluster, from what its nodes say: leaders, quorums, links.
- */
+/** The cluster overview that is derived from the nodes' statuses: leaders, quorums and links. */
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -18,7 +16,7 @@ function connected(lab: Lab): number[] {
   return labPicture(lab).nodes.flatMap((node) => (node.isQuorumConnected ? [node.pid] : []));
 }
 
-/** Each direction that does not work, and how. */
+/** Each link direction that does not work, with its state. */
 function links(lab: Lab): string[] {
   return labPicture(lab).links.flatMap(({ from, to, state }) => {
     return state === 'works' ? [] : [`${from}>${to} ${state}`];
@@ -27,7 +25,7 @@ function links(lab: Lab): string[] {
 
 const star = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
 
-describe('who reaches a quorum', () => {
+describe('reaching a quorum', () => {
   it.each<[string, Lab, number[]]>([
     ['one node alone', { nodes: 1, leader: 1 }, [1]],
     ['all of three', { nodes: 3, leader: 1 }, [1, 2, 3]],
@@ -52,14 +50,14 @@ describe('who reaches a quorum', () => {
     expect(connected(lab)).toEqual(pids);
   });
 
-  it('a leader needs its accept quorum only, the others both', () => {
+  it('a leader needs only its accept quorum; other nodes need both quorums', () => {
     const status = labStatus({ nodes: 5, leader: 1, down: [3, 4, 5] });
     const picture = overviewOf({ ...status, quorum: { readQuorumSize: 4, writeQuorumSize: 2 } });
     const pids = picture.nodes.flatMap((node) => (node.isQuorumConnected ? [node.pid] : []));
     expect(pids).toEqual([1]);
   });
 
-  it('a leader is believed that has not closed a round since it leads', () => {
+  it('a new leader is assumed to reach a quorum until it completes a heartbeat round', () => {
     const status = labStatus({ nodes: 3, leader: 1 });
     const nodes = status.nodes.map((view) => {
       if (view.status === undefined || view.pid !== 1) return view;
@@ -77,7 +75,7 @@ describe('who reaches a quorum', () => {
 });
 
 describe('a node that has just started', () => {
-  /** Node 3 of three, which follows node 1, and of whose heartbeats none has come back. */
+  /** Node 3 of three follows node 1, and has received no heartbeat reply yet. */
   function pictureOfThird(uptimeMs: number, lab: Partial<Lab> = {}): ClusterOverview {
     const status = labStatus({ nodes: 3, leader: 1, ...lab });
     const nodes = status.nodes.map((view) => {
@@ -97,13 +95,13 @@ describe('a node that has just started', () => {
     return overviewOf({ ...status, nodes });
   }
 
-  it('is not cut off while no heartbeat can have come back yet, and hears the leader it follows', () => {
+  it('is not reported as cut off before a heartbeat reply can arrive, and hears its leader', () => {
     const picture = pictureOfThird(200);
     expect(picture.nodes[2]).toMatchObject({ reaches: [], isCutOff: false, hearsLeader: true });
     expect(diagnose(picture)).toMatchObject({ kind: 'leads', pid: 1, remarks: [] });
   });
 
-  it('is cut off once it had the time for one, and at once where its links are cut', () => {
+  it('is reported as cut off once a reply is overdue, or at once if its links are cut', () => {
     expect(pictureOfThird(1_000).nodes[2]).toMatchObject({ isCutOff: true, hearsLeader: false });
     const cut = pictureOfThird(200, { cut: ['1-3', '2-3'] });
     expect(cut.nodes[2]).toMatchObject({ isCutOff: true, hearsLeader: false });
@@ -112,7 +110,7 @@ describe('a node that has just started', () => {
 });
 
 describe('links', () => {
-  it('are each direction by itself, and a round trip proves both', () => {
+  it('are tracked per direction, and a round trip proves both directions', () => {
     expect(links({ nodes: 3, leader: 1 })).toEqual([]);
     expect(links({ nodes: 3, leader: 1, isOld: true })).toEqual([]);
     expect(links({ nodes: 3, leader: 1, cut: ['1>2'] })).toEqual(['1>2 cut']);
@@ -123,14 +121,14 @@ describe('links', () => {
     expect(links({ nodes: 3, leader: 1, lost: ['1-2'] })).toEqual(['1>2 down', '2>1 down']);
   });
 
-  it('of a node that is down are down, and its faults are known from the file', () => {
+  it('are down if their node is down, and their faults are read from the file', () => {
     const lab: Lab = { nodes: 3, leader: 1, down: [3], cut: ['3>1'] };
     expect(links(lab)).toEqual(['1>3 down', '2>3 down', '3>1 down', '3>2 down']);
     const link = labPicture(lab).links.find(({ from, to }) => from === 3 && to === 1);
     expect(link).toMatchObject({ areEndsUp: false, fault: { isCut: true } });
   });
 
-  it('of a node that does not answer are known from the other end', () => {
+  it('of an unresponsive node are reported from the other end', () => {
     expect(links({ nodes: 3, leader: 1, silent: [3] })).toEqual([]);
     expect(links({ nodes: 3, leader: 1, silent: [3], cut: ['3>1'] })).toEqual(['3>1 cut']);
     expect(links({ nodes: 2, silent: [1, 2] })).toEqual(['1>2 unknown', '2>1 unknown']);
@@ -138,7 +136,7 @@ describe('links', () => {
 });
 
 describe('ballots', () => {
-  it('are read from their text, and nothing else is', () => {
+  it('are parsed from their text form, and other strings are rejected', () => {
     expect(parseBallot('c1.n4.p0@2')).toEqual({ configurationId: 1, n: 4, priority: 0, pid: 2 });
     for (const text of [undefined, '', 'c1.n0.p0@2', 'c1.n4.p0', 'n4@2']) {
       expect(parseBallot(text)).toBeUndefined();

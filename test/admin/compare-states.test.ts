@@ -27,7 +27,7 @@ function nodes(...given: readonly Given[]): readonly DigestStatus[] {
 }
 
 describe('digests', () => {
-  it('that differ name the larger side first, where the most nodes have a part', () => {
+  it('that differ are reported at the index that most nodes share, larger group first', () => {
     const book = new DigestBook().note(
       nodes({ made: { 5: 1, 9: 3 } }, { made: { 5: 2, 9: 4 } }, { made: { 9: 4 } }),
     );
@@ -36,20 +36,20 @@ describe('digests', () => {
     );
   });
 
-  it('of small states are compared across looks', () => {
+  it('of small states are compared across polls', () => {
     const book = new DigestBook().note(nodes({ digest: 'a' }, { at: 99, digest: 'b' }));
     expect(book.differing).toBeUndefined();
     expect(book.note(nodes({ at: 101 }, { digest: 'c' })).differing?.appliedIdx).toBe(100);
   });
 
-  it('that were made in different ways say nothing', () => {
+  it('are not compared if they were computed in different ways', () => {
     const book = new DigestBook().note(
       nodes({ made: { 100: 1 } }, { made: { 100: 2 }, format: 2, digest: 'a' }),
     );
     expect([book.differing, book.sharedBy([1, 2], 0)]).toEqual([undefined, undefined]);
   });
 
-  it('prove nothing of later entries, nor of other nodes', () => {
+  it('that match prove nothing about later entries or other nodes', () => {
     const book = new DigestBook().note(nodes({ made: { 9: 1 } }, { made: { 9: 1 } }, {}));
     expect(book.sharedBy([1, 2], 9)?.appliedIdx).toBe(9);
     expect([book.sharedBy([1, 2], 10), book.sharedBy([1, 2, 3], 9)]).toEqual([

@@ -1,6 +1,4 @@
-/**
- * The one sentence on a cluster: each case of the table by itself.
- */
+/** The one-sentence diagnosis of a cluster, with a test for each case of the table. */
 
 import { describe, expect, it } from 'vitest';
 import { describeDiagnosis } from '../../src/core/admin/diagnosis/describe-diagnosis.js';
@@ -185,14 +183,16 @@ const CASES: readonly (readonly [name: string, lab: Lab, sentence: string])[] = 
   ],
 ];
 
-/** How many more failures it survives stands behind each leader, and has tests of its own. */
+/**
+ * Removes the clause about how many more failures the cluster survives, which has its own tests.
+ */
 function withoutSpare(lab: Lab): string {
   const situation = diagnose(labPicture(lab));
   if (situation.kind !== 'leads') return describeDiagnosis(situation);
   return describeDiagnosis({ ...situation, spare: undefined });
 }
 
-describe('the sentence', () => {
+describe('the diagnosis sentence', () => {
   it.each(CASES)('says that %s', (_, lab, sentence) => {
     expect(withoutSpare(lab)).toBe(sentence);
   });
@@ -202,7 +202,7 @@ describe('the sentence', () => {
     ['can survive 2 more node failures', { nodes: 5, leader: 2 }],
     ['can survive one more node failure', { nodes: 5, leader: 2, paused: [4] }],
     ['may not survive another node failure', { nodes: 3, leader: 2, down: [1] }],
-    // Node 4 may not: nobody else reaches a quorum.
+    // Node 4 must not fail, because no other node reaches a quorum.
     ['may not survive another node failure', { nodes: 5, leader: 4, cut: fiveStar }],
     ['may not survive another node failure', { nodes: 3, leader: 2, full: [1] }],
   ])('ends in "%s": %j', (end, lab) => {
@@ -210,16 +210,16 @@ describe('the sentence', () => {
     expect(sentence.split('; ').at(-1)).toBe(end);
   });
 
-  it('calls a cluster of two well at no time', () => {
+  it('warns that a cluster of two cannot survive any node failure', () => {
     const sentence = describeDiagnosis(diagnose(labPicture({ nodes: 2, leader: 2 })));
     expect(sentence).toBe('node 2 leads in ballot 4; cannot survive any node failure');
   });
 
-  it('says nothing of it for a cluster of one', () => {
+  it('omits the failure tolerance for a cluster of one', () => {
     expect(diagnose(labPicture({ nodes: 1, leader: 1 }))).toMatchObject({ spare: undefined });
   });
 
-  it('has a case for every kind of situation', () => {
+  it('has a case for every kind of diagnosis', () => {
     const kinds = new Set(CASES.map(([, lab]) => diagnose(labPicture(lab)).kind));
     const all = ['leads', 'stopped', 'tooFewRun', 'takingOver', 'leaderWithoutQuorum', 'noLeader'];
     expect([...kinds].sort()).toEqual(all.sort());
@@ -230,12 +230,12 @@ it.each([
   [{ noRoomForBytes: 32e6 }, 'node 2 needs a snapshot of 32.0 MB and is waiting for disk space'],
   [{ fetched: 0 }, 'node 2 is fetching a snapshot and has 0% of the log'],
   [{ fetched: null, isLoading: true }, 'node 2 is loading a snapshot'],
-])('a member that says %o is not called well', (says, words) => {
+])('a member that reports %o is not considered healthy', (says, words) => {
   const picture = labPicture({ nodes: 3, leader: 1, says: { 2: says } });
   expect(describeDiagnosis(diagnose(picture))).toMatch(new RegExp(`^node 1 leads.*; ${words}`));
 });
 
-it('a member without room for its snapshot is not counted on to accept (X13)', () => {
+it('a member without free space for its snapshot does not count towards the accept quorum (X13)', () => {
   const picture = labPicture({
     nodes: 3,
     leader: 1,

@@ -1,4 +1,4 @@
-/** What cut, link and heal make of the faults that are there. */
+/** How `cut`, `link` and `heal` change the existing link faults. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -18,14 +18,14 @@ const cut = { kind: 'cut' } as const;
 const slow = { kind: 'shape', shape: { ...NO_FAULT, delayMs: 50 } } as const;
 const lossy = { kind: 'shape', shape: { ...NO_FAULT, dropProbability: 0.1 } } as const;
 
-describe('a fault of a direction', () => {
-  it('cut keeps what else is wrong', () => {
+describe('the faults of a link direction', () => {
+  it('cut keeps the other faults', () => {
     const before = withFaults(NO_LINKS, { links, change: slow, ...forEver });
     const { faults } = withFaults(before, { links, change: cut, ...forEver });
     expect(faults).toEqual([{ ...link, fault: { ...CUT, delayMs: 50 }, ...forEver }]);
   });
 
-  it('link replaces all but the cut', () => {
+  it('link replaces all faults except a cut', () => {
     const before = withFaults(NO_LINKS, { links, change: slow, ...forEver });
     const replaced = withFaults(before, { links, change: lossy, ...forEver });
     expect(replaced.faults[0]?.fault).toEqual({ ...NO_FAULT, dropProbability: 0.1 });
@@ -34,7 +34,7 @@ describe('a fault of a direction', () => {
     expect(behind.faults[0]?.fault).toEqual({ ...CUT, delayMs: 50 });
   });
 
-  it('has the time of expiry of the last command, and is gone then', () => {
+  it('expire at the time that the last command set', () => {
     const before = withFaults(NO_LINKS, { links, change: slow, expiresAtEpochMs: 1_000 });
     const file = withFaults(before, { links, change: cut, expiresAtEpochMs: 2_000 });
     expect(withoutExpired(file, 1_999).faults).toHaveLength(1);
@@ -43,13 +43,13 @@ describe('a fault of a direction', () => {
     expect(withoutExpired(lasting, 9_999).faults).toHaveLength(1);
   });
 
-  it('a link that becomes slow while it is cut stays cut no longer than was said', () => {
+  it("slowing down a cut link does not extend the cut's time limit", () => {
     const before = withFaults(NO_LINKS, { links, change: cut, expiresAtEpochMs: 1_000 });
     const file = withFaults(before, { links, change: slow, ...forEver });
     expect(withoutExpired(file, 1_000).faults).toEqual([]);
   });
 
-  it('heal takes it away, alone or with all others, and never lowers a counter', () => {
+  it('heal removes them for one link or for all, and never lowers a counter', () => {
     const both = [...links, { from: 2, to: 1 }];
     const broken = withFaults(NO_LINKS, { links: both, change: cut, ...forEver });
     const file = withResets(withResets(broken, links), both);

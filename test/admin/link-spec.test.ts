@@ -1,4 +1,4 @@
-/** The words for links, and the patterns of scenarios: pure, on made-up clusters. */
+/** The syntax of links and the cuts of each scenario, tested on synthetic clusters. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -34,7 +34,7 @@ describe('a link', () => {
   });
 
   it.each(['', '1', '1-', '-3', '>', '1-2-3', '1->3', '1>2>3', '1=3', ' - '])(
-    '%j is none, and the error says how one is written',
+    '%j is rejected with an error that shows the syntax',
     (text) => {
       const parse = () => parseLinkSpec(text);
       expect(parse).toThrow(
@@ -44,7 +44,7 @@ describe('a link', () => {
     },
   );
 
-  it('is none if it is a node, or two: the error says which links are meant', () => {
+  it('is rejected if only one or two nodes are given, and the error suggests the intended links', () => {
     const adviceFor = (...texts: string[]): readonly string[] => {
       try {
         parseLinkSpecs(texts);
@@ -64,13 +64,13 @@ describe('a link', () => {
     expect(links('1<3', [1], [3])).toBe('3>1');
   });
 
-  it('of lists is every pair, each once, and no node with itself', () => {
+  it('between lists expands to each pair once, and never pairs a node with itself', () => {
     expect(links('1,2>3,4', [1, 2], [3, 4])).toBe('1>3 1>4 2>3 2>4');
     expect(links('all-all', [1, 2, 3], [1, 2, 3])).toBe('1>2 1>3 2>1 2>3 3>1 3>2');
     expect(links('leader-all', [2], [1, 2, 3])).toBe('1>2 2>1 2>3 3>2');
   });
 
-  it('of a node with itself, or with nobody, is refused', () => {
+  it('is rejected if both sides are the same node, or one side is empty', () => {
     const self = () => links('leader-2', [2], [2]);
     expect(self).toThrow('"leader-2" links node 2 to itself');
     expect(self).toThrow(expect.objectContaining({ code: 'OMNIKV_USAGE' }));
@@ -85,7 +85,7 @@ describe('a split', () => {
     expect(keys(linksOfSplit([[1], [2], [3]]))).toBe('1>2 1>3 2>1 2>3 3>1 3>2');
   });
 
-  it.each(['', '1,2', '1/', '/1', '1//2'])('%j has no two groups', (text) => {
+  it.each(['', '1,2', '1/', '/1', '1//2'])('%j is rejected because it lacks two groups', (text) => {
     expect(() => parseGroups(text)).toThrow(/is not a split: a split has two or more groups/);
   });
 
@@ -100,7 +100,7 @@ describe('a split', () => {
   });
 });
 
-/** Whom each node reaches, itself included: `1:2` counts 2. */
+/** How many nodes each node reaches, including itself: `1:2` means that node 1 reaches two. */
 function reach(cut: readonly DirectedLink[], pids: readonly number[]): Record<number, number> {
   const gone = new Set(cut.map(linkKey));
   return Object.fromEntries(
@@ -112,7 +112,7 @@ describe('a scenario', () => {
   const five = { pids: [1, 2, 3, 4, 5], leader: 1 };
   const three = { pids: [1, 2, 3], leader: 2 };
 
-  it('quorum-loss leaves a quorum to the hub alone', () => {
+  it('quorum-loss lets only the hub reach a quorum', () => {
     const plan = planScenario('quorum-loss', five);
     expect(plan.roles.map(({ role, pid }) => `${role} ${pid}`)).toEqual(['leader 1', 'hub 2']);
     expect(reach(plan.links, five.pids)).toEqual({ 1: 2, 2: 5, 3: 2, 4: 2, 5: 2 });
@@ -125,7 +125,7 @@ describe('a scenario', () => {
     expect(plan.roles[0]?.why).toMatch(/this the chained cut$/);
   });
 
-  it('constrained leaves nothing to the leader and the hub to all others', () => {
+  it('constrained isolates the leader, and connects the hub to all other nodes', () => {
     const plan = planScenario('constrained', five);
     expect(keys(plan.firstLinks)).toBe('1>2 2>1');
     expect(reach(plan.links, five.pids)).toEqual({ 1: 1, 2: 4, 3: 2, 4: 2, 5: 2 });
@@ -143,7 +143,7 @@ describe('a scenario', () => {
   });
 
   it.each(['quorum-loss', 'constrained'] as const)(
-    '%s leaves a quorum to exactly one node where there are more than three',
+    '%s lets exactly one node reach a quorum in clusters of more than three',
     (name) => {
       for (let count = 4; count <= 9; count += 1) {
         const pids = Array.from({ length: count }, (_, index) => index + 1);
@@ -154,7 +154,7 @@ describe('a scenario', () => {
     },
   );
 
-  it('refuses a cluster of less than three, and a name that is none', () => {
+  it('rejects a cluster of fewer than three nodes, and an unknown name', () => {
     const plan = () => planScenario('chained', { pids: [1, 2], leader: 1 });
     expect(plan).toThrow('a scenario needs 3 nodes or more: this cluster has 2');
     expect(parseScenario('restore')).toBe('restore');

@@ -1,6 +1,4 @@
-/**
- * What the logs of the nodes tell of the time before anybody looked.
- */
+/** Past events, reconstructed from the logs of the nodes. */
 
 import { describe, expect, it } from 'vitest';
 import { renderPast } from '../../src/cli/views/event-lines.js';
@@ -49,7 +47,7 @@ describe('the logs of the nodes', () => {
     expect(kinds([[9_000, 1, 'starting']])).toContain('crashed');
   });
 
-  it('tell that the leader crashed, and how long nobody could write', () => {
+  it('show that the leader crashed, and how long writes were unavailable', () => {
     const crashed: readonly Logged[] = [
       ...STARTED,
       [5_000, 2, 'peer-down', { peer: 1 }],
@@ -66,7 +64,7 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('tell who took part since when, once', () => {
+  it('show each membership change once', () => {
     const entered = { configurationId: 2, members: '1,3,4' };
     const changed: readonly Logged[] = [
       ...STARTED,
@@ -81,7 +79,7 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('tell of a crash also if they no longer hold the start of the node', () => {
+  it("show a crash even if they no longer contain the node's start", () => {
     const late: readonly Logged[] = [
       [0, 1, 'peer-up', { peer: 2 }],
       [5_000, 2, 'peer-down', { peer: 1 }],
@@ -89,7 +87,7 @@ describe('the logs of the nodes', () => {
     expect(told(late)).toEqual(['5000: node 1 crashed']);
   });
 
-  it('take no closed connection for a crash if both ends live', () => {
+  it('do not report a closed connection as a crash if both nodes keep running', () => {
     const reset: readonly Logged[] = [
       ...STARTED,
       [5_000, 1, 'peer-down', { peer: 2 }],
@@ -98,7 +96,7 @@ describe('the logs of the nodes', () => {
     expect(told(reset)).toEqual(BEGIN);
   });
 
-  it('count the time without writes from the cut, which the leader notices later', () => {
+  it('measure the write outage from the cut, not from when the leader notices it', () => {
     const isolated: readonly Logged[] = [
       ...STARTED,
       [5_000, 1, 'link-faults', cut('1>2', '1>3')],
@@ -115,7 +113,7 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('tell of a leader that gets its quorum back', () => {
+  it('show that a leader regained its quorum', () => {
     const back: readonly Logged[] = [
       ...STARTED,
       [5_000, 1, 'quorum-lost', ballot(1, 1)],
@@ -124,7 +122,7 @@ describe('the logs of the nodes', () => {
     expect(told(back).at(-1)).toBe('8000: node 1 has its quorum again; no writes for 3.0 s');
   });
 
-  it('know when a cut with a time limit was over, and that one found at a start is old', () => {
+  it('show when a timed cut expired, and that a cut found at startup is not new', () => {
     const limited: readonly Logged[] = [
       ...STARTED,
       [5_000, 1, 'link-faults', { cutForMs: { '1>2': 2_000 } }],
@@ -136,7 +134,7 @@ describe('the logs of the nodes', () => {
     expect(told([...found, [6_000, 1, 'link-faults', cut()]]).at(-1)).toBe('6000: link 1>2 healed');
   });
 
-  it('tell of a leader that was paused, although it can say so only afterwards', () => {
+  it('show that a leader was paused, although it can log that only afterwards', () => {
     const paused: readonly Logged[] = [
       ...STARTED,
       [5_800, 3, 'leader-ready', ballot(2, 3)],
@@ -149,7 +147,7 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('name the pause of others as the cause where it took the quorum away', () => {
+  it('name paused nodes as the cause of a lost quorum', () => {
     const paused: readonly Logged[] = [
       ...STARTED,
       [5_500, 1, 'quorum-lost', ballot(1, 1)],
@@ -165,7 +163,7 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('tell of links that became slow or lossy, and that were healed', () => {
+  it('show links that became slow or lossy, and links that were healed', () => {
     const slow = { shaped: { '1>2': { forMs: null, fault: { ...NO_FAULT, delayMs: 50 } } } };
     const back = { shaped: { '2>1': { forMs: null, fault: { ...NO_FAULT, delayMs: 50 } } } };
     const shaped: readonly Logged[] = [
@@ -183,7 +181,7 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('tell that the leader lost its quorum as others were stopped', () => {
+  it('show that the leader lost its quorum because other nodes were stopped', () => {
     const stopped: readonly Logged[] = [
       ...STARTED,
       [5_000, 2, 'stopping'],
@@ -195,7 +193,7 @@ describe('the logs of the nodes', () => {
     expect(told(stopped).at(-1)).toBe('9010: node 1 has its quorum again; no writes for 4.0 s');
   });
 
-  it('blame nobody for a cluster that was stopped', () => {
+  it('report no failure when the whole cluster was stopped', () => {
     const stopped: readonly Logged[] = [
       ...STARTED,
       [5_000, 2, 'stopping'],
@@ -213,14 +211,14 @@ describe('the logs of the nodes', () => {
     ]);
   });
 
-  it('may hold lines that are none of ours', () => {
+  it('may contain lines in another format', () => {
     const odd = [parseLogLine(1, 'Segmentation fault'), parseLogLine(1, '{"time":5}')];
     expect(pastEventsOf([...odd, ...lines(STARTED)], START_MS + 200)).toHaveLength(2);
   });
 });
 
 describe('why', () => {
-  it('ends with them, and with how long ago they were', () => {
+  it('ends with the past events and how long ago they happened', () => {
     const events = pastEventsOf(lines(STARTED), START_MS + 60_000);
     const past = { events, nowEpochMs: START_MS + 60_000 };
     expect(renderPast(past, 6)).toEqual([

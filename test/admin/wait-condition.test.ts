@@ -1,11 +1,11 @@
-/** The words behind `wait --for`. */
+/** The conditions of `wait --for`. */
 
 import { describe, expect, it } from 'vitest';
 
 import { parseWaitCondition } from '../../src/core/admin/diagnosis/wait-for.js';
 
-describe('what wait can wait for', () => {
-  it('reads every form, and names the forms for anything else', () => {
+describe('a wait condition', () => {
+  it('is parsed in every form, and the error for other input lists the forms', () => {
     const parse = (text: string) => parseWaitCondition(text, [1, 2, 3]);
     expect(parse('leader')).toEqual({ kind: 'leader' });
     expect(parse('quorum')).toEqual({ kind: 'quorum' });

@@ -26,7 +26,7 @@ const remedies = (lab: Lab) => {
 };
 
 describe('why a leader leads', () => {
-  it('names who answers and follows it', () => {
+  it('names the nodes that respond to it and follow it', () => {
     expect(whyLeader({ nodes: 3, leader: 2 })).toEqual([
       'node 2 leads in ballot 4',
       '  node 1 answers its heartbeats and follows it',
@@ -70,7 +70,7 @@ describe('why a leader leads', () => {
     ]);
   });
 
-  it('says who will take over from a leader without a quorum', () => {
+  it('says which node will take over from a leader without a quorum', () => {
     const cut = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
     const lines = whyLeader({ nodes: 5, leader: 1, isServing: false, cut });
     expect(lines[0]).toBe('node 1 leads in ballot 4, but reaches no quorum');
@@ -78,7 +78,7 @@ describe('why a leader leads', () => {
     expect(lines.at(-1)).toBe('node 4 is the only quorum-connected node and will take over');
   });
 
-  it('says of each node why it does not lead where none does', () => {
+  it('explains for each node why it does not lead when there is no leader', () => {
     expect(whyLeader({ nodes: 3, down: [1], cut: ['2>3'] })).toEqual([
       'no node leads; to take over a node needs answers from 2, itself included',
       '  node 1 is down',
@@ -105,7 +105,7 @@ describe('why a leader leads', () => {
 });
 
 describe('why a cluster is stuck', () => {
-  it('says so where it is not', () => {
+  it('says so if the cluster is not stuck', () => {
     expect(whyStuck({ nodes: 3, leader: 2 })).toEqual([
       'not stuck: node 2 leads and reaches a quorum',
     ]);
@@ -166,7 +166,7 @@ describe('why a cluster is stuck', () => {
 });
 
 describe('the smallest remedies', () => {
-  it('are none where a node reaches a quorum', () => {
+  it('are empty if a node reaches a quorum', () => {
     expect(remedies({ nodes: 3, leader: 1 })).toEqual([]);
     expect(remedies({ nodes: 1, leader: 1 })).toEqual([]);
   });
@@ -187,7 +187,7 @@ describe('the smallest remedies', () => {
     );
   });
 
-  it('heal the link of a node as well as the node, where both are needed', () => {
+  it('include both a node and its link if both are needed', () => {
     const lab: Lab = { nodes: 3, down: [2, 3], cut: ['1-2', '1-3'] };
     expect(remedies(lab)).toEqual([
       'omnikv recover 2 && omnikv heal 1-2',
@@ -196,7 +196,7 @@ describe('the smallest remedies', () => {
     ]);
   });
 
-  it('never name a node whose data is gone: it cannot start', () => {
+  it('never name a node whose data is gone, because it cannot start', () => {
     expect(remedies({ nodes: 3, down: [2, 3], withoutData: [2] })).toEqual(['omnikv recover 3']);
     expect(remedies({ nodes: 3, down: [2, 3], withoutData: [2, 3] })).toEqual([]);
   });
@@ -222,13 +222,13 @@ describe('the smallest remedies', () => {
     ]);
   });
 
-  it('are unknown where the nodes have lost one another without a fault', () => {
+  it('are unknown if the nodes lost contact without an injected fault', () => {
     const lab: Lab = { nodes: 3, lost: ['1-2', '1-3', '2-3'] };
     expect(remedies(lab)).toEqual([]);
     expect(whyStuck(lab).at(-1)).toMatch(/have not answered one another yet/);
   });
 
-  it('are listed up to a number, and the rest is mentioned', () => {
+  it('are listed up to a limit, with a note that there are more', () => {
     const pids = [1, 2, 3, 4, 5, 6, 7];
     const cut = pids.flatMap((a) => pids.filter((b) => b > a).map((b) => `${a}-${b}`));
     const { sets, isCut } = smallestRemedies(labPicture({ nodes: 7, cut }), 6);
@@ -238,10 +238,10 @@ describe('the smallest remedies', () => {
     expect(whyStuck({ nodes: 7, cut }).at(-1)).toBe('  … and more of this size');
   });
 
-  it('are as small as trying all subsets finds them', () => {
+  it('are as small as those that an exhaustive search finds', () => {
     const pids = [1, 2, 3, 4, 5];
     const pairs = pids.flatMap((a) => pids.filter((b) => b > a).map((b) => `${a}-${b}`));
-    // A fixed walk through many clusters: each bit is a link or a node.
+    // A fixed sequence of clusters, in which each bit represents a link or a node.
     for (let seed = 1; seed <= 60; seed += 1) {
       const bits = (seed * 2_654_435_761) % 2 ** 32;
       const cut = pairs.filter((_, index) => (bits >>> index) & 1);

@@ -1,5 +1,5 @@
 /**
- * Where `connect` looks for the cluster: `dir`, then OMNIKV_DIR. It needs no node that runs.
+ * Where `connect` looks for the cluster: `dir`, then OMNIKV_DIR. These tests need no running node.
  */
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -28,7 +28,7 @@ afterEach(() => {
   rmSync(root, { recursive: true, force: true });
 });
 
-/** The message of a call to nodes that do not run; it names the socket. */
+/** The error message of a call to stopped nodes, which names the socket. */
 async function placeOf(options?: ConnectOptions): Promise<string> {
   const kv = await connect({ ...options, deadlineMs: 50 });
   const error: unknown = await kv.get('key').catch((cause: unknown) => cause);
@@ -37,13 +37,13 @@ async function placeOf(options?: ConnectOptions): Promise<string> {
   return (error as Error).message;
 }
 
-it('connect takes the directory that it is told, else that of OMNIKV_DIR', async () => {
+it('connect uses the given directory, and otherwise OMNIKV_DIR', async () => {
   vi.stubEnv('OMNIKV_DIR', join(root, 'one'));
   expect(await placeOf()).toContain(join(root, 'one'));
   expect(await placeOf({ dir: join(root, 'two') })).toContain(join(root, 'two'));
 });
 
-it('connect names the directory that holds no cluster, and how to name another', async () => {
+it('connect names a directory that holds no cluster, and says how to choose another', async () => {
   await expect(connect({ dir: root })).rejects.toMatchObject({
     code: 'OMNIKV_NOT_A_CLUSTER',
     message: expect.stringContaining(root) as string,

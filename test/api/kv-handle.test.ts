@@ -23,7 +23,7 @@ async function errorOf(cluster: FakeCluster, call: Promise<unknown>): Promise<un
   );
 }
 
-describe('the values of a program', () => {
+describe('values', () => {
   it.each([
     ['a text', 'hello'],
     ['a text that looks like a number', '5'],
@@ -38,7 +38,7 @@ describe('the values of a program', () => {
     expect(await cluster.time.until(kv.entry('key'))).toEqual({ key: 'key', value, version });
   });
 
-  it('are undefined for a key without one', async () => {
+  it('are undefined for a missing key', async () => {
     const { cluster, kv } = opened();
     expect(await cluster.time.until(kv.get('key'))).toBeUndefined();
     expect(await cluster.time.until(kv.entry('key'))).toBeUndefined();
@@ -56,7 +56,7 @@ describe('the values of a program', () => {
     [new Uint16Array(1), /bytes are a Uint8Array/],
     [-1n, /not between 0 and/],
     [2n ** 64n, /not between 0 and/],
-  ])('are refused before anything is sent if they are none: %s', async (value, advice) => {
+  ])('are rejected before anything is sent if they are invalid: %s', async (value, advice) => {
     const { cluster, kv } = opened();
     const error = await errorOf(cluster, kv.put('a', value as string));
     expect(error).toMatchObject({ code: 'OMNIKV_INVALID_VALUE' });
@@ -67,8 +67,8 @@ describe('the values of a program', () => {
   });
 });
 
-describe('changes', () => {
-  it('count, compare and delete', async () => {
+describe('writes', () => {
+  it('increment, compare-and-set and delete work', async () => {
     const { cluster, kv } = opened();
     expect(await cluster.time.until(kv.increment('n'))).toBe(1n);
     expect(await cluster.time.until(kv.increment('n', 41n))).toBe(42n);
@@ -79,7 +79,7 @@ describe('changes', () => {
     expect(await cluster.time.until(kv.delete([]))).toBe(0);
   });
 
-  it('hold to their condition, and say in plain values what is there instead', async () => {
+  it('respect their condition, and report the actual state as plain values', async () => {
     const { cluster, kv } = opened();
     const { version } = await cluster.time.until(kv.put('a', 'first', { ifAbsent: true }));
     const failed = { actual: { value: 'first', version } };
@@ -96,7 +96,7 @@ describe('changes', () => {
     expect(await cluster.time.until(kv.get('a'))).toBe('second');
   });
 
-  it('never lose their condition to a slip of the program (C8)', async () => {
+  it('reject malformed or misspelled options instead of ignoring the condition (C8)', async () => {
     const { cluster, kv } = opened();
     const slips = [
       { ifVersion: undefined },
@@ -117,7 +117,7 @@ describe('changes', () => {
 });
 
 describe('an error', () => {
-  it('advises a program, not somebody at a command line', async () => {
+  it('gives advice for a program, not for the command line', async () => {
     const { cluster, kv } = opened();
     await cluster.time.until(kv.put('text', 'x'));
     cluster.node(1).script = inTurn({ kind: 'serve' }, { kind: 'serve' }, { kind: 'serve' });
@@ -155,7 +155,7 @@ describe('an error', () => {
     }
   });
 
-  it('names in its stack who called', async () => {
+  it('has the caller in its stack trace', async () => {
     const { cluster, kv } = opened();
     async function settleInvoice(): Promise<void> {
       await kv.increment('invoice');
@@ -167,7 +167,7 @@ describe('an error', () => {
 });
 
 describe('a scan', () => {
-  it('iterates over entries in the order of their keys, in parts and backwards', async () => {
+  it('iterates over entries in key order, in pages and in reverse', async () => {
     const { cluster, kv } = opened();
     for (const key of ['b', 'a', 'c', 'd']) await cluster.time.until(kv.put(key, key));
     const keysOf = async (options?: Parameters<Kv['scan']>[0]) => {

@@ -25,7 +25,7 @@ const aborted = ({ signal }: Lock) =>
   new Promise((resolve) => signal.addEventListener('abort', resolve));
 
 describe('a lock', () => {
-  it('passes through its waiters in order, with growing fences, without waiting for a tick', async () => {
+  it('is granted to its waiters in order, with growing fences, without waiting for a tick', async () => {
     const { cluster, kv, until } = opened();
     const first = await until(kv.lock('a'));
     const turns: [number, number][] = [];
@@ -89,7 +89,7 @@ describe('a lock', () => {
     }
   });
 
-  it('outlives the leader, and so does its queue', async () => {
+  it('survives a change of leader, and so does its queue', async () => {
     const { cluster, kv, other, until } = opened();
     const lock = await until(kv.lock('a', { ttlMs: 3_000 }));
     const next = other.lock('a', { ttlMs: 3_000 });
@@ -183,7 +183,7 @@ describe('a wait for a lock', () => {
     expect(tickets()).toMatchObject([{ id: lock.ticket }]);
   });
 
-  it('releases the ticket of an acquire that is resolved after the wait has ended', async () => {
+  it('releases the ticket of an acquire whose outcome arrives after the wait has ended', async () => {
     const { cluster, wire, kv, until, tickets } = opened();
     wire.rewrite = ({ body }, reply) =>
       kindOf(body) === 'acquire' ? { kind: 'unknown', message: '' } : reply;
@@ -227,7 +227,7 @@ describe('a wait for a lock', () => {
   });
 
   it.each([[[1, 2, 3]], [[1, 2]]])(
-    'outlasts a restart of the nodes %j, as any call',
+    'survives a restart of the nodes %j, like any call',
     async (pids) => {
       const { cluster, kv, until } = opened();
       for (const pid of pids) cluster.crash(pid);

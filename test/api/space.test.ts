@@ -1,7 +1,4 @@
-/**
- * Spaces: the prefix is the store's business, and what does not fit its JSON or its schema is told
- * with the key.
- */
+/** Spaces: the prefix is hidden from the caller, and JSON or schema errors name the key. */
 
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
@@ -63,7 +60,7 @@ describe('a space', () => {
     expect(await until(kv.get('usher'))).toBe('not a user');
   });
 
-  it('is refused at once if its options make no codec', () => {
+  it('throws at once if its options select no codec', () => {
     const { kv } = opened();
     for (const options of [{ json: false }, {}, { schema: {} }, null]) {
       expect(() => kv.space('a', options as { readonly json: true })).toThrow(/json: true/);
@@ -80,7 +77,7 @@ describe('JSON', () => {
     expect(await until(kv.get('set:a'))).toBe('{"size":0.5}');
   });
 
-  it('is refused with the key where there is none', async () => {
+  it('errors name the key if a value cannot be encoded or parsed', async () => {
     const { kv, until } = opened();
     const space = kv.space<unknown>('', { json: true });
     for (const value of [undefined, 1n, () => 1]) {
@@ -108,7 +105,7 @@ describe('a schema', () => {
     >();
   });
 
-  it('refuses before sending, and names key and field', async () => {
+  it('rejects an invalid value before sending, and names the key and field', async () => {
     const { kv, until } = opened();
     const users = kv.space('user:', { schema: User });
     const noName = { name: 5 } as unknown as { name: string };
@@ -119,7 +116,7 @@ describe('a schema', () => {
     await expect(until(users.get('ada'))).rejects.toEqual(invalid('"user:ada"'));
   });
 
-  it('judges what will be read: a Date is a text in JSON', async () => {
+  it('validates the value as it will be read back, so a Date is a string', async () => {
     const { kv, until } = opened();
     const dates = kv.space('', { schema: z.date() });
     await expect(until(dates.put('a', new Date(0)))).rejects.toEqual(invalid('"a"'));
@@ -128,7 +125,7 @@ describe('a schema', () => {
     expect(await until(texts.get('a'))).toEqual(new Date(0));
   });
 
-  it('may take its time', async () => {
+  it('may be asynchronous', async () => {
     const { kv, until } = opened();
     const slow: StandardSchema<number> = {
       '~standard': {

@@ -164,7 +164,7 @@ describe('a watch', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('lets a held-back write go when it is ended before it has started', async () => {
+  it('releases a held-back write if it is ended before it has started', async () => {
     const { kv, until } = opened();
     const watches = [kv.watch(), kv.watch()];
     const write = kv.put('a', 1n);
@@ -211,7 +211,7 @@ describe('a watch', () => {
   });
 });
 
-describe('a watch from the state', () => {
+describe('a watch that starts from the current state', () => {
   it('is one consistent state at synced, although keys move between its pages', async () => {
     const { kv, writer, until } = opened();
     await until(fill(writer, 'k', 4_500));
@@ -269,7 +269,7 @@ describe('a watch from the state', () => {
   });
 });
 
-describe('a watch that has missed nothing', () => {
+describe('an up-to-date watch', () => {
   it.each(['crash', 'stop'])('continues after a snapshot and a %s of all nodes', async (end) => {
     const cluster = new VirtualCluster(undefined, { pointBytes: 4_000, keptBytes: 2_000 });
     const [kv, writer] = [cluster.connect(), cluster.connect()];

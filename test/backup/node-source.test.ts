@@ -1,4 +1,4 @@
-/** What one stopped node holds can be read without changing a byte of its directory. */
+/** A stopped node's data can be read without changing its directory. */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -39,7 +39,7 @@ function picture(): unknown {
   });
 }
 
-it('holds what is decided, and what the node accepted without hearing that it was', async () => {
+it('includes decided entries, and accepted entries not yet known to be decided', async () => {
   await writeNodeData(path, async ({ write }) => {
     await write(append(0, countingEntries(5)), decide(3));
   });
@@ -61,7 +61,7 @@ it('leaves out entries that later ones have replaced', async () => {
   expect(valuesIn(source)).toEqual({ key1: '1', key2: '2', other: 'kept' });
 });
 
-it('goes on from the snapshot that the log names', async () => {
+it('continues from the snapshot that the log names', async () => {
   const entries = countingEntries(9);
   await writeNodeData(path, async ({ write, snapshot }) => {
     await write(append(0, entries.slice(0, 6)), decide(4));
@@ -75,7 +75,7 @@ it('goes on from the snapshot that the log names', async () => {
   expect(picture()).toEqual(before);
 });
 
-it('takes a snapshot that came from another node over a shorter log', async () => {
+it('prefers a snapshot received from another node to a shorter log', async () => {
   const entries = countingEntries(8);
   await writeNodeData(path, async ({ write, snapshot }) => {
     await write(append(0, entries.slice(0, 2)), decide(1));
@@ -87,7 +87,7 @@ it('takes a snapshot that came from another node over a shorter log', async () =
   expect(Object.keys(valuesIn(source))).toHaveLength(7);
 });
 
-it('refuses the data of a node that has never held any', async () => {
+it('rejects a node that has never stored any data', async () => {
   await writeNodeData(path, () => Promise.resolve());
   await expect(nodeSource(path)).rejects.toMatchObject({
     code: 'OMNIKV_DATA_MISSING',
@@ -95,7 +95,7 @@ it('refuses the data of a node that has never held any', async () => {
   });
 });
 
-it('refuses the data of a node that runs, and says what helps', async () => {
+it('rejects the data of a running node, and says what to do', async () => {
   await writeNodeData(path, async () => {
     await expect(nodeSource(path)).rejects.toMatchObject({
       code: 'OMNIKV_DATA_IN_USE',
@@ -104,7 +104,7 @@ it('refuses the data of a node that runs, and says what helps', async () => {
   });
 });
 
-it('takes the node that knows the most, where it is given all that is left of a cluster', async () => {
+it('picks the most up-to-date node when given the remains of a cluster', async () => {
   const round = (n: number) => {
     const ballot = { configurationId: 1, n, priority: 0, pid: 1 };
     return (['setPromise', 'setAcceptedRound'] as const).map((kind) => ({ kind, ballot }));
@@ -118,7 +118,7 @@ it('takes the node that knows the most, where it is given all that is left of a 
   expect([chosen, snapshotIdx]).toEqual([join(root, 'node4'), 3]);
 });
 
-it('takes one that was catching up, where it knows more as decided than the others have', async () => {
+it('picks a node that was catching up if it has decided more entries than the others hold', async () => {
   const ballot = (n: number) => ({ configurationId: 1, n, priority: 0, pid: 1 });
   const rounds = (n: number) =>
     (['setPromise', 'setAcceptedRound'] as const).map((kind) => ({ kind, ballot: ballot(n) }));
@@ -131,7 +131,7 @@ it('takes one that was catching up, where it knows more as decided than the othe
   expect((await nodeSource(root)).path).toBe(join(root, 'node5'));
 });
 
-it('asks for the data of a cluster or a node where it is given something else', async () => {
+it('rejects a path that is not the data of a cluster or a node', async () => {
   await writeNodeData(path, ({ write }) => write(append(0, countingEntries(2))));
   for (const wrong of [join(root, 'none'), join(path, 'log')]) {
     await expect(nodeSource(wrong)).rejects.toMatchObject({

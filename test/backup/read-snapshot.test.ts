@@ -1,4 +1,4 @@
-/** A backup is read whole or refused, with what to do. */
+/** A backup is either read completely, or rejected with advice. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ function read(bytes: Uint8Array): unknown {
   }
 }
 
-it('gives all keys in their order, also more than one scan holds', async () => {
+it('returns all keys in order, even more than fit in one scan', async () => {
   const count = MAX_SCAN_LIMIT + 10;
   writeBackup(file, countingEntries(count + 1));
   const open = nodeFileSystem.open(file, 'read');
@@ -34,7 +34,7 @@ it('gives all keys in their order, also more than one scan holds', async () => {
   expect(keys).toEqual(Array.from({ length: count }, (_, i) => `key${i + 1}`).sort());
 });
 
-it('refuses a file that is cut at any place, or has any byte changed that means something', () => {
+it('rejects a file that is truncated anywhere, or has any significant byte changed', () => {
   const whole = writeBackup(file, countingEntries(3));
   const parts = read(whole);
   let refusedCount = 0;
@@ -48,14 +48,14 @@ it('refuses a file that is cut at any place, or has any byte changed that means 
     const changed = Uint8Array.from(whole);
     changed[at]! ^= 0x10;
     const found = read(changed);
-    // Up to 7 zeroes fill up each chunk.
+    // Each chunk is padded with up to 7 zero bytes.
     if (found instanceof Error) expectRefusal(found);
     else expect([whole[at], found]).toEqual([0, parts]);
   }
   expect(refusedCount).toBeGreaterThan(2 * whole.length - 7 * (parts as unknown[]).length);
 });
 
-it('refuses what is no backup, and what has more behind its end', () => {
+it('rejects a file that is not a backup, or has trailing bytes', () => {
   const foreign = read(Buffer.from('[cluster]\n'.repeat(50)));
   expect(String(foreign)).toMatch(/is neither an omnikv backup/);
   const whole = writeBackup(file, countingEntries(3));

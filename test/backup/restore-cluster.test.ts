@@ -1,4 +1,4 @@
-/** A cluster is made whole of a state, or not at all. */
+/** A restore creates a complete cluster from a state, or nothing. */
 
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ afterEach(() => {
 const NOW_MS = Date.UTC(2030, 0, 1);
 const OPTIONS = { nodeCount: 3, mode: 'new', typed: 'omnikv restore FILE', nowMs: NOW_MS } as const;
 
-it('gives every node the state, at an index taken from the clock, in a cluster of its own', async () => {
+it('gives every node the state, at an index derived from the clock, in a new cluster', async () => {
   const made = await restoreCluster({ ...OPTIONS, source, directory });
   const other = await restoreCluster({ ...OPTIONS, source, directory: join(root, 'other') });
   expect(other.clusterId).not.toBe(made.clusterId);
@@ -38,7 +38,7 @@ it('gives every node the state, at an index taken from the clock, in a cluster o
   }
 });
 
-it('begins a later restore of the same backup above all that the first can have written', async () => {
+it('starts a second restore of a backup above any index that the first can have written', async () => {
   const firstIndices = [];
   for (const nowMs of [NOW_MS, NOW_MS + 1_000]) {
     const made = await restoreCluster({ ...OPTIONS, mode: 'replace', source, directory, nowMs });
@@ -62,7 +62,7 @@ it.each([
   },
 );
 
-it('leaves nothing in the way of the next try where it is interrupted', async () => {
+it('leaves nothing that blocks a retry if it is interrupted', async () => {
   const abort = new AbortController();
   const parts = function* () {
     for (const part of source.parts()) {
@@ -78,7 +78,7 @@ it('leaves nothing in the way of the next try where it is interrupted', async ()
   await restoreCluster({ ...options, source });
 });
 
-it('tells where the old data is if it fails after having moved them', async () => {
+it('says where the old data is if it fails after moving that data aside', async () => {
   await initCluster({ directory, nodeCount: 1, mode: 'new' });
   const parts = (): never => {
     throw new Error('the disk fails');
@@ -92,7 +92,7 @@ it('tells where the old data is if it fails after having moved them', async () =
   );
 });
 
-it('takes a backup that lies in the data which it moves aside', async () => {
+it('accepts a backup that is stored in the data that it moves aside', async () => {
   await initCluster({ directory, nodeCount: 1, mode: 'new' });
   writeBackup(join(directory, 'data', 'monday'), countingEntries(6));
   const within = await backupSource(join(directory, 'data', 'monday'));
@@ -103,7 +103,7 @@ it('takes a backup that lies in the data which it moves aside', async () => {
   expect(found.snapshotIdx).toBe(1_024 * NOW_MS);
 });
 
-it('replaces no cluster unasked, and names the command that does', async () => {
+it('does not replace an existing cluster by default, and names the command that does', async () => {
   await initCluster({ directory, nodeCount: 1, mode: 'new' });
   await expect(restoreCluster({ ...OPTIONS, source, directory })).rejects.toMatchObject({
     code: 'OMNIKV_CLUSTER_EXISTS',

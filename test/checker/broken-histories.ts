@@ -16,13 +16,13 @@ export type Breakage = (
 ) => readonly BasicEntry[] | undefined;
 
 export const BREAKAGES: Readonly<Record<string, Breakage>> = {
-  /** A get answers what nobody wrote. */
+  /** A get returns a value that was never written. */
   phantom: (entries, prng) => {
     const get = pick(entries.filter(isGet), prng);
     return get && replace(entries, get, { result: { kind: 'value', value: text('phantom') } });
   },
 
-  /** A get answers what a later put, answered before the get was called, had replaced. */
+  /** A get returns a value that was overwritten by a put that completed before the get began. */
   stale: (entries, prng) => {
     const puts = entries.filter(isPlainPut);
     const chances = entries.filter(isGet).flatMap((get) => {
@@ -40,7 +40,7 @@ export const BREAKAGES: Readonly<Record<string, Breakage>> = {
     );
   },
 
-  /** Two increments of a counter that only grows are told one sum. */
+  /** Two increments of a counter that only grows return the same sum. */
   toldTwice: (entries, prng) => {
     const sums = entries.filter(isCounted);
     const one = pick(sums, prng);
@@ -51,7 +51,7 @@ export const BREAKAGES: Readonly<Record<string, Breakage>> = {
     return one && other && replace(entries, one, { result: other.result });
   },
 
-  /** An increment takes effect twice: whoever comes after sees too much. */
+  /** An increment takes effect twice, so later operations see too large a value. */
   appliedTwice: (entries, prng) => {
     const isOfCounter = ({ operation }: BasicEntry): boolean => operation.key === COUNTER;
     const twice = pick(entries.filter(isCounted), prng);
@@ -74,14 +74,14 @@ export const BREAKAGES: Readonly<Record<string, Breakage>> = {
     });
   },
 
-  /** A put is acknowledged and forgotten: the next get answers what was there before. */
+  /** A put is acknowledged and lost, so the next get returns the previous value. */
   lost: (entries, prng) => {
     const last = pick(entries.filter(isPlainPut), prng);
     if (last === undefined) return undefined;
     const { key } = last.operation;
     const endedAt = Math.max(...entries.map((entry) => entry.return ?? entry.call));
     const call = endedAt + 1;
-    // Unique and acknowledged, then replaced by another one that is acknowledged too.
+    // An acknowledged put of a unique value, which another acknowledged put then replaces.
     const write = (value: Value, at: number): BasicEntry => ({
       client: 99,
       call: at,

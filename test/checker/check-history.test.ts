@@ -1,6 +1,4 @@
-/**
- * The checker judged: by brute force, by good histories, by broken ones, and by its limits.
- */
+/** Tests the checker against brute force, valid histories and broken ones, and at its limits. */
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -32,7 +30,7 @@ function relax(entry: BasicEntry): BasicEntry[] {
   return isWithoutEffect ? [] : [{ ...entry, return: undefined, result: undefined }];
 }
 
-/** Whether these, with all the others in doubt, can be ordered. */
+/** Whether the window is linearizable if the outcomes of all other operations are unknown. */
 function canHappen(entries: readonly BasicEntry[], window: readonly BasicEntry[]): boolean {
   const rest = entries.filter((entry) => !window.includes(entry));
   return isOrderable([...window, ...rest.flatMap(relax)]);
@@ -44,7 +42,7 @@ describe('against brute force', () => {
     at % 5 === 4 ? barrierHistory(prng) : anySmallHistory(prng),
   );
 
-  test(`the verdict on ${SMALL_HISTORIES} small histories is the one of trying every order`, () => {
+  test(`the verdict on ${SMALL_HISTORIES} small histories equals that of trying every order`, () => {
     let validCount = 0;
     for (const entries of histories) {
       const verdict = checkHistory(entries);
@@ -52,12 +50,12 @@ describe('against brute force', () => {
       expect(verdict.kind, JSON.stringify(entries, show)).toBe(isValid ? 'valid' : 'invalid');
       if (isValid) validCount += 1;
     }
-    // Neither answer is right by always giving it.
+    // Both verdicts must occur, so that a constant one cannot pass.
     expect(validCount).toBeGreaterThan(0.2 * SMALL_HISTORIES);
     expect(validCount).toBeLessThan(0.8 * SMALL_HISTORIES);
   });
 
-  test('a window cannot be ordered, and could without any one of its operations', () => {
+  test('a reported window is minimal: it becomes linearizable without any one of its operations', () => {
     let windowCount = 0;
     let sizes = 0;
     for (const entries of histories.slice(0, 2_000)) {
@@ -78,8 +76,8 @@ describe('against brute force', () => {
   });
 });
 
-describe('against histories that were made', () => {
-  test(`${GOOD_HISTORIES} good ones are valid`, () => {
+describe('against generated histories', () => {
+  test(`${GOOD_HISTORIES} linearizable histories are accepted`, () => {
     for (let seed = 0; seed < GOOD_HISTORIES; seed++) {
       const prng = new Prng(`good ${seed}`);
       const options = { operationCount: 60, clientCount: 5, keys: KEYS, unknownShare: 0.1 };
@@ -88,21 +86,24 @@ describe('against histories that were made', () => {
     }
   });
 
-  test.each(Object.entries(BREAKAGES))('good ones with an answer "%s" are not', (name, breakIt) => {
-    let brokenCount = 0;
-    for (let seed = 0; brokenCount < BROKEN_HISTORIES && seed < 1_000; seed++) {
-      const prng = new Prng(`${name} ${seed}`);
-      const unknownShare = name === 'appliedTwice' ? 0 : 0.1;
-      const options = { operationCount: 60, clientCount: 5, keys: KEYS, unknownShare };
-      const broken = breakIt(goodHistory(prng, options), prng);
-      if (broken === undefined) continue;
-      brokenCount += 1;
-      const verdict = checkHistory(broken);
-      expect(verdict.kind, `seed ${seed}`).toBe('invalid');
-      if (verdict.kind === 'invalid') expect(verdict.window.length).toBeLessThanOrEqual(6);
-    }
-    expect(brokenCount).toBe(BROKEN_HISTORIES);
-  });
+  test.each(Object.entries(BREAKAGES))(
+    'histories with the injected fault "%s" are rejected',
+    (name, breakIt) => {
+      let brokenCount = 0;
+      for (let seed = 0; brokenCount < BROKEN_HISTORIES && seed < 1_000; seed++) {
+        const prng = new Prng(`${name} ${seed}`);
+        const unknownShare = name === 'appliedTwice' ? 0 : 0.1;
+        const options = { operationCount: 60, clientCount: 5, keys: KEYS, unknownShare };
+        const broken = breakIt(goodHistory(prng, options), prng);
+        if (broken === undefined) continue;
+        brokenCount += 1;
+        const verdict = checkHistory(broken);
+        expect(verdict.kind, `seed ${seed}`).toBe('invalid');
+        if (verdict.kind === 'invalid') expect(verdict.window.length).toBeLessThanOrEqual(6);
+      }
+      expect(brokenCount).toBe(BROKEN_HISTORIES);
+    },
+  );
 
   test(`${LARGE_HISTORIES} histories of 500 operations need few steps`, () => {
     for (let seed = 0; seed < LARGE_HISTORIES; seed++) {
@@ -145,13 +146,13 @@ describe('unknown outcomes', () => {
     expect(checkHistory([unknown, late, never]).kind).toBe('invalid');
   });
 
-  test('do not reach back before their call', () => {
+  test('cannot take effect before their call', () => {
     const read = entry(0, 1, { kind: 'get', key: 'k' }, { kind: 'value', value: u64(1) });
     const later = entry(2, undefined, { kind: 'put', key: 'k', value: u64(1) }, undefined);
     expect(checkHistory([read, later])).toEqual({ kind: 'invalid', key: 'k', window: [read] });
   });
 
-  test('in great number do not make the search long', () => {
+  test('do not make the search long, even in large numbers', () => {
     const order = new Prng('storm').shuffle(Array.from({ length: 100 }, (_, at) => at));
     const history: BasicEntry[] = [];
     for (let at = 0; at < 100; at++) {
@@ -215,13 +216,13 @@ describe('limits', () => {
   const options = { operationCount: 200, clientCount: 20, keys: ['a'], unknownShare: 0 };
   const good = goodHistory(prng, options);
 
-  test('a search that runs out of steps is undecided, and says of which key', () => {
+  test('a search that runs out of steps is undecided, and names the key', () => {
     const verdict = checkHistory(good, { maxSteps: 100 });
     expect(verdict.kind).toBe('undecided');
     if (verdict.kind === 'undecided') expect(verdict.reason).toContain('key "a"');
   });
 
-  test('a search that is told to stop is undecided', () => {
+  test('an aborted search is undecided', () => {
     const many = Array.from({ length: 50 }, (_, at) => {
       return good.map((each) => ({ ...each, operation: { ...each.operation, key: `k${at}` } }));
     }).flat();
@@ -230,12 +231,12 @@ describe('limits', () => {
     expect(verdict).toMatchObject({ kind: 'undecided' });
   });
 
-  test('nothing at all is valid', () => {
+  test('an empty history is valid', () => {
     expect(checkHistory([])).toEqual({ kind: 'valid' });
   });
 });
 
-describe('answers that no store gives', () => {
+describe('impossible responses', () => {
   test.each<[string, BasicOperation, BasicResult]>([
     ['a put without condition fails one', put('k'), { kind: 'conditionFailed', actual: undefined }],
     ['a put answers a number', put('k'), { kind: 'number', value: 1n }],
@@ -257,7 +258,7 @@ describe('answers that no store gives', () => {
     expect(checkHistory(history)).toEqual({ kind: 'invalid', key: 'k', window: history });
   });
 
-  test('a put under a version succeeds only where there was a value', () => {
+  test('a put with a version condition succeeds only if the key had a value', () => {
     const conditional = { ...put('k'), ifVersion: 7 };
     const stored = entry(2, 3, conditional, { kind: 'stored' });
     const failed = entry(2, 3, conditional, {

@@ -1,5 +1,5 @@
 /**
- * Made-up histories: small ones that are anything, larger ones that are linearizable by construction.
+ * Generated histories: small arbitrary ones, and larger ones that are linearizable by construction.
  */
 
 import type { BasicEntry, BasicOperation, BasicResult } from '../../src/core/checker/index.js';
@@ -12,7 +12,10 @@ export const text = (value: string): Value => ({ kind: 'text', value });
 
 const SMALL_VALUES: readonly Value[] = [u64(1), u64(2), u64(3), text('a')];
 
-/** One key, up to 7 operations, times that touch, any answers: about half of them can be ordered. */
+/**
+ * One key, up to 7 operations with touching times and arbitrary responses. About half of these
+ * histories are linearizable.
+ */
 export function anySmallHistory(prng: Prng): BasicEntry[] {
   const count = prng.int(1, 7);
   const span = prng.pick([6, 12, 24]);
@@ -38,7 +41,10 @@ export function anySmallHistory(prng: Prng): BasicEntry[] {
   return entries;
 }
 
-/** Callers that count, and swap what they expect to reach; their leader has crashed, and nobody knows what it did. */
+/**
+ * Callers increment, and compare-and-set the value that they expect to reach. The leader has
+ * crashed, so outcomes are unknown.
+ */
 export function barrierHistory(prng: Prng): BasicEntry[] {
   const changes = Array.from({ length: prng.int(2, 5) }, (_, client): BasicEntry => {
     const key = 'k';
@@ -106,7 +112,7 @@ function anyResult(operation: BasicOperation, prng: Prng): BasicResult {
   }
 }
 
-/** What the store answers in this state. */
+/** The store's response in this state. */
 export function answerOf(operation: BasicOperation, state: Value | undefined): BasicResult {
   const held = { kind: 'conditionFailed', actual: { value: state } } as const;
   const number = state === undefined ? 0n : state.kind === 'u64' ? state.value : undefined;
@@ -134,14 +140,14 @@ export interface GoodHistoryOptions {
   readonly operationCount: number;
   readonly clientCount: number;
   readonly keys: readonly string[];
-  /** Of changes. */
+  /** The share of writes whose outcome is unknown. */
   readonly unknownShare: number;
 }
 
-/** `counter` takes only increments and gets; no other value is ever written twice. */
+/** `counter` receives only increments and gets. No other value is ever written twice. */
 export const COUNTER = 'counter';
 
-/** What happened, and when it took effect; undefined: never. */
+/** An operation with the time at which it took effect, or undefined if it never did. */
 export interface GoodEntry extends BasicEntry {
   readonly effectAt: number | undefined;
 }

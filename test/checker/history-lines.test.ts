@@ -1,6 +1,4 @@
-/**
- * Histories as text: what is written is read again, what is wrong is named with its line.
- */
+/** The text format of histories: round trips, and errors that name their line. */
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -67,7 +65,7 @@ function entriesOf(lines: readonly string[]): readonly HistoryEntry[] {
 }
 
 describe('a history that was written', () => {
-  test('is read again, whole operations', () => {
+  test('is read back with complete operations', () => {
     const entries = EVERY_KIND.map(([operation, result], at): HistoryEntry => {
       return { client: at, call: at, return: at + 0.5, operation, result };
     });
@@ -81,7 +79,7 @@ describe('a history that was written', () => {
     }
   });
 
-  test('is read again as it was recorded: ended, failed, unknown', () => {
+  test('is read back with each recorded outcome: completed, failed or unknown', () => {
     const lines: string[] = [];
     const book = new HistoryBook();
     let nowUs = 5;
@@ -102,7 +100,7 @@ describe('a history that was written', () => {
     expect(book.entries()).toHaveLength(8);
   });
 
-  test('no two moments of a recorder are the same, and none goes back', () => {
+  test('has strictly increasing timestamps from its recorder', () => {
     const times: number[] = [];
     const nows = [5, 5, 3, 10.9, 10.9];
     const recorder = new HistoryRecorder({
@@ -113,7 +111,7 @@ describe('a history that was written', () => {
     expect(times).toEqual([5, 6, 7, 10, 11]);
   });
 
-  test('any beginning of it can be judged: what had not ended is unknown', () => {
+  test('can be checked from any prefix, in which unfinished operations are unknown', () => {
     const lines: string[] = [];
     const sink = (event: Parameters<typeof formatHistoryEvent>[0]): unknown =>
       lines.push(formatHistoryEvent(event));
@@ -127,7 +125,7 @@ describe('a history that was written', () => {
     }
   });
 
-  test('the examples of docs/internals/formats.md are histories', () => {
+  test('the examples in docs/internals/formats.md are valid history files', () => {
     const documented = readRoot('docs/internals/formats.md');
     const blocks = [...documented.matchAll(/```json\n([^`]*)```/g)].map((match) => match[1]!);
     expect(blocks).toHaveLength(2);
@@ -138,7 +136,7 @@ describe('a history that was written', () => {
   });
 });
 
-describe('what is no history', () => {
+describe('an invalid history file', () => {
   const begun = '{"id":1,"client":1,"call":5,"operation":{"kind":"get","key":"a"}}';
   const whole = (fields: string): string => `{"client":1,"call":1,"return":2,${fields}}`;
   const put = (value: string): string =>

@@ -1,5 +1,6 @@
 /**
- * Linearizability by trying everything, and the store itself as the model: slow and obvious.
+ * A slow, obviously correct linearizability check: exhaustive search, with the real store as the
+ * model.
  */
 
 import type { BasicEntry, BasicResult } from '../../src/core/checker/index.js';
@@ -9,7 +10,10 @@ import { Store } from '../../src/core/kv/store.js';
 import { isEqualValue } from '../../src/core/kv/model/value.js';
 import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
 
-/** For one key. Every order that the times allow is tried, with and without what is unknown. */
+/**
+ * Checks one key by trying every order that the times allow, with and without each unknown
+ * operation.
+ */
 export function isOrderable(entries: readonly BasicEntry[], state?: Value): boolean {
   if (entries.every((entry) => entry.return === undefined)) return true;
   const firstReturn = Math.min(...entries.map((entry) => entry.return ?? Infinity));
@@ -24,7 +28,7 @@ export function isOrderable(entries: readonly BasicEntry[], state?: Value): bool
   });
 }
 
-/** Undefined where the store would have answered something else. */
+/** Returns undefined if the store would have responded differently. */
 export function stepWithStore(
   { operation, result }: Pick<BasicEntry, 'operation' | 'result'>,
   state: Value | undefined,

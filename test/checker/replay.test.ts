@@ -120,7 +120,7 @@ describe('the replay', () => {
     expect(checkHistory(entries).kind).toBe('invalid');
   });
 
-  it('accepts what the store answers to overlapping calls, also through a file', () => {
+  it("accepts the store's responses to overlapping calls, also after a round trip through a file", () => {
     for (let seed = 1; seed <= sweep({ part: 20, whole: 300 }); seed++) {
       const entries = parsed(recordRandomCalls(new Prng(seed), 120));
       expect(checkHistory(entries), `seed ${seed}`).toEqual({ kind: 'valid' });

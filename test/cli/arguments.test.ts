@@ -34,7 +34,7 @@ describe('raw arguments', () => {
     expect(prepareArguments([])).toEqual([]);
   });
 
-  it('name the directory of the cluster as the parser reads them: the last one counts', () => {
+  it('give the same cluster directory as the parser: the last --dir wins', () => {
     expect(givenDirectory(['put', 'a', '1', '--dir', 'x', '--json'])).toBe('x');
     expect(givenDirectory(['status', '--dir=x', '--dir=y=z'])).toBe('y=z');
     expect(givenDirectory(['put', 'a', '--', '--dir', 'x'])).toBeUndefined();
@@ -85,7 +85,7 @@ describe('a duration', () => {
     expect(() => parseDuration(text)).toThrow(/is not a duration; write 500ms, 5s or 1m/);
   });
 
-  it('reads well', () => {
+  it('is formatted readably', () => {
     expect([12, 1_234, 45_000, 600_000, 8_000_000].map(formatDuration)).toEqual([
       '12 ms',
       '1.2 s',

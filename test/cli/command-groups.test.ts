@@ -1,6 +1,4 @@
-/**
- * The groups of the command line hold what there is.
- */
+/** The command groups cover all commands. */
 
 import { expect, it } from 'vitest';
 import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';

@@ -1,6 +1,4 @@
-/**
- * docs/glossary.md: what `omnikv explain` can find in it, and that no word of the screens is missing.
- */
+/** Lookups of `omnikv explain` in docs/glossary.md, which must define every term on the screens. */
 
 import { describe, expect, it } from 'vitest';
 import { drawCluster } from '../../src/cli/views/draw-cluster.js';
@@ -19,23 +17,23 @@ function find(text: string): string | undefined {
 }
 
 describe('the glossary', () => {
-  it('has each word once, in the order of the alphabet', () => {
+  it('has each word once, in alphabetical order', () => {
     expect(words.length).toBeGreaterThan(20);
     expect(words).toEqual([...new Set(words)].sort());
   });
 
-  it.each(entries)('says what $word is, and where one sees it', ({ meaning, seenIn }) => {
+  it.each(entries)('defines $word, and says where it appears', ({ meaning, seenIn }) => {
     expect(meaning).toMatch(/^[A-Z0-9].*\.$/);
     expect(seenIn).toMatch(/.\.$/);
   });
 
-  it('begins each entry with a sentence that has room in the list', () => {
+  it('begins each entry with a sentence that fits in the list', () => {
     const room = SCREEN_WIDTH - Math.max(...words.map((word) => word.length)) - 2;
     const first = entries.map(({ meaning }) => meaning.split(/(?<=\.) /)[0] ?? '');
     expect(first.filter((sentence) => sentence.length > room)).toEqual([]);
   });
 
-  it('finds a word in capitals, in the plural, and with - or _ for a blank', () => {
+  it('finds a word in capitals, in the plural, and with - or _ for a space', () => {
     for (const word of words) {
       const plural = word.endsWith('y') ? `${word.slice(0, -1)}ies` : `${word}s`;
       const spellings = [word.toUpperCase(), plural, word.replaceAll(' ', '-'), ` ${word} `];
@@ -43,28 +41,28 @@ describe('the glossary', () => {
     }
   });
 
-  it('finds an entry by its names elsewhere, each of which leads to one entry', () => {
+  it('finds an entry by its aliases, each of which is unique', () => {
     expect(find('term')).toBe('ballot');
     expect(find('promisedRnd')).toBe('promise');
     const names = entries.flatMap((entry) => [...new Set(entry.names.map(toLookupKey))]);
     expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
   });
 
-  it('finds what stands on the screens: marks, ballots, and words of its sentences', () => {
+  it('finds what the screens show: symbols, ballots, and the terms in their sentences', () => {
     for (const ballot of ['2@1', 'c1.n4.p0@1']) expect(find(ballot)).toBe('ballot');
     for (const mark of ['★', '●', '○', '◌', '✗', '‖', '?', 'star']) expect(find(mark)).toBe('mark');
     const typed = ['snapshot', 'commit', 'consensus', 'priority', 'durable', 'acknowledged', 'hub'];
     expect(typed.filter((word) => find(word) === undefined)).toEqual([]);
   });
 
-  it('hides no error id behind a word that means something else', () => {
+  it('does not shadow an error id with a term that means something else', () => {
     const asId = (name: string) => `OMNIKV_${name.toUpperCase().replaceAll(/[^A-Z0-9]/g, '_')}`;
     const names = entries.flatMap((entry) => entry.names);
-    // The word speaks of the error, too.
+    // The entry for this term also describes the error.
     expect(names.filter((name) => isErrorId(asId(name)))).toEqual(['unknown outcome']);
   });
 
-  it('knows the head of every column of `status` and `top`', () => {
+  it('defines every column heading of `status` and `top`', () => {
     const lab: Lab = { nodes: 3, leader: 1 };
     const heads = [
       ...detailTable(labStatus(lab)),
@@ -77,7 +75,7 @@ describe('the glossary', () => {
     expect(heads.filter((head) => find(head) === undefined)).toEqual([]);
   });
 
-  it('knows what `status` says of the state and the role of a node', () => {
+  it('defines every node state and role that `status` prints', () => {
     const lab: Lab = { nodes: 5, leader: 1, paused: [4], down: [5] };
     const rows = drawCluster(labPicture(lab)).slice(1, 6);
     const cells = rows.map((row) => row.split(/ +/)[2] ?? '');

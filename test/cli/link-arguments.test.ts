@@ -13,18 +13,18 @@ describe('a percentage', () => {
     ['0.5%', 0.005],
     ['100%', 1],
     ['100.0%', 1],
-  ])('%s is a share', (text, share) => {
+  ])('%s is parsed as a fraction', (text, share) => {
     expect(parsePercent(text)).toBeCloseTo(share, 12);
   });
 
   it.each(['', '%', '-1%', '5 %', '5%%', '1e1%', '.5%', 'five%', 'NaN%', '５%', ' 5%'])(
-    '%j is none',
+    '%j is rejected',
     (text) => {
       expect(() => parsePercent(text)).toThrow(/is not a percentage; write 5% or 0.5%/);
     },
   );
 
-  it('over 100 is too much, and a bare number is no guess', () => {
+  it('is rejected above 100, or without a percent sign', () => {
     for (const text of ['101%', '100.001%', '999999999%']) {
       expect(() => parsePercent(text)).toThrow(/is too much: the maximum is 100%/);
     }
@@ -33,7 +33,7 @@ describe('a percentage', () => {
     );
   });
 
-  it('reads without the noise of binary fractions', () => {
+  it('is formatted without floating-point noise', () => {
     expect(formatPercent(0.07)).toBe('7 %');
     expect(formatPercent(0.005)).toBe('0.5 %');
     expect(formatPercent(1)).toBe('100 %');
@@ -48,12 +48,12 @@ describe('a rate', () => {
     ['10KB', 10_000],
     ['1.5MiB', 1_572_864],
     ['100GiB', 107_374_182_400],
-  ])('%s is bytes a second', (text, rate) => {
+  ])('%s is parsed as bytes per second', (text, rate) => {
     expect(parseByteRate(text)).toBe(rate);
   });
 
   it.each(['', '0B', '0.1B', '100', '100kib', '1TiB', '101GiB', '-1KiB', '1 KiB', '1e3B', 'B'])(
-    '%j is none',
+    '%j is rejected',
     (text) => {
       expect(() => parseByteRate(text)).toThrow(
         expect.objectContaining({ code: 'OMNIKV_USAGE', exit: 64 }),
@@ -61,7 +61,7 @@ describe('a rate', () => {
     },
   );
 
-  it('reads in the largest unit that fits', () => {
+  it('is formatted in the largest unit that fits', () => {
     expect(formatByteRate(512)).toBe('512 B/s');
     expect(formatByteRate(102_400)).toBe('100 KiB/s');
     expect(formatByteRate(1_572_864)).toBe('1.5 MiB/s');
@@ -69,7 +69,7 @@ describe('a rate', () => {
 });
 
 describe('the flags of link', () => {
-  it('what is not given is as on a whole link', () => {
+  it('default to those of a healthy link', () => {
     expect(shapeOf({ delay: 50, drop: 0.05 })).toEqual({
       delayMs: 50,
       jitterMs: 0,
@@ -81,7 +81,7 @@ describe('the flags of link', () => {
     expect(shapeOf({ rate: 100 }).bytesPerSecond).toBe(100);
   });
 
-  it('none is refused, and so is a frame that arrives before it left', () => {
+  it('are rejected if none is given, or if the jitter exceeds the delay', () => {
     expect(() => shapeOf({})).toThrow(/link needs at least one of --delay/);
     expect(() => shapeOf({ jitter: 10 })).toThrow(/--jitter of 10 ms is more than --delay of 0 ms/);
   });

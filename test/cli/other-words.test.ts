@@ -1,6 +1,4 @@
-/**
- * Words of other tools lead to commands that exist, and hide none.
- */
+/** Command names from other tools lead to suggestions of existing commands, and shadow none. */
 
 import { expect, it } from 'vitest';
 import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
@@ -10,12 +8,12 @@ import { parseOperation } from '../../src/cli/verbs/operation-line.js';
 
 const commands = COMMAND_GROUPS.flatMap((group) => group.commands);
 
-it('no such word is a command', () => {
+it('no name from another tool is also an omnikv command', () => {
   const first = commands.map((command) => command.split(' ')[0]);
   expect([...OTHER_WORDS.keys()].filter((word) => first.includes(word))).toEqual([]);
 });
 
-it.each([...OTHER_WORDS])('%s leads to something that one can type', (_word, { next }) => {
+it.each([...OTHER_WORDS])('%s suggests a valid command line', (_word, { next }) => {
   const words = next.replace(/^omnikv /, '').split(/[ ,]/);
   const isCommand = commands.some((command) => command === words.slice(0, 2).join(' '));
   expect(isCommand || [...commands, 'help', '--version'].includes(words[0] ?? '')).toBe(true);
@@ -42,7 +40,7 @@ it('wait leader is answered with the flag that it lacks', () => {
   expect(suggestions).toEqual(['omnikv wait --for leader']);
 });
 
-it('what omnikv cannot do is said, with what comes near to it', () => {
+it('an unsupported feature is named as such, with the closest alternative', () => {
   const error = describeUnknown(['login', 'me'], commands);
   expect(error.message).toBe(
     'there is no command "login": omnikv has no passwords: clients on other hosts are invited',

@@ -35,7 +35,7 @@ describe('output', () => {
     expect(stdout.eventNames()).toEqual([]);
   });
 
-  it('never breaks a command that is advised: pasted, its first half may be another one', () => {
+  it('never wraps a suggested command, because its first half could be a different command', () => {
     const memory = memoryOutput({ isTerminal: true });
     const command = `omnikv incr ${'a-long-key:'.repeat(6)} 250 --request-id 3f0c@812`;
     const message = 'nobody knows whether it was done '.repeat(4);
@@ -47,7 +47,7 @@ describe('output', () => {
     expect(lines.length).toBeGreaterThan(4);
   });
 
-  it('advises commands on the cluster that --dir named, and no other (U2)', () => {
+  it('suggests commands for the cluster that --dir named, and no other (U2)', () => {
     const memory = memoryOutput({ directory: '../my lab' });
     const suggestions = [
       'omnikv init --force moves its data aside',
@@ -102,7 +102,7 @@ describe('output', () => {
   });
 
   it.each(['plain', '', 'a b', `it's`, '$(x)', 'a\nb', `\u001b[31m'\\`, '\u0085\u202e'])(
-    'quotes the word %j so that a shell gives it back, and shows no control character',
+    'quotes the word %j so that a shell reproduces it, and prints no control character',
     (word) => {
       const quoted = shellQuote(word);
       expect(printable(quoted)).toBe(quoted);
@@ -120,7 +120,7 @@ describe('output', () => {
     expect(valueToJson({ kind: 'bytes', value: Uint8Array.of(0, 255) }).value).toBe('AP8=');
   });
 
-  it('gives bytes to a pipe exactly, and to a terminal as base64', () => {
+  it('writes bytes verbatim to a pipe, and as base64 to a terminal', () => {
     const bytes = { kind: 'bytes', value: Uint8Array.of(0, 27, 255) } as const;
     const pipe = memoryOutput();
     writeValue(pipe.output, bytes);

@@ -84,7 +84,7 @@ describe('status', () => {
     expect(second).toMatchObject({ pid: 3, osPid: null, state: 'down', role: null, links: {} });
   });
 
-  it('names the command for a lost disk, where there is nothing to recover (P10)', () => {
+  it('suggests the command for a lost disk if there is nothing to recover (P10)', () => {
     const lost = node(3, { state: 'down', osPid: undefined, status: undefined, hasData: false });
     const status = clusterStatus({
       health: 'degraded',
@@ -99,7 +99,7 @@ describe('status', () => {
     expect(statusNotes(status)).toEqual(['node 3: data/node3 is gone']);
   });
 
-  it('is 0 healthy, 3 degraded, 69 without a quorum, each with the next command', () => {
+  it('exits with 0 if healthy, 3 if degraded and 69 without a quorum, and suggests a command', () => {
     expect(healthError(clusterStatus(), '/lost/data')).toBeUndefined();
     const nodes = [node(1), node(2), down];
     const degraded = healthError(
@@ -115,7 +115,7 @@ describe('status', () => {
     });
   });
 
-  it('suggests what helps in this situation, where nobody leads', () => {
+  it('suggests a remedy that fits the diagnosis when there is no leader', () => {
     const next = (lab: Lab) => healthError(labStatus(lab), '/lost/data')?.suggestions;
     const apart = ['1-2', '1-3', '2-3'];
     expect(next({ nodes: 3, leader: 1, isServing: false, cut: apart })).toEqual(['omnikv heal']);
@@ -126,7 +126,7 @@ describe('status', () => {
     expect(next({ nodes: 3, cut: ['1-2', '1-3'] })).toEqual(['omnikv wait --for leader']);
   });
 
-  it('names the restart that takes up a changed configuration', () => {
+  it('suggests the restart that applies a changed configuration', () => {
     const nodes = [node(1), node(2, { isConfigChanged: true })];
     expect(statusNotes(clusterStatus({ nodes })).join()).toContain('omnikv restart 2');
     const open = [node(1, { isDataOpenToAll: true }), node(2)];
@@ -180,7 +180,7 @@ describe('progress', () => {
     }
   });
 
-  it('is plain lines where no terminal reads, and a spinner with a mark where one does', async () => {
+  it('is plain lines without a terminal, and a spinner with a final mark on one', async () => {
     vi.useFakeTimers();
     try {
       for (const isTerminal of [false, true]) {
@@ -252,7 +252,7 @@ describe('logs', () => {
 });
 
 describe('entries', () => {
-  it('shows what the log holds in the end: a later append replaces what was behind its prefix', () => {
+  it('shows the final log, in which a later append replaces the entries after its prefix', () => {
     const bytes = (text: string): Uint8Array => Buffer.from(text);
     const batch = (fromIdx: number, ...entries: string[]) =>
       ({
@@ -274,13 +274,13 @@ describe('entries', () => {
 });
 
 describe('an error', () => {
-  it('that nobody foresaw is ours, has no stack trace, and is not hidden', () => {
+  it('that is unexpected is reported as internal, without a stack trace', () => {
     const error = toOmnikvError(new TypeError('x is not a function'));
     expect(error).toMatchObject({ code: 'OMNIKV_INTERNAL', exit: 1 });
     expect(error.message).toBe('TypeError: x is not a function');
   });
 
-  it('of the system is an I/O error', () => {
+  it('from the operating system is an I/O error', () => {
     const thrown = Object.assign(new Error('EACCES: permission denied'), { syscall: 'open' });
     expect(toOmnikvError(thrown)).toMatchObject({ code: 'OMNIKV_IO', exit: 74 });
   });
@@ -291,7 +291,7 @@ describe('an error', () => {
     ['EISDIR', 'is a directory'],
     ['EIO', 'disk'],
     ['ENOSPC', 'Free space'],
-  ])('%s comes with advice of its own', (code, advice) => {
+  ])('%s comes with specific advice', (code, advice) => {
     const thrown = Object.assign(new Error(code), { code, syscall: 'open' });
     const told = [
       toOmnikvError(thrown),
@@ -303,7 +303,7 @@ describe('an error', () => {
     }
   });
 
-  it('of a working directory that was removed is no error of a disk', () => {
+  it('for a removed working directory is not reported as a disk error', () => {
     const thrown = Object.assign(new Error('ENOENT'), { code: 'ENOENT', syscall: 'uv_cwd' });
     expect(toOmnikvError(thrown)).toMatchObject({ code: 'OMNIKV_USAGE', exit: 64 });
   });

@@ -1,4 +1,4 @@
-/** What many simulated runs add up to, and how it reads. */
+/** The totals of many simulated runs, and how they are printed. */
 
 import { describe, expect, it } from 'vitest';
 import { describeTally, tallyToJson } from '../../src/cli/proof/render-simulation.js';

@@ -1,5 +1,6 @@
 /**
- * A signal ends a call as its deadline would (C4): what was not sent has failed, what was is unknown.
+ * An abort signal ends a call like a deadline (C4): an unsent call has failed, and a sent one has
+ * an unknown outcome.
  */
 
 import { getEventListeners } from 'node:events';
@@ -11,7 +12,7 @@ import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.j
 
 const REASON = new Error('the user went away');
 
-/** How the call ends, if its signal is aborted after so long. */
+/** The outcome of the call if its signal is aborted after the given time. */
 async function endAfter(
   cluster: FakeCluster,
   elapsedMs: number,
@@ -37,7 +38,7 @@ describe('an aborted call (C4)', () => {
     expect(cluster.received).toEqual([]);
   });
 
-  it('has failed if it never left', async () => {
+  it('fails if it was never sent', async () => {
     const cluster = new FakeCluster();
     for (const node of cluster.nodes.values()) node.state = 'deaf';
     const client = cluster.connect();
@@ -49,7 +50,7 @@ describe('an aborted call (C4)', () => {
     expect(cluster.machine.store.get('a')).toBeUndefined();
   });
 
-  it('ends before older ones give their sessions back: what waited for one is never sent', async () => {
+  it('is never sent if it was waiting for a session, even when older calls release theirs', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect({ maxSessions: 1 });
     await cluster.time.until(client.put('a', 1n));
@@ -69,7 +70,7 @@ describe('an aborted call (C4)', () => {
     expect(sent.filter((request) => /'n[23]'/.test(request))).toEqual([]);
   });
 
-  it('is unknown if a change was sent, and takes effect once at most', async () => {
+  it('is unknown if a write was sent, and takes effect at most once', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'serve' }, { kind: 'executeAndBeSilent' });
     const client = cluster.connect();
@@ -80,7 +81,7 @@ describe('an aborted call (C4)', () => {
     expect(cluster.machine.store.get('n')?.value.value).toBe(1n);
   });
 
-  it('has failed if it only read', async () => {
+  it('fails if it was a read', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = always({ kind: 'beSilent' });
     const client = cluster.connect();
@@ -88,7 +89,7 @@ describe('an aborted call (C4)', () => {
     expect(error).toMatchObject(ABORTED);
   });
 
-  it('is told by the signal of the handle if it has none of its own', async () => {
+  it("uses the handle's signal if it has none of its own", async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = always({ kind: 'beSilent' });
     const error = await endAfter(cluster, 100, (signal) => cluster.connect({ signal }).get('a'));

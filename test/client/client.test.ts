@@ -1,5 +1,5 @@
 /**
- * The client handle against a scripted cluster: answers, conditions, reads, scans and the pool.
+ * The client handle against a scripted cluster: responses, conditions, reads, scans and the pool.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ const registersOf = (bodies: readonly ClientRequestBody[]) =>
   bodies.filter((body) => body.kind === 'execute' && body.command.kind === 'register').length;
 
 describe('moveLeader (E8)', () => {
-  it('goes to the leader, wherever it is asked first, and gives the next one', async () => {
+  it('is redirected to the leader, and returns the new leader', async () => {
     const cluster = new FakeCluster();
     cluster.leader = 3;
     const client = cluster.connect();
@@ -29,7 +29,7 @@ describe('moveLeader (E8)', () => {
     client.close();
   });
 
-  it('fails where the leader could not, and that is certain', async () => {
+  it('fails with a definite error if the leader could not hand over', async () => {
     const cluster = new FakeCluster();
     for (const node of cluster.nodes.values()) {
       node.script = always(answerOf(refused('OMNIKV_NOT_HANDED_OVER', node.pid)));
@@ -87,7 +87,7 @@ describe('the calls', () => {
     expect(await time.until(client.put('key', 7n, { ifVersion: 2 }))).toEqual({ version: 5 });
   });
 
-  it('reject an increment of a text and an overflow', async () => {
+  it('reject an increment of a string, and an overflow', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     const { time } = cluster;
@@ -132,7 +132,7 @@ describe('the calls', () => {
     expect(cluster.node(1).connectCount).toBe(0);
   });
 
-  it('a status that is no JSON, or of another node, is refused', async () => {
+  it('a status that is not JSON, or comes from another node, is rejected', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     for (const json of ['{', 'null', '{"pid":2}']) {
@@ -157,7 +157,7 @@ describe('a read', () => {
     expect(cluster.node(1).received).toHaveLength(0);
   });
 
-  it('of one node goes there and nowhere else (Q6)', async () => {
+  it('addressed to one node goes only to that node (Q6)', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     await cluster.time.until(client.put('key', 5n));
@@ -166,7 +166,7 @@ describe('a read', () => {
     expect(cluster.node(3).received).toEqual([{ kind: 'get', key: 'key', consistency: 'local' }]);
   });
 
-  it('of one node that is down ends with OMNIKV_NODE_DOWN', async () => {
+  it('addressed to a node that is down fails with OMNIKV_NODE_DOWN', async () => {
     const cluster = new FakeCluster();
     cluster.kill(3);
     const client = cluster.connect();
@@ -179,7 +179,7 @@ describe('a read', () => {
     expect(cluster.time.nowMs() - startMs).toBeLessThan(1_000);
   });
 
-  it('is asked again when its answer was lost, and is never unknown', async () => {
+  it('is retried if its response was lost, and never has an unknown outcome', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'break' }, { kind: 'executeAndForget' });
     const client = cluster.connect();
@@ -191,7 +191,7 @@ describe('a read', () => {
     });
   });
 
-  it('answered with something else is an error of the protocol', async () => {
+  it('fails with a protocol error if the response has the wrong kind', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn(answerOf({ kind: 'pong' }));
     await expect(cluster.time.until(cluster.connect().get('key'))).rejects.toMatchObject({
@@ -210,7 +210,7 @@ describe('a scan', () => {
     return { cluster, client, keys };
   }
 
-  it('asks page after page until all is there', async () => {
+  it('requests pages until the range is complete', async () => {
     const { cluster, client, keys } = await filled(10);
     const { items } = await cluster.time.until(client.scan({ prefix: 'k' }));
     expect(items.map((item) => item.key)).toEqual(keys);
@@ -219,7 +219,7 @@ describe('a scan', () => {
     expect(cluster.received.filter((body) => body.kind === 'scan').length).toBeGreaterThan(6);
   });
 
-  it('keeps to its limit over pages, and to its bounds', async () => {
+  it('respects its limit and bounds across pages', async () => {
     const { cluster, client } = await filled(10);
     const keysOf = async (options: Parameters<typeof client.scan>[0]) =>
       (await cluster.time.until(client.scan(options))).items.map((item) => item.key);
@@ -275,7 +275,7 @@ describe('the pool (K8)', () => {
     expect(registersOf(cluster.received)).toBe(1);
   });
 
-  it('passes over calls that ended while they waited', async () => {
+  it('skips calls that ended while they waited', async () => {
     const cluster = new FakeCluster([1]);
     cluster.node(1).script = inTurn({ kind: 'serve' }, { kind: 'executeAndBeSilent' });
     const client = cluster.connect({ maxSessions: 1 });
@@ -287,7 +287,7 @@ describe('the pool (K8)', () => {
     expect(await cluster.time.until(third)).toBe(101n);
   });
 
-  it('tells each of many that wait that no node can be reached', async () => {
+  it('fails every waiting call when no node is reachable', async () => {
     const cluster = new FakeCluster();
     for (const node of cluster.nodes.values()) node.state = 'down';
     const client = cluster.connect();
@@ -297,7 +297,7 @@ describe('the pool (K8)', () => {
     expect(new Set(codes)).toEqual(new Set(['OMNIKV_UNREACHABLE']));
   });
 
-  it('refuses a call when the line is full (R1)', async () => {
+  it('rejects a call when the queue is full (R1)', async () => {
     const cluster = new FakeCluster([1]);
     cluster.node(1).state = 'deaf';
     const client = cluster.connect({ maxSessions: 1, deadlineMs: 1_000 });
@@ -309,7 +309,7 @@ describe('the pool (K8)', () => {
 });
 
 describe('close', () => {
-  it('fails what was never sent, and calls the rest unknown', async () => {
+  it('fails unsent calls, and reports sent ones as unknown', async () => {
     const cluster = new FakeCluster([1]);
     const client = cluster.connect({ maxSessions: 1 });
     await cluster.time.until(client.increment('n'));
@@ -338,7 +338,7 @@ describe('close', () => {
   });
 });
 
-describe('a refusal that every node would repeat', () => {
+describe('a rejection that every node would repeat', () => {
   it.each(['OMNIKV_DISK_FULL', 'OMNIKV_VALUE_TOO_LARGE', 'OMNIKV_INVALID_KEY'] as const)(
     'ends the call at once: %s',
     async (code) => {

@@ -1,6 +1,6 @@
 /**
- * Virtual time that goes on by itself, for tests that only wait for answers: a millisecond a turn of
- * the event loop.
+ * Virtual time that advances by one millisecond per event loop turn, for tests that only await
+ * responses.
  */
 
 import type { VirtualTime } from './virtual-time.js';

@@ -1,6 +1,6 @@
 /**
- * A cluster without consensus: one log and one state machine behind several doors, each of which can
- * be down, deaf, slow to say yes, or forgetful about its answers.
+ * A cluster without consensus: several fake nodes share one log and one state machine. Each node
+ * can be down, unresponsive or slow, or can lose its responses.
  */
 
 import type { ConnectionHandlers, Connector, HandleOptions } from '../../src/core/client/index.js';
@@ -15,7 +15,7 @@ import { CountingRandom, VirtualTime } from './virtual-time.js';
 import { unixEndpoint } from '../../src/core/endpoint.js';
 import { openHandle, type Client } from '../support/handle.js';
 
-/** What a node does with a request, where it is not served. */
+/** What a node does with a request instead of serving it normally. */
 export type Fault =
   | { readonly kind: 'serve' }
   | { readonly kind: 'answer'; readonly body: ServerReplyBody }
@@ -31,11 +31,11 @@ export type Fault =
 
 export interface FakeNode {
   readonly pid: number;
-  /** `deaf`: connections are accepted by the kernel and nobody is there. */
+  /** `deaf`: the kernel accepts connections, but the node never responds. */
   state: 'up' | 'down' | 'deaf';
-  /** What it says about itself at the handshake; 0: it knows no leader. */
+  /** The leader that the node names in the handshake, or 0 if it knows none. */
   leaderHint: number;
-  /** True: it executes, whoever leads. */
+  /** The requests that reached this node, in order. */
   readonly received: ClientRequestBody[];
   connectCount: number;
   script: (request: ClientRequest, count: number) => Fault;
@@ -197,7 +197,7 @@ export function answerOf(body: ServerReplyBody): Fault {
   return { kind: 'answer', body };
 }
 
-/** The faults in turn, then ordinary service. Pings are answered. */
+/** Applies the faults in order, then serves normally. Pings are always answered. */
 export function inTurn(...faults: readonly Fault[]): FakeNode['script'] {
   return (request, count) => (request.body.kind === 'ping' ? SERVE : (faults[count - 1] ?? SERVE));
 }

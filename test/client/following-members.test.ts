@@ -191,7 +191,7 @@ describe('a client with seeds', () => {
     },
   );
 
-  it('calls a silent node unreachable, and names its address', async () => {
+  it('reports a silent node as unreachable, and names its address', async () => {
     const world = new World();
     world.cluster.node(2).state = 'deaf';
     const { client } = world.connect(['db1'], world.list);

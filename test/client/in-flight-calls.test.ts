@@ -1,6 +1,4 @@
-/**
- * Calls in flight and the list of all calls: what is in them, whatever comes and goes.
- */
+/** The table of in-flight calls and the list of all calls, as calls are added and removed. */
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -26,7 +24,7 @@ describe('calls in flight', () => {
     expect(calls.count).toBe(1);
   });
 
-  it('never gives an id twice, also where old calls stand in the way', () => {
+  it('never reuses an id, even while an old call is still in flight', () => {
     const calls = new InFlightCalls();
     const waiting = newCall();
     calls.add(waiting);
@@ -41,7 +39,7 @@ describe('calls in flight', () => {
     expect(calls.take(waiting.requestId)).toBe(waiting);
   });
 
-  it('holds as many as a server takes, and gives them all back in the order of sending', () => {
+  it('holds as many calls as a server accepts, and returns them in sending order', () => {
     const calls = new InFlightCalls();
     const skipped = newCall();
     calls.add(skipped);
@@ -56,7 +54,7 @@ describe('calls in flight', () => {
 });
 
 describe('the list of calls', () => {
-  it('keeps their order, whichever are taken out', () => {
+  it('keeps the order when any calls are removed', () => {
     fc.assert(
       fc.property(fc.array(fc.nat({ max: 9 }), { maxLength: 60 }), (picks) => {
         const list = new CallList();

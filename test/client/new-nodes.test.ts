@@ -1,10 +1,10 @@
-/** Nodes come and go while a program runs: it finds the others by itself. */
+/** A running program discovers new nodes when the membership changes. */
 
 import { expect, it } from 'vitest';
 import { unixEndpoint, type Endpoint } from '../../src/core/endpoint.js';
 import { FakeCluster } from './fake-cluster.js';
 
-it('a program whose nodes were all replaced goes on with those that took their place', async () => {
+it('a program whose nodes were all replaced continues with their replacements', async () => {
   const cluster = new FakeCluster([1, 2, 3]);
   const nodes = new Map<number, () => Endpoint>([[1, () => unixEndpoint('/nowhere/1')]]);
   const client = cluster.connect({ nodes });
@@ -18,7 +18,7 @@ it('a program whose nodes were all replaced goes on with those that took their p
   client.close();
 });
 
-it('a leader that is not known yet is looked for', async () => {
+it('the client discovers a leader that it does not know yet', async () => {
   const cluster = new FakeCluster([1, 2]);
   const nodes = new Map<number, () => Endpoint>([[1, () => unixEndpoint('/nowhere/1')]]);
   const client = cluster.connect({ nodes });

@@ -1,5 +1,6 @@
 /**
- * One change without a session by itself: what it sends, and what it lets its owner conclude (K6, K7, C4).
+ * A write with an idempotency key instead of a session: what it sends, and which outcome it reports
+ * (K6, K7, C4).
  */
 
 import { describe, expect, it } from 'vitest';
@@ -19,7 +20,7 @@ const commandOf = (nonce: Uint8Array, floorIdx: number) => ({
   command: { kind: 'oneShot', nonce, floorIdx, operation },
 });
 
-/** Its nonces are 1, 2 …; `ends` says how the call has ended. */
+/** The nonces are 1, 2 and so on. `ends` records the outcome of the call. */
 function begin(repeated?: RequestId) {
   const ends: unknown[] = [];
   let nonceCount = 0;
@@ -31,8 +32,8 @@ function begin(repeated?: RequestId) {
   return { oneShot, answered, ends };
 }
 
-describe('a new one-shot', () => {
-  it('keeps the floor of its first sending', () => {
+describe('a new request with an idempotency key', () => {
+  it('keeps the floor of its first attempt', () => {
     const { oneShot } = begin();
     expect(oneShot.requestId).toBeUndefined();
     const first = oneShot.body(12);
@@ -43,7 +44,7 @@ describe('a new one-shot', () => {
     expect(oneShot.requestId).toBe(`${'01'.repeat(16)}@12`);
   });
 
-  it('is in doubt from its sending on, until it is refused or answered', () => {
+  it('is in doubt from when it is sent until it is rejected or answered', () => {
     const { oneShot, answered, ends } = begin();
     oneShot.body(0);
     expect(oneShot.isInDoubt).toBe(false);
@@ -57,7 +58,7 @@ describe('a new one-shot', () => {
     expect(oneShot.isInDoubt).toBe(false);
   });
 
-  it('stays in doubt once an attempt was lost, whatever a later one is told', () => {
+  it('stays in doubt after a lost attempt, whatever the response to a later one', () => {
     const { oneShot, answered, ends } = begin();
     oneShot.attemptSent();
     oneShot.attemptLost();
@@ -69,7 +70,7 @@ describe('a new one-shot', () => {
     expect(ends).toEqual(['OMNIKV_REQUEST_EXPIRED']);
   });
 
-  it('is sent anew, behind a read, if it was too old before it was ever executed', () => {
+  it('fetches a newer floor with a read and is resent, if it expired without being executed', () => {
     const { oneShot, answered, ends } = begin();
     oneShot.body(1);
     oneShot.attemptSent();
@@ -100,20 +101,20 @@ describe('a new one-shot', () => {
     );
   });
 
-  it('leaves no doubt where an attempt that never left is lost', () => {
+  it('is not in doubt if the lost attempt was never sent', () => {
     const { oneShot } = begin();
     oneShot.attemptLost();
     expect(oneShot.isInDoubt).toBe(false);
   });
 
-  it('is broken by an answer to another question', () => {
+  it('treats a response of the wrong kind as a protocol error', () => {
     const { oneShot, answered } = begin();
     oneShot.attemptSent();
     expect(answered({ kind: 'registered', sessionId: 3 })).toBe('broken');
   });
 });
 
-describe('a repeated one-shot', () => {
+describe('a repeated request with an idempotency key', () => {
   it('is in doubt from the start, and sends the very same command', () => {
     const { oneShot } = begin({ nonce: nonceOf(7), floorIdx: 12 });
     expect(oneShot.isInDoubt).toBe(true);

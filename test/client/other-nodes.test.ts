@@ -1,6 +1,6 @@
 /**
- * A node that cannot answer: the client finds one that can, after a redirect, behind links that are cut, or
- * where a node hangs.
+ * The client finds a node that can respond after a redirect, across cut links, or when a node
+ * hangs.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { UnknownOutcomeError } from '../../src/core/errors.js';
 import { always, answerOf, FakeCluster, inTurn, refused, type Fault } from './fake-cluster.js';
 
-it('a change begins at the node that is named, and goes on to the leader', async () => {
+it('a write starts at the named node, and is redirected to the leader', async () => {
   const cluster = new FakeCluster();
   cluster.lead(3);
   const client = cluster.connect();
@@ -34,7 +34,7 @@ describe('a redirect (C6)', () => {
     expect(cluster.node(1).received.length + cluster.node(2).received.length).toBe(before);
   });
 
-  it('at the handshake saves the detour', async () => {
+  it('in the handshake avoids a request to the follower', async () => {
     const cluster = new FakeCluster();
     cluster.lead(3);
     await cluster.time.until(cluster.connect().put('a', 1n));
@@ -42,7 +42,7 @@ describe('a redirect (C6)', () => {
     expect(cluster.node(2).received).toEqual([]);
   });
 
-  it('in circles has a hop limit, and pauses grow', async () => {
+  it('loop is bounded by a hop limit, with growing pauses', async () => {
     const cluster = new FakeCluster([1, 2]);
     cluster.node(1).script = always(answerOf(refused('OMNIKV_NOT_LEADER', 2)));
     cluster.node(2).script = always(answerOf(refused('OMNIKV_NOT_LEADER', 1)));
@@ -52,7 +52,7 @@ describe('a redirect (C6)', () => {
     expect(cluster.received.length).toBeLessThan(300);
   });
 
-  it('to a node that does not exist, or to itself, is no redirect', async () => {
+  it('to an unknown node, or to the same node, is ignored', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn(
       answerOf(refused('OMNIKV_NOT_LEADER', 77)),
@@ -81,20 +81,23 @@ describe('a node that does not reach the leader (C9)', () => {
   it.each<[string, Fault]>([
     ['says so at the deadline', answerOf(refused('OMNIKV_TIMEOUT'))],
     ['says nothing in time', { kind: 'beSilent' }],
-  ])('fails one call at most, where it %s: the next begins elsewhere', async (_name, fault) => {
-    const cluster = new FakeCluster();
-    for (const node of cluster.nodes.values()) node.leaderHint = 0;
-    cluster.leader = 3;
-    cluster.node(1).script = always(fault);
-    const client = cluster.connect({ deadlineMs: 200 });
-    await cluster.time.until(client.increment('n').catch(() => undefined));
-    await cluster.time.until(client.increment('n'));
-    expect(cluster.node(1).received).toHaveLength(1);
-  });
+  ])(
+    'fails at most one call if it %s, because the next call starts at another node',
+    async (_name, fault) => {
+      const cluster = new FakeCluster();
+      for (const node of cluster.nodes.values()) node.leaderHint = 0;
+      cluster.leader = 3;
+      cluster.node(1).script = always(fault);
+      const client = cluster.connect({ deadlineMs: 200 });
+      await cluster.time.until(client.increment('n').catch(() => undefined));
+      await cluster.time.until(client.increment('n'));
+      expect(cluster.node(1).received).toHaveLength(1);
+    },
+  );
 });
 
 describe('a node that hangs (N4)', () => {
-  it('is given up for a sign of life, and its requests are settled elsewhere', async () => {
+  it('is abandoned when it fails a liveness check, and its requests are retried elsewhere', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     await cluster.time.until(client.increment('n'));
@@ -108,7 +111,7 @@ describe('a node that hangs (N4)', () => {
     expect(cluster.time.nowMs() - startMs).toBeLessThan(1_500);
   });
 
-  it('is left for another one when it does not shake hands', async () => {
+  it('is skipped if it does not complete the handshake', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).state = 'deaf';
     cluster.lead(2);
@@ -117,7 +120,7 @@ describe('a node that hangs (N4)', () => {
     expect(cluster.time.nowMs() - startMs).toBeLessThan(500);
   });
 
-  it('alone, makes a read time out and a status say that it is down', async () => {
+  it('in a cluster of one makes a read time out, and a status request report it as down', async () => {
     const cluster = new FakeCluster([1]);
     cluster.node(1).state = 'deaf';
     const client = cluster.connect({ deadlineMs: 1_500 });
@@ -127,7 +130,7 @@ describe('a node that hangs (N4)', () => {
     });
   });
 
-  it('is not confused with a cluster that takes its time', async () => {
+  it('is not confused with a slow cluster', async () => {
     const cluster = new FakeCluster();
     let heldBackUntilMs = Infinity;
     const client = cluster.connect();

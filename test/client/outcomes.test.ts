@@ -1,6 +1,6 @@
 /**
- * C4: ok, failed or unknown, and never the wrong one: lost answers, elections, nodes that
- * die, hang or lie still.
+ * C4: a call is correctly reported as ok, failed or unknown, despite lost responses, elections, and
+ * dead or hung nodes.
  */
 
 import fc from 'fast-check';
@@ -26,23 +26,26 @@ const commandsOf = (bodies: readonly ClientRequestBody[], kind: Command['kind'])
     body.kind === 'execute' && body.command.kind === kind ? [body.command] : [],
   );
 
-describe('a lost answer', () => {
+describe('a lost response', () => {
   it.each<[Fault, string]>([
     [{ kind: 'executeAndBreak' }, 'OMNIKV_UNKNOWN_OUTCOME'],
     [answerOf(refused('OMNIKV_NO_QUORUM')), 'OMNIKV_RECONFIGURING'],
-  ])('decides what a later rejection of a change of members means: %j', async (first, code) => {
-    const cluster = new FakeCluster([1]);
-    cluster.node(1).script = inTurn(first, answerOf(refused('OMNIKV_RECONFIGURING')));
-    const change = { ends: 1, members: [1, 2], flexibleQuorum: undefined };
-    const sent = cluster.connect().send({ kind: 'reconfigure', ...change });
-    await expect(cluster.time.until(sent)).rejects.toMatchObject({ code });
-  });
+  ])(
+    'determines how a later rejection of a membership change is reported: %j',
+    async (first, code) => {
+      const cluster = new FakeCluster([1]);
+      cluster.node(1).script = inTurn(first, answerOf(refused('OMNIKV_RECONFIGURING')));
+      const change = { ends: 1, members: [1, 2], flexibleQuorum: undefined };
+      const sent = cluster.connect().send({ kind: 'reconfigure', ...change });
+      await expect(cluster.time.until(sent)).rejects.toMatchObject({ code });
+    },
+  );
 
   it.each<[string, Fault]>([
     ['executed, connection lost', { kind: 'executeAndBreak' }],
     ['not executed, connection lost', { kind: 'break' }],
     ['executed, the server does not know', { kind: 'executeAndForget' }],
-  ])('is settled by the same (session, sequence): %s', async (_name, fault) => {
+  ])('is resolved by a retry with the same (session, sequence): %s', async (_name, fault) => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'serve' }, fault, fault, fault);
     expect(await cluster.time.until(cluster.connect().increment('n'))).toBe(1n);
@@ -58,7 +61,7 @@ describe('a lost answer', () => {
     ['executed, connection lost', { kind: 'executeAndBreak' }],
     ['not executed, connection lost', { kind: 'break' }],
     ['executed, the server does not know', { kind: 'executeAndForget' }],
-  ])('is settled by the very same one-shot: %s', async (_name, fault) => {
+  ])('is resolved by a retry with the same idempotency key: %s', async (_name, fault) => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn(fault, fault, fault);
     const reply = await cluster.time.until(cluster.connect().execute(add));
@@ -68,7 +71,7 @@ describe('a lost answer', () => {
     for (const command of oneShots) expect(command).toEqual(oneShots[0]);
   });
 
-  it('of a registration registers one session only (K1)', async () => {
+  it('to a registration does not create a second session (K1)', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'executeAndBreak' }, { kind: 'executeAndForget' });
     await cluster.time.until(cluster.connect().increment('n'));
@@ -76,7 +79,7 @@ describe('a lost answer', () => {
     expect(commandsOf(cluster.node(1).received, 'register')).toHaveLength(3);
   });
 
-  it('settled by another node, when the first has died after executing', async () => {
+  it('is resolved by another node if the first died after executing the request', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'serve' }, { kind: 'executeAndBeSilent' });
     const call = cluster.connect().increment('n');
@@ -89,8 +92,8 @@ describe('a lost answer', () => {
   });
 });
 
-describe('unknown', () => {
-  it('is what a deadline makes of a request that was sent', async () => {
+describe('an unknown outcome', () => {
+  it('results when the deadline passes after a request was sent', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'serve' }, { kind: 'executeAndBeSilent' });
     const call = cluster.connect().increment('n', 1n, { deadlineMs: 300 });
@@ -99,7 +102,7 @@ describe('unknown', () => {
     expect(error).toMatchObject({ exit: 75, requestId: undefined });
   });
 
-  it('stays unknown when the repetition is refused until the deadline', async () => {
+  it('remains if retries are rejected until the deadline', async () => {
     const cluster = new FakeCluster();
     const failing: readonly Fault[] = [
       { kind: 'serve' },
@@ -112,7 +115,7 @@ describe('unknown', () => {
     ).rejects.toBeInstanceOf(UnknownOutcomeError);
   });
 
-  it('stays unknown when every node goes away', async () => {
+  it('remains if every node goes down', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'executeAndBeSilent' });
     const call = cluster.connect().execute(add, { deadlineMs: 3_000 });
@@ -121,14 +124,14 @@ describe('unknown', () => {
     await expect(cluster.time.until(call)).rejects.toBeInstanceOf(UnknownOutcomeError);
   });
 
-  it('is settled where nodes come back before the deadline', async () => {
+  it('is resolved if the nodes return before the deadline', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'executeAndBeSilent' });
     const call = cluster.connect().execute(add);
     await cluster.time.pass(50);
     for (const pid of [1, 2, 3]) cluster.kill(pid);
     await cluster.time.pass(1_000);
-    // A minority first, which can say no more than that it lacks a quorum.
+    // A minority returns first, and can only report that it has no quorum.
     cluster.lead(0);
     cluster.node(2).state = 'up';
     await cluster.time.pass(2_000);
@@ -138,7 +141,7 @@ describe('unknown', () => {
     expect(valueOf(cluster)).toBe(1n);
   });
 
-  it('takes the session out of use: the next call has a new one (K5)', async () => {
+  it('retires the session, so the next call uses a new one (K5)', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'serve' }, { kind: 'executeAndBeSilent' });
     const client = cluster.connect({ maxSessions: 1 });
@@ -148,7 +151,7 @@ describe('unknown', () => {
     expect(cluster.machine.sessionCount).toBe(2);
   });
 
-  it('is an answer that makes no sense to a change', async () => {
+  it('results when a write gets a response of the wrong kind', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn(answerOf({ kind: 'pong' }));
     await expect(cluster.time.until(cluster.connect().execute(add))).rejects.toMatchObject({
@@ -157,7 +160,7 @@ describe('unknown', () => {
     });
   });
 
-  it('names the request id of a one-shot, which settles it from another handle (C5, K6, K7)', async () => {
+  it('carries the request id, with which another handle can resolve it (C5, K6, K7)', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = inTurn({ kind: 'executeAndBeSilent' });
     const call = cluster.connect().execute(add, { deadlineMs: 300 });
@@ -176,7 +179,7 @@ describe('unknown', () => {
     expect(oneShots[1]).toEqual(oneShots[0]);
   });
 
-  it('a repetition is never failed: the first sending may have taken effect (K3, K5)', async () => {
+  it('results when a repeated request is rejected, because the original may have taken effect (K3, K5)', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = always(answerOf(refused('OMNIKV_DISK_FULL')));
     const requestId = `${'ab'.repeat(16)}@1`;
@@ -184,7 +187,7 @@ describe('unknown', () => {
     await expect(cluster.time.until(call)).rejects.toMatchObject({ exit: 75, requestId });
   });
 
-  it('has a code of its own where the cluster no longer remembers the request', async () => {
+  it('has its own error code if the cluster no longer remembers the request', async () => {
     const cluster = new FakeCluster();
     const requestId = `${'ab'.repeat(16)}@999`;
     const call = cluster.connect().execute(add, { requestId });
@@ -194,7 +197,7 @@ describe('unknown', () => {
     expect(valueOf(cluster)).toBeUndefined();
   });
 
-  it('is what a one-shot is that was executed, forgotten and sent again (K3)', async () => {
+  it('results when a request is resent after the cluster executed it and forgot its key (K3)', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = (_request, count) => {
       if (count === 2) forgetOneShots(cluster);
@@ -203,13 +206,13 @@ describe('unknown', () => {
     const call = cluster.connect().execute(add);
     const error = await cluster.time.until(call.catch((cause: unknown) => cause));
     expect(error).toBeInstanceOf(UnknownOutcomeError);
-    // Without the id a command line that goes on would send a new change.
+    // Without the id, a command that continues would send a new write.
     const requestId = expect.stringMatching(/^[0-9a-f]{32}@1$/) as string;
     expect(error).toMatchObject({ code: 'OMNIKV_REQUEST_EXPIRED', requestId });
     expect(valueOf(cluster)).toBe(1n);
   });
 
-  it('a request id that is none is refused before anything is sent', async () => {
+  it('a malformed request id is rejected before anything is sent', async () => {
     const cluster = new FakeCluster();
     await expect(cluster.connect().execute(add, { requestId: '5:1' })).rejects.toMatchObject({
       code: 'OMNIKV_USAGE',
@@ -217,7 +220,7 @@ describe('unknown', () => {
   });
 });
 
-/** Other one-shots push every earlier one out of the table. */
+/** Evicts all earlier idempotency keys from the table by sending other requests. */
 function forgetOneShots({ machine }: FakeCluster): void {
   for (let count = 0; count < 1_025; count++) {
     const nonce = new Uint8Array(16);
@@ -227,8 +230,8 @@ function forgetOneShots({ machine }: FakeCluster): void {
   }
 }
 
-describe('a one-shot of a handle that has heard nothing for long (K7)', () => {
-  it('is executed once all the same, as often as the table has been emptied', async () => {
+describe('a request with an idempotency key from a long-idle handle (K7)', () => {
+  it("is executed exactly once, each time after the table's keys were evicted", async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     await cluster.time.until(client.get('n'));
@@ -248,7 +251,7 @@ describe('an expired session (K3)', () => {
     }
   };
 
-  it('gives way to a new one for a request that was never sent', async () => {
+  it('is replaced by a new one for a request that was never sent', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     await cluster.time.until(client.increment('n'));
@@ -256,7 +259,7 @@ describe('an expired session (K3)', () => {
     expect(await cluster.time.until(client.increment('n'))).toBe(2n);
   });
 
-  it('makes a request unknown that was sent before (K3)', async () => {
+  it('gives a request that was already sent an unknown outcome (K3)', async () => {
     const cluster = new FakeCluster();
     const client = cluster.connect();
     await cluster.time.until(client.increment('n'));
@@ -274,8 +277,8 @@ describe('an expired session (K3)', () => {
   });
 });
 
-describe('failed', () => {
-  it('within a second where no node listens', async () => {
+describe('a definite failure', () => {
+  it('is reported within a second if no node listens', async () => {
     const cluster = new FakeCluster();
     for (const pid of [1, 2, 3]) cluster.kill(pid);
     const client = cluster.connect();
@@ -292,7 +295,7 @@ describe('failed', () => {
     }
   });
 
-  it('with the reason, where the nodes belong to another cluster', async () => {
+  it('names the reason if the nodes belong to another cluster', async () => {
     const cluster = new FakeCluster();
     for (const node of cluster.nodes.values()) {
       node.state = 'down';
@@ -303,7 +306,7 @@ describe('failed', () => {
     });
   });
 
-  it('a node that comes up in time is found', async () => {
+  it('is avoided if a node starts in time', async () => {
     const cluster = new FakeCluster([1]);
     cluster.node(1).state = 'down';
     const call = cluster.connect().increment('n');
@@ -312,7 +315,7 @@ describe('failed', () => {
     expect(await cluster.time.until(call)).toBe(1n);
   });
 
-  it('with no quorum after the deadline, where nothing was proposed', async () => {
+  it('reports no quorum at the deadline if nothing was proposed', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = always(answerOf(refused('OMNIKV_NO_QUORUM')));
     cluster.leader = 1;
@@ -324,7 +327,7 @@ describe('failed', () => {
     expect(cluster.time.nowMs() - startMs).toBeGreaterThanOrEqual(4_900);
   });
 
-  it('with no quorum well before the deadline, where a majority is down', async () => {
+  it('reports no quorum well before the deadline if a majority is down', async () => {
     const cluster = new FakeCluster();
     cluster.kill(1);
     cluster.kill(3);
@@ -341,7 +344,7 @@ describe('failed', () => {
     expect(cluster.time.nowMs() - startMs).toBeLessThan(2_500);
   });
 
-  it('not, where the quorum comes back in time', async () => {
+  it('is avoided if the quorum returns in time', async () => {
     const cluster = new FakeCluster();
     cluster.lead(0);
     const call = cluster.connect().increment('n');
@@ -350,7 +353,7 @@ describe('failed', () => {
     expect(await cluster.time.until(call)).toBe(1n);
   });
 
-  it('overload is waited out', async () => {
+  it('is avoided by waiting out an overload', async () => {
     const cluster = new FakeCluster();
     const overloaded = answerOf(refused('OMNIKV_OVERLOADED'));
     cluster.node(1).script = inTurn(overloaded, overloaded, overloaded);
@@ -358,7 +361,7 @@ describe('failed', () => {
     expect(cluster.node(2).received).toEqual([]);
   });
 
-  it('a node that shuts down hands over to another', async () => {
+  it('is avoided by moving to another node when one shuts down', async () => {
     const cluster = new FakeCluster();
     cluster.node(1).script = always(answerOf(refused('OMNIKV_SHUTTING_DOWN')));
     const call = cluster.connect().increment('n');
@@ -368,7 +371,7 @@ describe('failed', () => {
   });
 });
 
-describe('whatever happens', () => {
+describe('under any faults', () => {
   const aFault: fc.Arbitrary<Fault> = fc.oneof(
     { weight: 4, arbitrary: fc.constant<Fault>({ kind: 'serve' }) },
     fc.constantFrom<Fault>(
@@ -386,7 +389,7 @@ describe('whatever happens', () => {
     ),
   );
 
-  it('ok means once, failed means never, unknown at most once', async () => {
+  it('an ok write took effect once, a failed one never, and an unknown one at most once', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(aFault, { maxLength: 40 }),

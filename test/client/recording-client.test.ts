@@ -1,6 +1,4 @@
-/**
- * A handle that writes its history: answers, failures and doubt, each as a checker must read them.
- */
+/** A handle that records its history for the checker: responses, failures and unknown outcomes. */
 
 import { afterEach, describe, expect, test } from 'vitest';
 import {
@@ -47,7 +45,7 @@ describe('a recorded handle', () => {
     return recording;
   };
 
-  test('answers as the handle does, and writes every answer down', async () => {
+  test('returns the same results as the wrapped handle, and records each of them', async () => {
     const { client, entries } = setUp();
     await client.put('a', 5n);
     expect(await client.increment('a')).toBe(6n);
@@ -75,7 +73,7 @@ describe('a recorded handle', () => {
     expect(checkHistory(entries())).toEqual({ kind: 'valid' });
   });
 
-  test('an answer that comes as an error is an answer', async () => {
+  test('records a result that arrives as an error as a completed operation', async () => {
     const { client, entries } = setUp();
     await client.put('a', text('x'));
     await expect(client.put('a', 1n, { ifAbsent: true })).rejects.toThrow('another value');
@@ -102,7 +100,7 @@ describe('a recorded handle', () => {
     expect(checkHistory(entries())).toEqual({ kind: 'valid' });
   });
 
-  test('what was never sent is not in the history', async () => {
+  test('omits calls that were never sent', async () => {
     const { cluster, client, entries } = setUp();
     for (const node of cluster.nodes.values()) node.state = 'down';
     await expect(client.put('a', 1n)).rejects.toThrow();
@@ -111,7 +109,7 @@ describe('a recorded handle', () => {
     expect(entries()).toEqual([]);
   });
 
-  test('an unknown outcome has no end, and its caller is not heard of again (C4)', async () => {
+  test('records no end for an unknown outcome, and never reuses its caller number (C4)', async () => {
     const { cluster, client, entries } = setUp();
     for (const node of cluster.nodes.values()) {
       node.script = ({ body }) => {
@@ -128,7 +126,7 @@ describe('a recorded handle', () => {
     expect(checkHistory(entries())).toEqual({ kind: 'valid' });
   });
 
-  test('calls at once have numbers of their own, which are used again', async () => {
+  test('gives concurrent calls distinct caller numbers, and reuses them afterwards', async () => {
     const { client, entries } = setUp();
     await Promise.all(['a', 'b', 'c'].map(async (key) => await client.increment(key)));
     await client.increment('d');
@@ -136,7 +134,7 @@ describe('a recorded handle', () => {
     expect(entries().map((entry) => entry.client)).toEqual([0, 1, 2, 0]);
   });
 
-  test('several handles write one history, with one clock and callers of their own', async () => {
+  test('shares one history and clock with other handles, but no caller numbers', async () => {
     const cluster = new FakeCluster();
     driven.drive(cluster.time);
     const parser = new HistoryParser();
@@ -178,7 +176,7 @@ describe('a recorded handle', () => {
     },
   );
 
-  test("reads of one node's own state, scans and repeats are left out", async () => {
+  test('omits local reads, scans and repeated requests', async () => {
     const { client, entries } = setUp();
     await client.get('a', { consistency: 'local', node: 2 });
     await client.scan();

@@ -1,4 +1,4 @@
-/** X7: a client that cannot reach the leader asks a node to pass its calls on. */
+/** X7: a client that cannot reach the leader asks a node to relay its calls. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
@@ -24,8 +24,8 @@ async function get(client: ReturnType<FakeCluster['connect']>): Promise<void> {
   expect(await cluster.time.until(client.get('key'))).toBeUndefined();
 }
 
-describe('a client that knows a follower alone', () => {
-  it('asks it to pass calls on, at once, and asks for the leader again after a while', async () => {
+describe('a client that knows only a follower', () => {
+  it('asks it at once to relay calls, and looks for the leader again after a while', async () => {
     const client = cluster.connect({ nodes: endpointsOf({ 2: '/nowhere/2' }) });
     await get(client);
     await get(client);
@@ -38,7 +38,7 @@ describe('a client that knows a follower alone', () => {
 });
 
 describe('a client that knows every node', () => {
-  it('goes to the leader itself', async () => {
+  it('connects to the leader directly', async () => {
     cluster.node(3).state = 'down';
     const client = cluster.connect();
     await get(client);

@@ -1,6 +1,4 @@
-/**
- * The request id as people copy it.
- */
+/** The text form of a request id, which users copy. */
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';

@@ -1,6 +1,4 @@
-/**
- * One session by itself: what it sends, and what it lets its owner conclude (K1, C2, C4, K3, K5).
- */
+/** A session in isolation: what it sends, and which outcome it reports (K1, C2, C4, K3, K5). */
 
 import { describe, expect, it } from 'vitest';
 
@@ -30,7 +28,7 @@ describe('a new session', () => {
     expect(session.command()).toEqual({ kind: 'register', nonce });
   });
 
-  it('leaves no doubt about a request that was never sent', () => {
+  it('is not in doubt about a request that was never sent', () => {
     const session = new Session(nonce);
     session.begin(add('a'));
     session.attemptSent();
@@ -40,7 +38,7 @@ describe('a new session', () => {
     expect(session.isUsable).toBe(true);
   });
 
-  it('is broken by an answer that is none', () => {
+  it('treats a response of the wrong kind as a protocol error', () => {
     const session = new Session(nonce);
     session.begin(add('a'));
     expect(session.answered(executed)).toEqual({ kind: 'broken' });
@@ -62,7 +60,7 @@ describe('a registered session', () => {
     expect(session.command()).toMatchObject({ sequence: 2, operation: add('b') });
   });
 
-  it('uses a sequence again only when nothing of it can have been proposed', () => {
+  it('reuses a sequence number only if its request cannot have been proposed', () => {
     const session = registered();
     session.attemptSent();
     session.attemptRefused();
@@ -72,7 +70,7 @@ describe('a registered session', () => {
     expect(session.command()).toMatchObject({ sequence: 1, operation: add('b') });
   });
 
-  it('is in doubt while an answer is due, and sends nothing after giving up then', () => {
+  it('is in doubt while a response is pending, and sends nothing more if it gives up then', () => {
     const session = registered();
     session.attemptSent();
     expect(session.isInDoubt).toBe(true);
@@ -81,7 +79,7 @@ describe('a registered session', () => {
     expect(() => session.begin(add('b'))).toThrow();
   });
 
-  it('stays in doubt when a repetition is refused', () => {
+  it('stays in doubt when a retry is rejected', () => {
     const session = registered();
     session.attemptSent();
     session.attemptLost();
@@ -92,7 +90,7 @@ describe('a registered session', () => {
   });
 
   it.each(['sessionExpired', 'gap'] as const)(
-    'answered with %s: another session may send what was never sent before, else unknown',
+    'after %s, a request sent only once may move to another session, and a resent one is unknown',
     (kind) => {
       const fresh = registered();
       fresh.attemptSent();
@@ -108,7 +106,7 @@ describe('a registered session', () => {
     },
   );
 
-  it('concludes nothing from stale: its owner never asked out of turn', () => {
+  it('reports an unknown outcome for a stale response', () => {
     const session = registered();
     session.attemptSent();
     expect(session.answered({ kind: 'stale' })).toMatchObject({ kind: 'unknown' });

@@ -1,5 +1,6 @@
 /**
- * The client over real Unix sockets: codec, handshake, one write a turn, errors of a connection.
+ * The client over real Unix sockets: the codec, the handshake, one write per turn, and connection
+ * errors.
  */
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -109,7 +110,7 @@ it('runs 256 calls side by side over one connection', async () => {
   expect(machine.sessionCount).toBe(256);
 });
 
-it('does not lose its way when the connection is full', async () => {
+it("completes all calls when the socket's buffer is full", async () => {
   await started();
   const large = { kind: 'bytes', value: new Uint8Array(1024 * 1024) } as const;
   const calls = Array.from({ length: 40 }, (_, at) => client.put(`k${at}`, large));
@@ -126,7 +127,7 @@ it('is refused by a node of another cluster', async () => {
   await expect(client.get('k')).rejects.toMatchObject({ code: 'OMNIKV_WRONG_CLUSTER' });
 });
 
-it('says that nobody listens, and does not wait for the deadline', async () => {
+it('reports that no node listens, without waiting for the deadline', async () => {
   const nodes = endpointsOf({ 1: world.path(1) });
   client = openHandle({ clusterId: CLUSTER_ID, nodes, deadlineMs: BEYOND_ANY_TEST_MS });
   await expect(client.put('k', 1n)).rejects.toMatchObject({ code: 'OMNIKV_UNREACHABLE' });

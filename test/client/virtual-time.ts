@@ -1,6 +1,4 @@
-/**
- * Clock and scheduler of a test: time passes only when the test says so.
- */
+/** A clock and scheduler whose time advances only when the test says so. */
 
 import type { Clock, Random, Scheduler, Timer } from '../../src/core/platform/ports/index.js';
 
@@ -37,7 +35,9 @@ export class VirtualTime implements Clock, Scheduler {
     return this.#tasks.length;
   }
 
-  /** Runs all that is due within so many milliseconds, and what the promises do about it. */
+  /**
+   * Runs the timers that are due within the duration, and the promise callbacks that they trigger.
+   */
   async pass(durationMs: number): Promise<void> {
     const untilMs = this.#nowMs + durationMs;
     for (;;) {
@@ -72,7 +72,7 @@ async function settlePromises(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await Promise.resolve();
 }
 
-/** Deterministic: counts through the nonces. */
+/** A deterministic source that returns consecutive nonces. */
 export class CountingRandom implements Random {
   #count = 0;
 

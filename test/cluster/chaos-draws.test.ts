@@ -1,4 +1,4 @@
-/** The faults that a seed of chaos stands for. */
+/** The faults that `chaos` draws from a seed. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -17,7 +17,7 @@ function faultsOf(seed: string, count = 500): readonly PlannedFault[] {
 }
 
 describe('the draws of chaos', () => {
-  it('take the kinds that a text lists, and no other word', () => {
+  it('use the listed fault kinds, and reject unknown names', () => {
     expect(parseChaosKinds('pause')).toEqual(['pause']);
     expect(parseChaosKinds(' crash, pause')).toEqual(['crash', 'pause']);
     for (const text of ['', 'crash,', 'Crash', 'crash pause', 'cut']) {
@@ -25,12 +25,12 @@ describe('the draws of chaos', () => {
     }
   });
 
-  it('A1: a seed gives the same faults, another seed others', () => {
+  it('A1: are the same for the same seed, and differ for another', () => {
     expect(faultsOf('a')).toEqual(faultsOf('a'));
     expect(faultsOf('a')).not.toEqual(faultsOf('b'));
   });
 
-  it('hold a node shorter and longer than an election timeout, and hit all kinds', () => {
+  it('last both shorter and longer than an election timeout, and cover all kinds', () => {
     const faults = faultsOf('mix');
     const share = (isIt: (fault: PlannedFault) => boolean) => faults.filter(isIt).length / 500;
     expect(share(({ holdMs }) => holdMs < 300)).toBeGreaterThan(0.3);
@@ -40,7 +40,7 @@ describe('the draws of chaos', () => {
     expect(Math.max(...faults.map(({ waitMs }) => waitMs))).toBeLessThanOrEqual(1_000);
   });
 
-  it('choose the leader where it is meant and free, and never a node that is not free', () => {
+  it('pick the leader if it is targeted and available, and never an unavailable node', () => {
     for (const fault of faultsOf('victim')) {
       expect(chooseVictim(fault, [], 1)).toBeUndefined();
       expect([2, 5]).toContain(chooseVictim(fault, [2, 5], 3));

@@ -1,4 +1,4 @@
-/** One command at a time, and no command locked out by a dead one (S8). */
+/** Only one command holds the lock at a time, and a dead command does not block others (S8). */
 
 import { existsSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -18,7 +18,7 @@ afterEach(async () => {
   await fake.remove();
 });
 
-/** A lock of somebody else, last renewed `ageMs` ago. */
+/** A lock of another process, last renewed `ageMs` ago. */
 function foreignLock(ageMs: number, holder: object): void {
   const { layout } = fake.cluster;
   mkdirSync(layout.cliLockFile);
@@ -28,7 +28,7 @@ function foreignLock(ageMs: number, holder: object): void {
 }
 
 describe('the lock of the cluster directory', () => {
-  it('is held by one at a time, and given back also after an error', async () => {
+  it('has one holder at a time, and is released after an error too', async () => {
     let holders = 0;
     let most = 0;
     const work = async () => {
@@ -47,7 +47,7 @@ describe('the lock of the cluster directory', () => {
     expect(existsSync(fake.cluster.layout.cliLockFile)).toBe(false);
   });
 
-  it('ends as busy where another command lives and does not finish', async () => {
+  it('fails as busy if a live command keeps holding it', async () => {
     foreignLock(0, machine.processes.current());
     const locked = withCliLock(fake.cluster, { lockWaitMs: 100 }, () => undefined);
     await expect(locked).rejects.toMatchObject({
@@ -59,7 +59,7 @@ describe('the lock of the cluster directory', () => {
   });
 
   it(
-    'is taken over from a command that was killed before it is stale',
+    'is taken over from a killed command without waiting for it to go stale',
     async () => {
       foreignLock(2_500, { ...machine.processes.current(), startTime: 1 });
       const steps: string[] = [];
@@ -70,12 +70,12 @@ describe('the lock of the cluster directory', () => {
     LOCK_STALE_MS,
   );
 
-  it('stays with a command that lives and could not say who it is, as on a full disk', async () => {
+  it('stays with a live command that could not record its identity, as on a full disk', async () => {
     let [isHeld, isOver] = [false, false];
     const holder = withCliLock(fake.cluster, {}, async () => {
       rmSync(`${fake.cluster.layout.cliLockFile}.json`);
       isHeld = true;
-      // Longer than the lock goes without a renewal.
+      // Longer than a lock lasts without renewal.
       await new Promise((resolve) => setTimeout(resolve, 4_500));
       isOver = true;
     });
@@ -84,18 +84,18 @@ describe('the lock of the cluster directory', () => {
     await holder;
   });
 
-  it('is taken over where the killed command had not said yet who it was', async () => {
+  it('is taken over from a command that was killed before it recorded its identity', async () => {
     foreignLock(3_500, {});
     rmSync(`${fake.cluster.layout.cliLockFile}.json`);
     expect(await withCliLock(fake.cluster, { lockWaitMs: 100 }, () => 'mine')).toBe('mine');
   });
 
-  it('is taken over at once where a clock that was set back left it in the future', async () => {
+  it('is taken over at once if its timestamp is in the future after the clock was set back', async () => {
     const hourMs = 3_600_000;
     const options = { lockWaitMs: 1_000 };
     foreignLock(-hourMs, { ...machine.processes.current(), startTime: 1 });
     expect(await withCliLock(fake.cluster, options, () => 'mine')).toBe('mine');
-    // Killed before it could say who it was.
+    // The holder was killed before it could record its identity.
     foreignLock(-hourMs, {});
     rmSync(`${fake.cluster.layout.cliLockFile}.json`);
     expect(await withCliLock(fake.cluster, options, () => 'mine')).toBe('mine');
@@ -105,7 +105,7 @@ describe('the lock of the cluster directory', () => {
     rmSync(fake.cluster.layout.cliLockFile, { recursive: true });
   });
 
-  it('comes back where run/ was removed', async () => {
+  it('is recreated if run/ was removed', async () => {
     const { layout, fileSystem } = fake.cluster;
     fileSystem.remove(layout.runDirectory);
     expect(await withCliLock(fake.cluster, {}, () => 'ok')).toBe('ok');

@@ -1,6 +1,4 @@
-/**
- * Directories and files of a cluster survive a power cut once they are made.
- */
+/** The directories and files of a cluster survive a power cut once they are created. */
 
 import { expect, it } from 'vitest';
 
@@ -11,13 +9,13 @@ import {
 import { crashStates, worstCase } from '../support/crash-states.js';
 import { MemoryFileSystem } from '../support/memory-file-system.js';
 
-it('a directory is there after a power cut, and so is what is above it', () => {
+it('a new directory and its parents survive a power cut', () => {
   const fileSystem = new MemoryFileSystem();
   ensureDirectory(fileSystem, '/home/cluster/data');
   expect(worstCase(fileSystem).status('/home/cluster/data')?.kind).toBe('directory');
 });
 
-it('a file is the old one or the new one, at every point of a power cut', () => {
+it('a file has its old or its new content after a power cut at any point', () => {
   const fileSystem = new MemoryFileSystem();
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text.repeat(300));
   writeFileAtomically(fileSystem, '/file', bytes('old'));

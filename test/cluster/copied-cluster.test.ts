@@ -1,4 +1,4 @@
-/** Copies of nodes that were made one after the other: which of them may start as one cluster. */
+/** Whether copies of nodes that were taken at different times may start as one cluster. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -27,23 +27,23 @@ describe('copies of three nodes', () => {
     ['decided entries at two of them', states([4, 7, 7], [4, 9, 9], [4, 9, 7])],
     ['a new leader has brought all to one follower', states([4, 9, 9], [5, 9, 9], [5, 9, 9])],
     ['never started', states([0, 0, 0], [0, 0, 0], [0, 0, 0])],
-  ])('fit: %s', (_what, copies) => {
+  ])('are consistent: %s', (_what, copies) => {
     expect(findInconsistency(copies, 2)).toBeUndefined();
   });
 
-  it('do not fit where two of them would decide anew what the third knows as decided', () => {
+  it('are inconsistent if two of them could overwrite what the third has decided', () => {
     const copies = states([4, 7, 7], [4, 9, 9], [4, 8, 7]);
     expect(findInconsistency(copies, 2)).toBe('node 3 could lead with 8 of 9 decided entries');
-    // With all three to elect, the longest log always wins.
+    // If an election needs all three nodes, the longest log always wins.
     expect(findInconsistency(copies, 3)).toBeUndefined();
   });
 
-  it('do not fit where a node would lead again in a ballot that others have seen', () => {
+  it('are inconsistent if a node would lead again in a ballot that others have seen', () => {
     const copies = states([5, 9, 9], [5, 9, 9], [4, 9, 9]);
     expect(findInconsistency(copies, 2)).toBe('node 3 has forgotten a ballot in which it led');
   });
 
-  it('fit where a leader has forgotten the first ballot after a change of members (M13)', () => {
+  it('are consistent if a leader has forgotten the first ballot after a membership change (M13)', () => {
     const copies = states([4, 9, 9], [4, 9, 9], [4, 9, 9]);
     const first = { ...ballot(1, 3), configurationId: 2 };
     copies.set(1, { ...copies.get(1)!, promise: first, acceptedRound: first });

@@ -1,4 +1,4 @@
-/** A cluster that nobody needs any more: whatever state it is in, nothing of it stays. */
+/** Discarding a cluster leaves nothing behind, whatever its state. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -37,8 +37,8 @@ afterEach(async () => {
   for (const fake of made.splice(0)) await discardCluster(fake.root);
 });
 
-describe('a cluster that is discarded', () => {
-  it('S5: ends with all its nodes, paused ones too, and no node of another cluster', async () => {
+describe('discarding a cluster', () => {
+  it('S5: stops all its nodes, including paused ones, and no node of another cluster', async () => {
     const [fake, other] = [await running(), await running({ nodeCount: 1 })];
     await allRun(fake);
     await allRun(other);
@@ -50,7 +50,7 @@ describe('a cluster that is discarded', () => {
     await discardCluster(other.directory);
   });
 
-  it('ends with nodes that are just starting, though run/ and config/ are gone', async () => {
+  it('stops nodes that are just starting, even if run/ and config/ are gone', async () => {
     const fake = await running({}, { 1: 'silent', 2: 'silent', 3: 'silent' });
     const started = await processesStartedIn(fake.cluster);
     expect(started).toHaveLength(3);
@@ -71,7 +71,7 @@ describe('a cluster that is discarded', () => {
     expect(await exited).toEqual([0, null]);
   });
 
-  it('takes its sockets along, wherever they lie', async () => {
+  it('removes its sockets, wherever they are', async () => {
     const fake = await running({ below: 'd'.repeat(120), nodeCount: 1 });
     const { socketDirectory } = fake.cluster.layout;
     expect(socketDirectory.startsWith(fake.root)).toBe(false);
@@ -80,7 +80,7 @@ describe('a cluster that is discarded', () => {
     expect(existsSync(socketDirectory)).toBe(false);
   });
 
-  it('can keep its files, and be discarded twice', async () => {
+  it('can keep its files, and can be repeated', async () => {
     const fake = await running({ nodeCount: 1 });
     await discardCluster(fake.directory, 'keep');
     expect(await processesStartedIn(fake.cluster)).toEqual([]);

@@ -1,6 +1,4 @@
-/**
- * What was made of a file is made again when the file has changed, and not before.
- */
+/** A value derived from a file is recomputed only when the file changes. */
 
 import { writeFileSync } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
@@ -12,7 +10,7 @@ import { untilChanged } from '../../src/core/cluster/directory/file-cache.js';
 import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
 import { until } from '../support/until.js';
 
-it('a file is read once until it changes, also if another one takes its place', async () => {
+it('a file is read again only after it is changed or replaced', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-test-'));
   const path = join(directory, 'file');
   const cluster = { fileSystem: nodeFileSystem } as Cluster;

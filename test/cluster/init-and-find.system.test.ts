@@ -1,4 +1,4 @@
-/** Making a cluster directory, finding it, removing it. */
+/** Creating, finding and removing a cluster directory. */
 
 import {
   chmodSync,
@@ -48,7 +48,7 @@ afterEach(async () => {
 });
 
 describe('init', () => {
-  it('makes configuration, identified data directories, and nothing others can read', async () => {
+  it('creates the configuration and data directories with identities, readable only by the owner', async () => {
     const { cluster, directory } = await create();
     const { layout } = cluster;
     expect(cluster.pids).toEqual([1, 2, 3]);
@@ -69,7 +69,7 @@ describe('init', () => {
     expect(reports.map((report) => report.error)).toEqual([undefined, undefined, undefined]);
   });
 
-  it('makes one node and nine, and neither none nor ten', async () => {
+  it('accepts one or nine nodes, and rejects zero or ten', async () => {
     expect((await create({ nodeCount: 1 })).cluster.pids).toEqual([1]);
     expect((await create({ nodeCount: 9 })).cluster.pids).toHaveLength(9);
     const { directory } = empty();
@@ -80,7 +80,7 @@ describe('init', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  it('leaves what is there alone', async () => {
+  it('leaves existing files alone', async () => {
     const { directory } = empty();
     writeFileSync(join(directory, 'mine.txt'), 'mine');
     mkdirSync(join(directory, 'data'));
@@ -154,7 +154,7 @@ describe('init', () => {
     });
   });
 
-  it.runIf(process.getuid?.() !== 0)('says that a read-only directory is', async () => {
+  it.runIf(process.getuid?.() !== 0)('reports a read-only directory as an I/O error', async () => {
     const { directory } = empty();
     chmodSync(directory, 0o500);
     const init = initCluster({ directory, nodeCount: 3, mode: 'new', environment });
@@ -172,7 +172,7 @@ describe('finding a cluster', () => {
     expect(found.layout.directory).toBe(cluster.layout.directory);
   });
 
-  it('takes the directory it is told, from the working directory, and walks no further', async () => {
+  it('resolves a given directory from the working directory, and does not search its parents', async () => {
     const { directory, root } = await create({ below: 'x' });
     expect(findCluster({ workingDirectory: root, directory: 'x', environment }).pids).toHaveLength(
       3,
@@ -182,14 +182,14 @@ describe('finding a cluster', () => {
     expect(find).toThrow(/data is not a cluster/);
   });
 
-  it('does not say of a cluster that it may not read that it is none', async () => {
+  it('does not report an unreadable cluster as missing', async () => {
     const { directory, root, cluster } = await create();
     const below = join(directory, 'below');
     mkdirSync(below);
     for (const path of [root, directory, below]) chmodSync(path, 0o755);
     chmodSync(cluster.layout.configDirectory, 0);
     const isRoot = process.geteuid?.() === 0;
-    // Whom no permissions stop.
+    // Permissions do not apply to root.
     if (isRoot) process.seteuid?.(65_534);
     try {
       const hidden: unknown = expect.objectContaining({ code: 'OMNIKV_IO' });
@@ -202,7 +202,7 @@ describe('finding a cluster', () => {
     }
   });
 
-  it('refuses a place that is no cluster, another platform, a damaged marker, no nodes', async () => {
+  it('rejects a non-cluster directory, another platform, a damaged marker, or a cluster without nodes', async () => {
     const { directory: none } = empty();
     const find = (directory: string, platform = 'linux') =>
       findCluster({ workingDirectory: directory, environment: { ...environment, platform } });
@@ -221,7 +221,7 @@ describe('finding a cluster', () => {
 });
 
 describe('config', () => {
-  it('finds files that are legal one by one and do not fit together', async () => {
+  it('detects files that are each valid but inconsistent with each other', async () => {
     const { cluster } = await create();
     const path = cluster.layout.nodeConfigFile(2);
     const text = readFileSync(path, 'utf8');
@@ -258,7 +258,7 @@ describe('config', () => {
 });
 
 describe('destroy', () => {
-  it('stops the nodes and removes what omnikv made, and nothing else', async () => {
+  it('stops the nodes, and removes only what omnikv created', async () => {
     const { directory, cluster } = await create();
     await startNodes(cluster, { pids: [1, 3], readiness: 'none' });
     writeFileSync(join(directory, 'logs', 'mine.log'), 'mine');

@@ -34,7 +34,7 @@ it('names and finishes a destroy that was interrupted before any of its removals
   }
 });
 
-it('never takes a cluster, or one that lost its marker, for an interrupted destroy', async () => {
+it('never mistakes a cluster, even without its marker, for an interrupted destroy', async () => {
   const { cluster, directory } = await create();
   writeFileSync(cluster.layout.destroyedFile, '');
   expect(await finishDestroy(directory)).toBeUndefined();

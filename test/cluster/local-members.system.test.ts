@@ -1,6 +1,4 @@
-/**
- * Nodes that are made for a cluster that runs, and nodes that have left it: their files.
- */
+/** The files of nodes that are added to a running cluster, or removed from it. */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,8 +31,8 @@ async function problems(): Promise<readonly (string | undefined)[]> {
   return (await validateCluster(fake!.cluster)).map(({ error }) => error?.message);
 }
 
-describe('a node that is made for a running cluster', () => {
-  it('says from its first moment that it joins, and has an identity of its own (M7)', async () => {
+describe('a node that is created for a running cluster', () => {
+  it('is marked as joining from the start, and has its own identity (M7)', async () => {
     const { cluster, layout } = await create();
     createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const path = layout.nodeDataDirectory(4);
@@ -47,7 +45,7 @@ describe('a node that is made for a running cluster', () => {
     expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
   });
 
-  it('has the timing and the storage of the others', async () => {
+  it('inherits the timing and storage settings of the other nodes', async () => {
     const { cluster, layout } = await create();
     for (const pid of cluster.pids) {
       const file = layout.nodeConfigFile(pid);
@@ -62,7 +60,7 @@ describe('a node that is made for a running cluster', () => {
     expect(made.omniPaxos.peers).toEqual([1, 2, 3]);
   });
 
-  it('is finished by the next command where one died in the middle', async () => {
+  it('is completed by the next command if the first one died partway', async () => {
     const { cluster, layout } = await create();
     createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const { dirId } = readIdentity({ fileSystem, path: layout.nodeDataDirectory(4) });
@@ -77,7 +75,7 @@ describe('a node that is made for a running cluster', () => {
 });
 
 describe('a node that was removed', () => {
-  it('has its files moved aside, those of the others stay, and all of them fit together', async () => {
+  it("has its files moved aside, and the remaining nodes' files stay consistent", async () => {
     const { cluster, layout } = await create();
     createNode(cluster, { pid: 4, members: [1, 2, 3] });
     const movedTo = retireNode(cluster, 2);
@@ -85,7 +83,7 @@ describe('a node that was removed', () => {
     expect(existsSync(join(movedTo, 'config', 'node2.toml'))).toBe(true);
     expect(cluster.pids).toEqual([1, 3, 4]);
     expect(existsSync(layout.nodeDataDirectory(2))).toBe(false);
-    // The files of 1 and 3 name node 2 for ever: they say what the nodes began with.
+    // The files of nodes 1 and 3 still name node 2, because they record the initial members.
     for (const pid of [1, 3]) {
       writeFileSync(
         join(layout.nodeDataDirectory(pid), 'members.json'),
@@ -99,7 +97,7 @@ describe('a node that was removed', () => {
     expect(findCluster({ directory: cluster.layout.directory }).pids).toEqual([1, 3, 4]);
   });
 
-  it('leaves its configuration where its disk is lost', async () => {
+  it('has its configuration moved aside even if its disk is lost', async () => {
     const { cluster, layout } = await create();
     rmSync(layout.nodeDataDirectory(2), { recursive: true });
     const movedTo = retireNode(cluster, 2);

@@ -39,7 +39,7 @@ async function untilKind(cluster: Cluster, pid: number, kind: string): Promise<v
   await until(async () => (await kindOf(cluster, pid)) === kind, `node ${pid} ${kind}`);
 }
 
-/** What `omnikv start` means. */
+/** The nodes that `omnikv start` would start. */
 async function notRunning(cluster: Cluster): Promise<readonly number[]> {
   return await resolveSelectors(manage(cluster), { selectors: [], fallback: 'down' });
 }
@@ -64,7 +64,7 @@ function commandOf(osPid: number | undefined): string {
   return readFileSync(`/proc/${osPid}/comm`, 'utf8').trim();
 }
 
-/** As people do it: Node itself copies no sockets. */
+/** Copies the way a user would, because Node's own copy does not handle sockets. */
 function copyFiles(from: string, to: string): void {
   execFileSync('cp', ['-r', from, to]);
 }
@@ -74,7 +74,7 @@ afterEach(async () => {
 });
 
 describe('start', () => {
-  it('S4: spawns nodes in groups of their own, with the log as their output', async () => {
+  it('S4: spawns each node in its own process group, with its output in the log', async () => {
     const { cluster } = await create();
     const osPids = await run(cluster, [1, 2, 3]);
     for (const osPid of osPids.values()) {
@@ -130,7 +130,7 @@ describe('start', () => {
     expect(environment.filter((word) => !needed.test(word))).toEqual([]);
   });
 
-  it('two at once spawn each node once', async () => {
+  it('spawns each node once when two starts run concurrently', async () => {
     const { cluster } = await create();
     const start = () => startNodes(cluster, { pids: [1, 2, 3], readiness: 'none' });
     const reports = await Promise.all([start(), start(), start()]);
@@ -141,10 +141,10 @@ describe('start', () => {
     }
   });
 
-  it('answers with the error and the status of a node that ends while it starts', async () => {
+  it('reports the error and exit status of a node that exits during startup', async () => {
     const fake = await create();
     fake.behave({ 2: 'fail' });
-    // Longer than a test may take: the answer does not wait for it.
+    // This timeout exceeds the test's own, which proves that the result does not wait for it.
     const start = startNodes(fake.cluster, { pids: [1, 2, 3], timeoutMs: 600_000 });
     await expect(start).rejects.toMatchObject({
       code: 'OMNIKV_CORRUPT_DATA',
@@ -156,7 +156,7 @@ describe('start', () => {
     expect(await kindOf(fake.cluster, 2)).toBe('down');
   });
 
-  it('answers with the error of a node that could only say it, as the disk is full', async () => {
+  it('reports the error of a node that could not log it because the disk is full', async () => {
     const fake = await create({ nodeCount: 1 });
     fake.behave({ 1: 'full' });
     const start = startNodes(fake.cluster, { pids: [1] });
@@ -166,7 +166,7 @@ describe('start', () => {
     });
   });
 
-  it('shows the last words of a node that ends without an explanation', async () => {
+  it('shows the last output of a node that exits without an explanation', async () => {
     const fake = await create({ nodeCount: 1 });
     fake.behave({ 1: 'exit' });
     const start = startNodes(fake.cluster, { pids: [1] });
@@ -203,7 +203,7 @@ describe('start', () => {
     expect(existsSync(cluster.layout.nodeDataDirectory(2))).toBe(false);
   });
 
-  it('spawns nothing where a configuration is illegal', async () => {
+  it('spawns nothing if a configuration is invalid', async () => {
     const { cluster } = await create();
     const path = cluster.layout.nodeConfigFile(3);
     writeFileSync(path, readFileSync(path, 'utf8').replace('pid = 3', 'pid = "3"'));
@@ -217,8 +217,8 @@ describe('start', () => {
   });
 });
 
-describe('which process is a node', () => {
-  it('tells starting, running, paused and down', async () => {
+describe("identifying a node's process", () => {
+  it('distinguishes starting, running, paused and down', async () => {
     const fake = await create();
     const { cluster } = fake;
     fake.behave({ 3: 'silent' });
@@ -233,7 +233,7 @@ describe('which process is a node', () => {
     await untilKind(cluster, 1, 'down');
   });
 
-  it('S5: never believes a pid that the kernel gave to somebody else', async () => {
+  it('S5: never trusts a pid that the kernel has reused for another process', async () => {
     const { cluster } = await create();
     const own = machine.processes.current();
     const text = (change: object) =>
@@ -254,7 +254,7 @@ describe('which process is a node', () => {
     }
   });
 
-  it('S5: a node whose data was exchanged under it is stale and is not signalled', async () => {
+  it('S5: a node whose data was replaced while it ran is stale, and is not signalled', async () => {
     const { cluster } = await create();
     const osPids = await run(cluster, [1]);
     const data = cluster.layout.nodeDataDirectory(1);
@@ -280,7 +280,7 @@ describe('which process is a node', () => {
     expect(await kindOf(cluster, 1)).toBe('running');
   });
 
-  it('D29, S5: a node is found by the guard of its data, whatever became of its files', async () => {
+  it('D29, S5: a node is found through the guard on its data, even if its other files are gone', async () => {
     const { cluster } = await create();
     const { layout } = cluster;
     const spawnFile = (text: string) => {
@@ -308,7 +308,7 @@ describe('which process is a node', () => {
     expect(await kindOf(cluster, 1)).toBe('down');
   });
 
-  it('S5: a program that has opened the data of a node is in its way, and is not signalled', async () => {
+  it("S5: another program that has opened a node's data blocks the node, and is not signalled", async () => {
     const { cluster } = await create();
     const data = cluster.layout.nodeDataDirectory(2);
     const held = await machine.guard.acquire(cluster.fileSystem.status(data)?.identity ?? '', data);
@@ -322,14 +322,14 @@ describe('which process is a node', () => {
     expect(await kindOf(cluster, 2)).toBe('down');
   });
 
-  it('S5: a copied cluster directory is down, and has no power over the original', async () => {
+  it("S5: a copied cluster directory is down, and cannot control the original's nodes", async () => {
     const { cluster, root, directory, environment } = await create({ below: 'one' });
     const osPids = await run(cluster, [1]);
     copyFiles(directory, join(root, 'two'));
     const copy = findCluster({ workingDirectory: join(root, 'two'), environment });
     expect(await kindOf(copy, 1)).toBe('down');
     expect((await crashNodes(copy, { pids: [1] })).nodes[0]?.outcome).toBe('alreadyDown');
-    // The other way round: the original moves away, and the copy takes the name that it ran under.
+    // Now the reverse: the original moves away, and the copy takes over its path.
     renameSync(directory, join(root, 'three'));
     renameSync(join(root, 'two'), directory);
     expect(await kindOf(cluster, 1)).toBe('down');
@@ -363,9 +363,9 @@ describe('which process is a node', () => {
     expect(isAlive(osPids.get(2))).toBe(false);
   });
 
-  it('D30: a zombie is dead', async () => {
+  it('D30: a zombie process counts as dead', async () => {
     const { cluster } = await create();
-    // The child of a process that never asks for its end: not of the shell, which would.
+    // The parent must never reap its child, so it cannot be the shell, which would.
     const parent = spawn('sh', ['-c', 'cat <&3 & echo $!; exec sleep 60'], {
       stdio: ['ignore', 'pipe', 'ignore', 'pipe'],
     });
@@ -384,7 +384,7 @@ describe('which process is a node', () => {
 });
 
 describe('stop and crash', () => {
-  it('S1: stop ends nodes politely, paused ones too, and is idempotent', async () => {
+  it('S1: stop ends nodes gracefully, including paused ones, and is idempotent', async () => {
     const { cluster } = await create();
     const osPids = await run(cluster, [1, 2]);
     process.kill(osPids.get(2)!, 'SIGSTOP');

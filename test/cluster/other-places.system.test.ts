@@ -1,6 +1,6 @@
 /**
- * Parts of a cluster directory in other places: behind links, on other disks, in the hands of others.
- * destroy and init --force work there, or refuse before anything has changed.
+ * Parts of a cluster directory may be symlinked, on other disks, or owned by others. `destroy` and
+ * `init --force` either handle that, or refuse before changing anything.
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -36,7 +36,7 @@ import { until } from '../support/until.js';
 const isRoot = process.getuid?.() === 0;
 
 let fake: FakeCluster;
-/** On another file system than the cluster, where the machine has one. */
+/** A directory on a different file system from the cluster, if the machine has one. */
 let disk: string;
 
 beforeEach(async () => {
@@ -55,18 +55,18 @@ const replace = () => {
   return initCluster({ directory, nodeCount: 3, mode: 'replace', environment: FAKE_ENVIRONMENT });
 };
 
-/** `mv`, and a link in its place. */
+/** Moves a path, and leaves a symlink in its place. */
 function moveTo(from: string, to: string, link = to): void {
   execFileSync('mv', [from, to]);
   symlinkSync(link, from);
 }
 
-/** Every name, links not followed, and what small files hold. */
+/** Lists every name without following symlinks, and the contents of small files. */
 function contents(directory: string): string {
   return execFileSync('sh', ['-c', 'ls -lARi --time-style=full-iso "$0"', directory]).toString();
 }
 
-describe('data behind a link', () => {
+describe('symlinked data', () => {
   const data = () => fake.cluster.layout.dataDirectory;
   const node = () => fake.cluster.layout.nodeDataDirectory(2);
   const ways: readonly [string, () => void][] = [
@@ -99,7 +99,7 @@ describe('data behind a link', () => {
       expect(readIdentity({ fileSystem, path })).toMatchObject({ clusterId, pid });
     }
     expect(readFileSync(join(movedTo, 'config', 'cluster.toml'), 'utf8')).toContain(clusterId);
-    // And once more: what was moved aside stays where it is.
+    // A second run leaves the data that was already moved aside in place.
     const again = (await replace()).movedTo;
     expect(again).not.toBe(movedTo);
     expect(readdirSync(movedTo)).toHaveLength(4);
@@ -110,8 +110,8 @@ describe('data behind a link', () => {
   });
 });
 
-describe('what is not omnikv’s', () => {
-  it('stays, wherever it lies, and is named', async () => {
+describe('a file that omnikv did not create', () => {
+  it('is kept and reported, wherever it is', async () => {
     const mine = [
       'data/node1/notes.txt',
       'data/node2/log/notes',
@@ -146,7 +146,7 @@ function canLock(): boolean {
   return status === 0;
 }
 
-describe('what cannot be changed', () => {
+describe('a path that cannot be changed', () => {
   const places = ['config', 'data/node3', 'data/node3/log', 'logs'];
   it.runIf(canLock()).each(places)('in %s: destroy refuses and stops no node', async (place) => {
     await startNodes(fake.cluster, { pids: [1, 2, 3], readiness: 'none' });
@@ -169,7 +169,7 @@ describe('what cannot be changed', () => {
     await destroyCluster(fake.cluster);
   });
 
-  it.runIf(canLock())('init --force puts back what it had moved when it meets it', async () => {
+  it.runIf(canLock())('makes init --force restore what it had already moved', async () => {
     const { clusterId, layout } = fake.cluster;
     const unlock = lock(layout.nodeDataDirectory(3));
     try {
@@ -185,7 +185,7 @@ describe('what cannot be changed', () => {
     expect(readdirSync(layout.configDirectory)).toHaveLength(4);
   });
 
-  it('a link to a disk that is not mounted: what lies there is not forgotten', async () => {
+  it('a symlink to an unmounted disk is refused, so that its data is not orphaned', async () => {
     const { layout } = fake.cluster;
     const attempts = [
       { path: layout.nodeDataDirectory(2), commands: [() => destroyCluster(fake.cluster)] },

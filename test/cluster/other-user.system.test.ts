@@ -45,7 +45,7 @@ describe.runIf(process.geteuid?.() === 0)('a cluster of another user', () => {
     expect(filesOfRoot()).toBe('');
   });
 
-  it('can be stopped and destroyed, also without run/, and keeps no file of root', async () => {
+  it('can be stopped and destroyed, even without run/, and is left with no root-owned file', async () => {
     await stopNodes(fake.cluster, { pids: [1] });
     rmSync(fake.cluster.layout.runDirectory, { recursive: true });
     await stopNodes(fake.cluster, { pids: [1] });
@@ -54,7 +54,7 @@ describe.runIf(process.geteuid?.() === 0)('a cluster of another user', () => {
     expect(readdirSync(fake.directory)).toEqual([]);
   });
 
-  it('gives its owner the remedy for a file of root', () => {
+  it('tells its owner how to fix a root-owned file', () => {
     const path = fake.cluster.layout.runFile(1);
     writeFileSync(path, '', { mode: 0o600 });
     let advised;

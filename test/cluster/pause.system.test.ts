@@ -1,4 +1,4 @@
-/** Nodes that are stopped where they stand, and everything that may be done to them then. */
+/** Paused nodes, and the commands that act on them. */
 
 import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -26,7 +26,7 @@ async function running(...pids: readonly number[]) {
   await startNodes(fake.cluster, { pids, readiness: 'none' });
   await until(async () => {
     const nodes = await Promise.all(pids.map((pid) => inspectNode(fake.cluster, pid)));
-    // Without its run file a node is found by its guard: it runs, and has not said so yet.
+    // Without its run file, a node is found through its guard and counts as still starting.
     return nodes.every((node) => node.kind === 'running' && node.runFile !== undefined);
   }, 'all nodes run');
   return fake.cluster;
@@ -88,7 +88,7 @@ describe('a paused node', () => {
     expect(existsSync(cluster.layout.runFile(1))).toBe(false);
   });
 
-  it('is left so by start and recover, which say so and do not wait for it', async () => {
+  it('stays paused after start and recover, which report it and do not wait for it', async () => {
     const cluster = await running(2);
     await pauseNodes(cluster, { pids: [2] });
     const steps: string[] = [];
@@ -102,14 +102,14 @@ describe('a paused node', () => {
     expect(await kindsOf(cluster)).toEqual(['down', 'paused', 'down']);
   });
 
-  it('is what a cluster without a quorum is told to resume first', async () => {
+  it('is the first remedy suggested for a cluster without a quorum: resume it', async () => {
     const cluster = await running(1, 2, 3);
     await pauseNodes(cluster, { pids: [1, 2, 3] });
     const { note } = await startNodes(cluster, { pids: [1], timeoutMs: 500 });
     expect(note).toBe('waiting for a quorum (0 of 3 run); next: omnikv resume 1 2');
   });
 
-  it('is neither up nor down to wait', async () => {
+  it('counts as neither up nor down for wait', async () => {
     const cluster = await running(1);
     await pauseNodes(cluster, { pids: [1] });
     for (const state of ['up', 'down'] as const) {

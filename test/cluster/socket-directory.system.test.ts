@@ -1,4 +1,4 @@
-/** Sockets of a cluster that lies too deep for the kernel's 107 bytes (N1, N2). */
+/** The sockets of a cluster whose path exceeds the kernel's limit of 107 bytes (N1, N2). */
 
 import { execFileSync } from 'node:child_process';
 import {
@@ -25,7 +25,7 @@ import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
 
 let runtimeDirectory: string;
 let fake: FakeCluster;
-/** Short directories lie outside of the cluster: each is named here and removed. */
+/** Short directories are outside the cluster, so each is recorded here for removal. */
 const used = new Set<string>();
 
 beforeEach(async () => {
@@ -71,14 +71,14 @@ describe('the short directory for sockets', () => {
     expect(found.layout.socketPath(1)).toBe(path);
   });
 
-  it('is made again where it was cleaned away', async () => {
+  it('is recreated if it was cleaned up', async () => {
     const { socketDirectory } = fake.cluster.layout;
     rmSync(socketDirectory, { recursive: true });
     expect(await prepare()).toBe(socketDirectory);
     expect(existsSync(socketDirectory)).toBe(true);
   });
 
-  it('N1: one that others may enter, or a link, is not used: the next place is', async () => {
+  it('N1: falls back to the next location if it is a symlink or accessible to others', async () => {
     const first = fake.cluster.layout.socketDirectory;
     chmodSync(first, 0o777);
     const second = await prepare();
@@ -90,7 +90,7 @@ describe('the short directory for sockets', () => {
     expect(await prepare()).toBe(second);
   });
 
-  it('moves where its place has vanished under nodes that run, and only then', async () => {
+  it('moves while nodes run only if its location has vanished', async () => {
     const { layout } = fake.cluster;
     const first = layout.socketDirectory;
     const login = join(runtimeDirectory, 'omnikv-login');
@@ -112,7 +112,7 @@ describe('the short directory for sockets', () => {
     renameSync(moved, fake.directory);
   });
 
-  it('a copy knows nothing of the sockets of the original, and never removes them', async () => {
+  it("is not shared with a copy of the cluster, which never removes the original's sockets", async () => {
     const original = fake.cluster.layout.socketDirectory;
     const copy = copied();
     expect(() => copy.layout.socketPath(1)).toThrow(/have not been started/);
@@ -125,7 +125,7 @@ describe('the short directory for sockets', () => {
     expect(existsSync(original)).toBe(true);
   });
 
-  it('of an earlier version, which did not say whose it is, stays while its nodes run', async () => {
+  it('of an earlier version, which recorded no owner, is kept while its nodes run', async () => {
     const { layout } = fake.cluster;
     const early = join(runtimeDirectory, 'omnikv-early');
     writeFileSync(layout.socketPointerFile, `${early}\n`);
@@ -134,7 +134,7 @@ describe('the short directory for sockets', () => {
     expect(readFileSync(layout.socketPointerFile, 'utf8')).toBe(`${early}\n${layout.identity}\n`);
   });
 
-  it('takes nothing else with it, wherever run/sockets may lead', async () => {
+  it('is removed without other files, wherever run/sockets points', async () => {
     const { layout } = fake.cluster;
     writeFileSync(join(runtimeDirectory, 'mine'), 'mine');
     writeFileSync(layout.socketPointerFile, `${runtimeDirectory}\n${layout.identity ?? ''}\n`);

@@ -1,4 +1,4 @@
-/** Who takes part: what the nodes say, and what the files say where none answers. */
+/** The membership comes from the nodes, or from the files if no node responds. */
 
 import { afterEach, expect, it } from 'vitest';
 import { createNode, retireNode } from '../../src/core/cluster/local-members.js';
@@ -24,7 +24,7 @@ function said(
   return { status: { configuration } as unknown as NodeStatus };
 }
 
-it('believes the node that has heard of the latest change', () => {
+it('trusts the node that knows the latest membership change', () => {
   const answers = [said(1, [1, 2, 3]), said(2, [1, 3, 4]), { status: undefined }];
   const configuration = newestConfiguration(answers)!;
   expect(configuration.members).toEqual([1, 3, 4]);
@@ -33,7 +33,7 @@ it('believes the node that has heard of the latest change', () => {
   ]);
 });
 
-it('counts the files where no node answers, and never more than are there (M12)', async () => {
+it('counts the files if no node responds, and never more nodes than exist (M12)', async () => {
   fake = await FakeCluster.create({ nodeCount: 1 });
   const { cluster } = fake;
   expect(await membersByFiles(cluster)).toMatchObject({ members: [1], writeQuorumSize: 1 });

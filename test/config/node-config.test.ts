@@ -54,7 +54,7 @@ describe('config/nodeN.toml', () => {
     expect(OmniPaxosConfig.withToml(layout.nodeConfigFile(2)).pid).toBe(2);
   });
 
-  it('every key that is commented out is legal and shows its default, if it has one', () => {
+  it('every commented-out key is valid, and shows its default if it has one', () => {
     writeNode(rendered());
     const before = load();
     const all = rendered().replaceAll(/^# ([a-z_]+ = )/gm, '$1');
@@ -113,7 +113,7 @@ describe('config/nodeN.toml', () => {
     }
   });
 
-  it('can be rendered with settings of the storage in the place of their defaults', () => {
+  it('can be rendered with storage settings instead of their defaults', () => {
     const storage = { sync: 'never', segmentBytes: 256 * 1024 } as const;
     writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], storage }));
     expect(load()).toMatchObject(storage);
@@ -121,7 +121,7 @@ describe('config/nodeN.toml', () => {
     expect(load()).toMatchObject({ sync: 'always', segmentBytes: 8 * 1024 * 1024 });
   });
 
-  it('the digest tells a changed value, and no comment, default or order', () => {
+  it('has a digest that changes with a value, but not with comments, defaults or order', () => {
     writeNode(rendered());
     const { digest } = load();
     expect(digest).toMatch(/^[0-9a-f]{8}$/);
@@ -149,7 +149,7 @@ describe('logger_file_path', () => {
     return load().loggerFile;
   };
 
-  it('Z8: a file; a directory that exists or ends in / gets node<pid>.log', () => {
+  it('Z8: names a file, or a directory for node<pid>.log if it is one or ends in /', () => {
     expect(resolve('logs/a.log')).toBe(join(directory, 'logs/a.log'));
     expect(resolve('logs/')).toBe(join(directory, 'logs/node2.log'));
     expect(resolve('config')).toBe(join(directory, 'config/node2.log'));
@@ -206,7 +206,7 @@ describe('the layout of a cluster directory', () => {
     expect(layout.pids()).toEqual([1, 2]);
   });
 
-  it('N2: sockets lie in run/ while every path fits, else where run/sockets points', () => {
+  it('N2: keeps sockets in run/ if every path fits, and otherwise where run/sockets points', () => {
     expect(layout.socketPath(1)).toBe(join(directory, 'run/node1.sock'));
     const deep = join(directory, 'é'.repeat(50));
     const far = new ClusterLayout({ directory: deep, fileSystem });

@@ -325,7 +325,7 @@ describe('OmniPaxosConfig.withToml', () => {
     });
   }
 
-  it('refuses what is no text, no file, too long, or not there', () => {
+  it('rejects a file that is not text, not a regular file, too long or missing', () => {
     const path = join(directory, 'node.toml');
     writeFileSync(path, Uint8Array.of(0xff, 0xfe, 0));
     expect(() => OmniPaxosConfig.withToml(path)).toThrow(/is not UTF-8/);

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { scanTomlPositions } from '../../src/core/config/toml-positions.js';
 
 describe('positions of TOML keys', () => {
-  it('tells the line and the spelling of plain keys, past comments and blank lines', () => {
+  it('gives the line and spelling of plain keys, skipping comments and blank lines', () => {
     const found = scanTomlPositions(
       '# a = 1\n\npid = 0x10 # the id\n  peers = [1, 2]\r\nx="a#b"\n',
     );
@@ -36,13 +36,13 @@ describe('positions of TOML keys', () => {
     expect(found.get('d')).toEqual({ line: 9, raw: '5' });
   });
 
-  it('ends a string of three quotes with the last three in a row, however long it is', () => {
+  it('ends a triple-quoted string at the last three quotes of a run, however long', () => {
     const long = `"""${'x\n'.repeat(300_000)}""""`;
     const found = scanTomlPositions(`a = ${long}\nb = 2`);
     expect(found.get('b')).toEqual({ line: 300_002, raw: '2' });
   });
 
-  it('ends on any text, whatever it is', () => {
+  it('terminates on any input', () => {
     const pieces = ['[', ']', '{', '}', '=', '"', "'", '"""', '\\', '\n', ',', '.', 'a', '1', '#'];
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 60 }), (parts) => {

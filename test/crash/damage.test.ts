@@ -1,7 +1,7 @@
 /**
- * Bytes that change at rest: every byte of a small log, sectors that were lost, written elsewhere
- * or cut off. Opening refuses, or gives what was there, or cuts what looks torn; which of them is
- * decided by the table alone, and nothing is ever accepted silently.
+ * Corruption at rest: every byte of a small log is changed, and sectors are lost, misplaced or
+ * truncated. Opening either rejects the log, returns the original data, or cuts a torn end. The
+ * recovery table alone decides which, and damage is never accepted silently.
  */
 
 import { afterAll, describe, expect, it } from 'vitest';
@@ -16,7 +16,10 @@ import { DATA_PATH, StorageBench, texts } from '../support/storage-bench.js';
 import { sweep } from '../support/sweep.js';
 
 const SECTOR_BYTES = 512;
-/** Each log begins at another byte, so that together they lose most bytes that they all have. */
+/**
+ * Each log starts at a different offset, so that together they cover most of the bytes that they
+ * share.
+ */
 const BYTE_STEP = sweep({ part: 11, whole: 1 });
 let openedCount = 0;
 let residualCount = 0;
@@ -26,7 +29,7 @@ afterAll(() => {
   process.stdout.write(`damage: ${openedCount} damaged logs, ${residual}, 0 accepted\n`);
 });
 
-/** Two segments of 4 KiB; the last flush holds two batches that nothing proves. */
+/** Two segments of 4 KiB. The last flush holds two batches whose sync no later record confirms. */
 function killedLog(): LogRun {
   const run = LogRun.onNewLog();
   run.submit({ kind: 'setPromise', ballot: ballot(1) });
@@ -39,7 +42,10 @@ function killedLog(): LogRun {
   return run;
 }
 
-/** Of these the last record is proven by a Mark in another sector: no damage to one is a torn end. */
+/**
+ * In these logs, a Mark in another sector confirms the last record, so damage to it cannot be a
+ * torn end.
+ */
 const PROVEN: ReadonlySet<string> = new Set([
   'an idle log, which a Mark proves',
   'a log that was closed',
@@ -78,7 +84,7 @@ const LOGS: Record<string, () => Promise<LogRun> | LogRun> = {
 const isRefusal = (error: unknown): boolean =>
   error instanceof OmnikvError && error.code === 'OMNIKV_CORRUPT_DATA';
 
-/** Opens it, and compares with what the rules say. */
+/** Opens the damaged log, and compares the result with what the rules require. */
 function judge(damaged: MemoryFileSystem, expected: Expectation, label: string): void {
   openedCount += 1;
   const { verdict } = verifyLog({ fileSystem: damaged, path: DATA_PATH });
@@ -101,7 +107,7 @@ function judge(damaged: MemoryFileSystem, expected: Expectation, label: string):
   expect(content, label).toBe(expected.content);
   const isTorn = run.log.tornBytes > 0;
   expect(verdict, label).toBe(isTorn ? 'tornTail' : 'clean');
-  // What is cut is kept for a person to look at, unless it is nothing but zeroes.
+  // Truncated bytes are saved for inspection, unless they are all zero.
   const hasCopy = damaged.list('/data/log').some((name) => name.endsWith('.torn'));
   expect(hasCopy, label).toBe(isTorn);
   if (expected.kind === 'unchanged') expect(isTorn, label).toBe(expected.isTorn);
@@ -132,7 +138,7 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
     return { fileSystem: copy, oracle: new DamageOracle(copy) };
   }
 
-  it('is never another log because a byte has changed', async () => {
+  it('never opens as a different log after a byte has changed', async () => {
     const { fileSystem, oracle } = await made();
     const residual = residualCount;
     for (const file of segmentsOf(fileSystem)) {
@@ -140,7 +146,7 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
       const isLast = file === oracle.lastFile;
       const first = Object.keys(LOGS).indexOf(name) % BYTE_STEP;
       for (let at = first; at < pristine.length; at += BYTE_STEP) {
-        // Every byte of the records of the last segment; elsewhere one in so many.
+        // Tests every byte of the last segment's records, and a sample of the other bytes.
         const isDense = IS_LONG || (isLast && at < oracle.end + 64);
         if (!isDense && at % 29 !== 0) continue;
         for (const mask of IS_LONG ? [1, 2, 4, 8, 16, 32, 64, 128, 255] : [1 << (at % 8)]) {
@@ -153,7 +159,7 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
     if (PROVEN.has(name)) expect(residualCount).toBe(residual);
   });
 
-  it('is never another log because a sector was lost, or written elsewhere', async () => {
+  it('never opens as a different log after a sector was lost or misplaced', async () => {
     const { fileSystem, oracle } = await made();
     const residual = residualCount;
     const files = segmentsOf(fileSystem);
@@ -178,7 +184,7 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
     if (PROVEN.has(name)) expect(residualCount).toBe(residual);
   });
 
-  it('shows nothing else where its last segment was cut short', async () => {
+  it('returns no wrong data after its last segment was truncated', async () => {
     const { fileSystem, oracle } = await made();
     const file = oracle.lastFile;
     const pristine = fileSystem.bytesOf(file);
@@ -189,7 +195,7 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
   });
 
   it.runIf(IS_LONG || name === 'a log that was closed')(
-    'needs its identity whole, and not its lock text',
+    'needs an intact identity file, but not an intact lock file',
     async () => {
       const { fileSystem, oracle } = await made();
       for (const file of ['IDENTITY', 'LOCK'].map((base) => `${DATA_PATH}/${base}`)) {

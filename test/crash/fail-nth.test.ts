@@ -27,7 +27,7 @@ const KINDS_THAT_CHANGE = new Set(['create', 'write', 'sync', 'rename', 'remove'
 interface Attempt {
   readonly run: LogRun;
   readonly failure: unknown;
-  /** Calls that would have changed the disk after the log had failed. */
+  /** The calls that would have changed the disk after the log had failed. */
   readonly callsAfter: readonly Call[];
 }
 
@@ -57,7 +57,7 @@ async function attempt(
   return { run, failure, callsAfter };
 }
 
-/** What is left of an attempt, and what the next process makes of it. */
+/** Checks what an attempt left on disk, and how the next process recovers from it. */
 function checkAfter({ run, failure, callsAfter }: Attempt, label: string): number {
   const { fileSystem, history } = run;
   expect(failure, label).toBeInstanceOf(OmnikvError);
@@ -79,7 +79,9 @@ function checkAfter({ run, failure, callsAfter }: Attempt, label: string): numbe
   return count + 2;
 }
 
-/** A part of the sweep takes every STEP-th call, starting at another one for each way to fail. */
+/**
+ * The partial sweep fails every STEP-th call, starting at a different one for each failure mode.
+ */
 const STEP = sweep({ part: 16, whole: 1 });
 
 describe.each([
@@ -102,14 +104,14 @@ describe.each([
         const fault = failNth(callCount + number, { code, mode });
         const tried = await attempt(run, () => workload(run), fault);
         isOver = run.fileSystem.callCount <= callCount + number;
-        // A spare segment that finds no room is no failure.
+        // A lack of space for a spare segment is not a failure.
         if (tried.failure === undefined) continue;
         counts.add(`${code} ${mode}`, checkAfter(tried, `${name}: ${code} ${mode} at ${number}`));
       }
       expect(number).toBeGreaterThan(10);
     });
 
-    it('while it is made: it is made the next time, or is there whole', async () => {
+    it('while the log is created: it is either complete, or is created on the next start', async () => {
       let [isOver, number] = [false, first];
       for (; !isOver; number += STEP) {
         const run = new LogRun(new MemoryFileSystem());

@@ -1,6 +1,6 @@
 /**
- * Power cuts at every point of every workload: what was acknowledged is there afterwards, what was
- * never written is not, and what an opened log shows survives the next crash.
+ * Cuts the power at every point of every workload. Acknowledged data must survive, no data may be
+ * invented, and a recovered log must survive the next crash.
  */
 
 import { afterAll, describe, expect, it } from 'vitest';
@@ -70,9 +70,9 @@ describe('a power cut loses nothing that was acknowledged', () => {
     TIMEOUT_MS,
   );
 
-  // The page cache outlives a process: what the next one reads is not yet on the disk.
+  // The page cache outlives a process, so the next process may read data that is not yet on disk.
   it.each(WORKLOAD_NAMES)(
-    'after a kill that the power cut follows (%s)',
+    'when it follows a kill (%s)',
     async (name) => {
       const { fileSystem, history } = await lived(name);
       let count = 0;
@@ -103,14 +103,14 @@ describe('a power cut loses nothing that was acknowledged', () => {
   );
 });
 
-describe('a log that is being made', () => {
+describe('a log that is being created', () => {
   const PATH = '/a/b/data';
 
-  /** Made, opened, one batch acknowledged. */
+  /** Creates and opens a log, and has one batch acknowledged. */
   function madeLog(fileSystem = new MemoryFileSystem()): LogRun {
     const run = new LogRun(fileSystem, [], PATH);
     if (fileSystem.status(PATH) === undefined) run.create();
-    // Whoever made it may say so, before anybody opens it.
+    // The creator may report success before the log is first opened.
     run.note('acknowledged', 0);
     run.open();
     run.submit(append(0, ['first']));
@@ -128,7 +128,7 @@ describe('a log that is being made', () => {
     return run;
   }
 
-  /** Goes on with what a killed process left, as `omnikv init` and `omnikv start` do. */
+  /** Continues from what a killed process left, as `omnikv init` and `omnikv start` do. */
   function resumed(fileSystem: MemoryFileSystem, history: readonly string[]): LogRun {
     if (fileSystem.status(PATH) === undefined) return madeLog(fileSystem);
     const run = new LogRun(fileSystem, history, PATH);
@@ -138,7 +138,7 @@ describe('a log that is being made', () => {
     return run;
   }
 
-  it('is there whole after a power cut, or can be made again (D3)', () => {
+  it('is complete after a power cut, or can be created again (D3)', () => {
     const { fileSystem, history } = madeLog();
     let [count, openedCount] = [0, 0];
     for (const state of crashStates(fileSystem, { ...PLAN, step: 1 })) {
@@ -150,7 +150,7 @@ describe('a log that is being made', () => {
       } catch (error) {
         expect((error as OmnikvError).code, state.label).toBe('OMNIKV_DATA_MISSING');
         expect(boundsOf(state.notes).least, state.label).toBe(0);
-        // Nobody can have been told of it: making it was not over.
+        // Creation had not finished, so nothing can have been acknowledged.
         expect(state.notes, state.label).toEqual([]);
         madeLog(state.fileSystem);
       }
@@ -160,7 +160,7 @@ describe('a log that is being made', () => {
     expect(count - openedCount).toBeGreaterThan(20);
   });
 
-  it('keeps its names where a kill interrupted the making (D3)', () => {
+  it('survives a power cut after a kill interrupted its creation and it was resumed (D3)', () => {
     const { fileSystem, history } = madeLog();
     for (let length = 0; length <= fileSystem.changes.length; length++) {
       const label = `killed after ${length} changes, then all lost`;
@@ -171,7 +171,7 @@ describe('a log that is being made', () => {
     }
   });
 
-  it('adds up: every change goes through thousands of states', () => {
+  it('the sweeps have covered thousands of crash states', () => {
     expect(counts.total).toBeGreaterThan(sweep({ part: 2_500, whole: 10_000 }));
   });
 });

@@ -1,4 +1,4 @@
-/** What can be done from a page, and how it is told. */
+/** The actions that the dashboard's page can run, and how they are reported. */
 
 import { describe, expect, it } from 'vitest';
 import { ActionRunner, type CommandResult } from '../../src/core/dashboard/actions.js';
@@ -18,7 +18,7 @@ function runnerThat(end: Partial<CommandResult> = {}) {
 }
 
 describe('an action', () => {
-  it('is the command that does it, as one types it', async () => {
+  it('is shown as the equivalent command line', async () => {
     const { runner, run } = runnerThat({ stdout: 'node 2 > node 1: cut\n' });
     const action = await runner.do(['cut', '2>1']);
     expect(run).toEqual([['cut', '2>1']]);
@@ -60,7 +60,7 @@ describe('an action', () => {
     expect(runner.last.map(({ id }) => id)).toEqual(Array.from({ length: 50 }, (_, at) => at + 2));
   });
 
-  it('is not begun while eight others run', async () => {
+  it('is not started while eight others run', async () => {
     const runner = new ActionRunner({
       run: async () => await new Promise(() => undefined),
       nowMs: () => 5,

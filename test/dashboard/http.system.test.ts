@@ -1,6 +1,6 @@
 /**
- * Nobody but a page that the command has opened can read or press anything. Told by raw sockets: a browser
- * or a library would not send most of this.
+ * Only a page that the command opened can read data or run actions. The tests use raw sockets,
+ * because a browser or library would not send most of these requests.
  */
 
 import type { Server } from 'node:http';
@@ -14,7 +14,7 @@ const TOKEN = newSecret();
 let server: Server;
 let port: number;
 let guard: Guard;
-/** What was done. */
+/** The actions that were run. */
 let pressed: unknown[] = [];
 
 beforeAll(async () => {
@@ -37,7 +37,7 @@ afterAll(() => {
   server.closeAllConnections();
 });
 
-/** Sends these bytes and gives all that comes back. */
+/** Sends these bytes, and returns the whole response. */
 async function send(text: string): Promise<string> {
   return await new Promise((resolve) => {
     let answer = '';
@@ -84,7 +84,7 @@ describe('a page of this dashboard', () => {
     expect(answer).toContain('WELCOME');
   });
 
-  it('reads with the token, by either name of this machine', async () => {
+  it('can read with the token, under either host name of this machine', async () => {
     const answer = await ask({ line: 'GET /api/scenes?after=7', headers: [withToken()] });
     expect(answer).toContain('after 7');
     const host = `localhost:${port}`;
@@ -92,7 +92,7 @@ describe('a page of this dashboard', () => {
     expect(await statusOf({ line: 'GET /api/scenes', host, headers })).toBe(200);
   });
 
-  it('reads with the key that it makes of the token for this run, and of no other', async () => {
+  it('can read with the key derived from the token for this run, but not for another run', async () => {
     const status = async (run: string) => {
       return await statusOf({ line: 'GET /api/scenes', headers: [withToken(keyOf(TOKEN, run))] });
     };
@@ -101,7 +101,7 @@ describe('a page of this dashboard', () => {
   });
 
   it.each(['localhost:8080', '127.0.0.1', '[::1]:9'])(
-    'works through a forward at %s',
+    'works through port forwarding at %s',
     async (host) => {
       const headers = [withToken(), `Origin: http://${host}`, JSON_TYPE];
       expect(await statusOf({ host })).toBe(200);
@@ -109,7 +109,7 @@ describe('a page of this dashboard', () => {
     },
   );
 
-  it('presses with the token', async () => {
+  it('can run an action with the token', async () => {
     pressed = [];
     const headers = [withToken(), own(), JSON_TYPE];
     expect(await statusOf({ line: 'POST /api/deeds', headers, body: '{"words":[]}' })).toBe(200);
@@ -117,7 +117,7 @@ describe('a page of this dashboard', () => {
   });
 });
 
-describe('everybody else', () => {
+describe('any other client', () => {
   const refusals: readonly (readonly [string, () => Asked])[] = [
     ['a foreign host', () => ({ host: `evil.example:${port}` })],
     ['a name that begins like localhost', () => ({ host: `localhost.evil.example:${port}` })],
@@ -151,9 +151,9 @@ describe('everybody else', () => {
     ['a path that was not there, without a token', () => ({ line: 'GET /api/nothing' })],
   ];
 
-  it.each(refusals)('%s reads nothing', async (_, asked) => {
+  it.each(refusals)('%s can read nothing', async (_, asked) => {
     const answer = await ask({ line: 'GET /', ...asked() });
-    // Node itself refuses a second host before we see it.
+    // Node itself rejects a second Host header before our handler runs.
     expect(answer).toMatch(/^HTTP\/1.1 40[03] /);
     expect(answer).not.toContain('WELCOME');
     expect(answer).not.toContain('after');
@@ -171,14 +171,14 @@ describe('everybody else', () => {
     ['without a type', () => [own(), withToken()]],
   ];
 
-  it.each(presses)('%s presses nothing', async (_, headers) => {
+  it.each(presses)('%s can run no action', async (_, headers) => {
     pressed = [];
     const body = '{"words":["crash","all"]}';
     expect(await statusOf({ line: 'POST /api/deeds', headers: headers(), body })).toBe(403);
     expect(pressed).toEqual([]);
   });
 
-  it('is refused before anything of the body is asked for', async () => {
+  it('is rejected before the request body is read', async () => {
     const headers = [JSON_TYPE, 'Expect: 100-continue'];
     const answer = await ask({ line: 'POST /api/deeds', headers });
     expect(answer).toMatch(/^HTTP\/1.1 403 /);
@@ -190,14 +190,14 @@ describe('a code', () => {
     return await ask({ line: `POST ${TOKEN_PATH}`, headers, body: JSON.stringify({ code }) });
   };
 
-  it('gives the token once', async () => {
+  it('can be exchanged for the token once', async () => {
     const code = guard.newCode();
     expect(await exchange(code)).toContain(TOKEN);
     expect(await exchange(code)).not.toContain(TOKEN);
     expect(await exchange(newSecret())).not.toContain(TOKEN);
   });
 
-  it('gives nothing to another page, and stays good', async () => {
+  it('is rejected from another origin, and remains valid', async () => {
     const code = guard.newCode();
     const foreign = await exchange(code, ['Origin: http://evil.example', JSON_TYPE]);
     expect(foreign).toMatch(/^HTTP\/1.1 403 /);
@@ -206,18 +206,18 @@ describe('a code', () => {
 });
 
 describe('the port', () => {
-  it('is open to this machine alone', () => {
+  it('is reachable only from this machine', () => {
     expect(server.address()).toMatchObject({ address: '127.0.0.1' });
   });
 
-  it('takes no request that is too large', async () => {
+  it('rejects an oversized request', async () => {
     const headers = [withToken(), own(), JSON_TYPE];
     const body = JSON.stringify({ words: ['x'.repeat(100_000)] });
     expect(await statusOf({ line: 'POST /api/deeds', headers, body })).toBe(413);
     expect(await statusOf({ headers: [`X: ${'x'.repeat(10_000)}`] })).toBe(431);
   });
 
-  it('answers what is no JSON, no page or no method of it with an error of the command line', async () => {
+  it('responds to invalid JSON, an unknown page or a wrong method with a CLI error', async () => {
     const headers = [withToken(), own(), JSON_TYPE];
     const answer = await ask({ line: 'POST /api/deeds', headers, body: '{' });
     expect(answer).toContain('{"error":{"id":"OMNIKV_USAGE","message":"the request is not JSON"');
@@ -227,7 +227,7 @@ describe('the port', () => {
     expect(await statusOf({ line: 'DELETE /' })).toBe(405);
   });
 
-  it('cuts off who does not end a request', async () => {
+  it('disconnects a client that does not finish its request', async () => {
     const request = `GET / HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n`;
     expect(server.headersTimeout).toBe(5_000);
     // Node reads the timeout at each of its checks, so the test need not wait for five seconds.

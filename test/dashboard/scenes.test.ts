@@ -1,6 +1,4 @@
-/**
- * From looks at a cluster to what `top` and the dashboard show.
- */
+/** How polls of a cluster become the scenes that `top` and the dashboard show. */
 
 import { describe, expect, it } from 'vitest';
 import { Scenes, type DetailedScene } from '../../src/core/dashboard/scenes.js';
@@ -9,7 +7,7 @@ import { labPicture, type Lab } from '../support/lab-status.js';
 
 const WHOLE: Lab = { nodes: 3, leader: 1 };
 
-/** One look each half a second. */
+/** One poll every half second. */
 function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readonly DetailedScene[] {
   const scenes = new Scenes({
     startedAtEpochMs: 90_000,
@@ -22,7 +20,7 @@ const healthOf = (lab: Lab) => scenesOf([lab])[0]?.health;
 const texts = (scene: DetailedScene | undefined) => scene?.events.map(({ text }) => text);
 
 describe('a scene', () => {
-  it('has a number, the time of the day, and the sentence of status', () => {
+  it('has a sequence number, the time of day, and the diagnosis that status prints', () => {
     const [first, second] = scenesOf([WHOLE, WHOLE]);
     expect(first).toMatchObject({ seq: 1, atMs: 90_000, events: [], writesPerSecond: 0 });
     expect(second).toMatchObject({ seq: 2, atMs: 90_500 });
@@ -31,7 +29,7 @@ describe('a scene', () => {
     );
   });
 
-  it('says whether writes go on', () => {
+  it('says whether writes succeed', () => {
     const leaderless = { nodes: 3, leader: 1, isServing: false } as const;
     expect(healthOf(WHOLE)).toBe('serving');
     expect(healthOf({ ...WHOLE, full: [1] })).toBe('unavailable');
@@ -41,7 +39,7 @@ describe('a scene', () => {
     expect(healthOf({ nodes: 3, down: [1, 2, 3] })).toBe('stopped');
   });
 
-  it('tells what has happened since the one before, with its facts', () => {
+  it('lists the events since the previous scene, with their details', () => {
     const [, second] = scenesOf([WHOLE, { ...WHOLE, cut: ['2-3'] }]);
     expect(second?.events).toEqual([{ kind: 'linksCut', links: ['2-3'], text: 'link 2-3 cut' }]);
   });
@@ -55,7 +53,7 @@ describe('a scene', () => {
     expect(rates.map(Math.round)).toEqual([0, 200, 400, 600, 533, 333, 0]);
   });
 
-  it('tells how long nobody could write: as the nodes logged it, else as the looks saw it', () => {
+  it("reports a write outage from the nodes' logs, or else from the polls", () => {
     const labs = [
       WHOLE,
       { ...WHOLE, leader: undefined, down: [1] },

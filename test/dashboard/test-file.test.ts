@@ -1,4 +1,4 @@
-/** What was done on the dashboard, as a test that does it again. */
+/** The dashboard exports its actions as a test that replays them. */
 
 import { expect, it } from 'vitest';
 import type { ActionRecord } from '../../src/core/dashboard/scene.js';
@@ -15,7 +15,7 @@ function stepsOf(...actions: readonly ActionRecord[]): readonly string[] {
   return steps.filter((line) => line !== '').map((line) => line.trim());
 }
 
-it('each action comes as long after the first one as it did', () => {
+it('each action keeps its original delay after the first one', () => {
   const steps = stepsOf(action(1_000, 'crash leader'), action(13_500, 'recover'));
   expect(steps).toEqual([
     'await at(0);',
@@ -42,7 +42,7 @@ it.each([
   expect(stepsOf(action(1, line))).toEqual(['await at(0);', `await ${call};`]);
 });
 
-it('what failed or still runs is left out', () => {
+it('failed and unfinished actions are omitted', () => {
   expect(stepsOf(action(1, 'crash 9', 'failed'), action(2, 'heal', 'running'))).toEqual([]);
   expect(testFileOf([], 3)).toContain('startCluster({ nodes: 3, record: true })');
 });

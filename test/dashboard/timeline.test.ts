@@ -1,4 +1,4 @@
-/** What is remembered of the last ten minutes, and how much that may be. */
+/** The history of the last ten minutes, and its size limit. */
 
 import { expect, it } from 'vitest';
 import type { Scene } from '../../src/core/dashboard/scene.js';
@@ -25,7 +25,7 @@ function keptOf(timeline: Timeline, after = 0): readonly number[] {
   return timeline.after(after).map((json) => (JSON.parse(json) as Scene).seq);
 }
 
-it('all scenes of the last minute are kept, then one a second and each with an event', () => {
+it('keeps all scenes of the last minute, and of older ones one per second and all with events', () => {
   const timeline = new Timeline();
   const told = 1_003;
   const last = 5_000;
@@ -44,14 +44,14 @@ it('all scenes of the last minute are kept, then one a second and each with an e
   expect(kept).toEqual([...kept].sort((a, b) => a - b));
 });
 
-it('only what is new is given', () => {
+it('returns only new scenes', () => {
   const timeline = new Timeline();
   for (const seq of [1, 2, 3]) timeline.add(sceneAt(seq));
   expect(keptOf(timeline, 1)).toEqual([2, 3]);
   expect(keptOf(timeline, 3)).toEqual([]);
 });
 
-it('it never takes more room than it may, and always holds the last scene', () => {
+it('never exceeds its size limit, and always holds the latest scene', () => {
   const length = JSON.stringify(sceneAt(1_000)).length;
   const timeline = new Timeline(10 * length);
   for (let seq = 1_000; seq <= 2_000; seq++) {
@@ -65,7 +65,7 @@ it('it never takes more room than it may, and always holds the last scene', () =
   expect(keptOf(small)).toEqual([2]);
 });
 
-it('whoever has all scenes is answered with the next one', async () => {
+it('a client that has all scenes waits for the next one', async () => {
   const timeline = new Timeline();
   const answers: (readonly number[])[] = [];
   const ask = async (after: number) => {

@@ -1,4 +1,4 @@
-/** Writers say how each write ended, and leave nothing behind. */
+/** The dashboard's writers report the outcome of each write, and leave nothing behind. */
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Request } from '../../src/core/client/index.js';
@@ -49,7 +49,7 @@ afterEach(() => vi.useRealTimers());
 
 const pass = async (ms: number) => await vi.advanceTimersByTimeAsync(ms);
 
-it('each writes five times a second at its node, and says done, refused or unknown', async () => {
+it('each writer writes to its node five times a second, and reports done, refused or unknown', async () => {
   const store = new Store();
   const writers = store.writers();
   await writers.set([2]);
@@ -67,7 +67,7 @@ it('each writes five times a second at its node, and says done, refused or unkno
   await writers.close(1);
 });
 
-it('their keys go when they stop, and no client stays', async () => {
+it('stopping the writers deletes their keys and closes their clients', async () => {
   const store = new Store();
   const writers = store.writers();
   await writers.set([1, 3]);
@@ -84,7 +84,7 @@ it('their keys go when they stop, and no client stays', async () => {
   expect(writers.statuses).toEqual([]);
 });
 
-it('a key that the cluster cannot remove now goes later, also in the next run', async () => {
+it('a key that cannot be deleted now is deleted later, even in the next run', async () => {
   const store = new Store();
   const writers = store.writers();
   await writers.set([1]);

@@ -42,7 +42,7 @@ it('one process writes several files at once, and one name only once', async () 
   expect(files()).toEqual({ a: 'first', b: 'second' });
 });
 
-it('without hard links, a rival cannot take the name just before the rename', async () => {
+it('without hard links, another writer cannot take the name just before the rename', async () => {
   const { renameSync } = fs;
   let rival: unknown = 'not run';
   vi.spyOn(fs, 'linkSync').mockImplementation(() => {

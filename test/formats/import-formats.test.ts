@@ -125,7 +125,7 @@ describe('values', () => {
     expect((await read('{"header":{"revision":1}}')).keyCount).toBe(0);
   });
 
-  it('of Consul may be null, and its folders are no keys', async () => {
+  it('of Consul may be null, and its folders are not imported as keys', async () => {
     const entries = Object.entries({ 'a/': null, 'a/b': null, 'a/c': base64('x') });
     const found = await read(
       JSON.stringify(entries.map(([key, value]) => ({ key, flags: 0, value }))),
@@ -141,7 +141,7 @@ describe('values', () => {
   });
 });
 
-describe('a file that is read as its program meant it', () => {
+describe('a file that is read as the program that wrote it intended', () => {
   const head = 'key\tvalue\n';
   it.each<[string, string, Record<string, unknown>, Partial<StageOptions>?]>([
     ['TSV with lone quotes', `${head}a\t"\nb\t1\nc\t"\n`, { a: '"', b: 1n, c: '"' }],

@@ -110,7 +110,7 @@ it('five hosts form one cluster through many kills and two lost disks', LONG, ()
   expect(completeCount).toBeGreaterThan(seedCount / 2);
 });
 
-it('a node with the address of a running one is told to wait', () => {
+it('a node with the address of a running node is told to wait', () => {
   const own = { address: 'a:1', members: ['a:1', 'b:1'] };
   expect(answerWithoutData({ ...own, isInstalling: false }, own).kind).toBe('wait');
   expect(answerWithData({ isMember: true, namesake: { pid: 2, isReachable: true } })).toEqual({
@@ -124,7 +124,7 @@ describe('the command line', () => {
   const own = (hostName: string, advertise?: string) =>
     findOwnEntry(members, { hostName, advertise });
 
-  it('finds the own entry by the host name or by --advertise, and where to listen', () => {
+  it("finds the node's own entry by host name or --advertise, and its listen address", () => {
     const found = [own('KV-1'), own('kv-0.example'), own('kv-0', '127.0.0.1:8')];
     expect(found.map((entry) => [entry, defaultListen(entry)].map(formatEndpoint))).toEqual([
       ['kv-1.kv.ns.svc:16664', '[::]:16664'],

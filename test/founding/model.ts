@@ -110,7 +110,7 @@ export class Model {
     const become = (change: Partial<Host>): State => withHost(state, name, { ...host, ...change });
     if (!host.isUp) return [become({ isUp: true })];
     if (host.disk !== undefined) {
-      // A node that a later one has overtaken joins again (M5).
+      // A node joins again if a node with a later id was admitted first (M5).
       const { members } = state.clusters[host.disk.cluster]!;
       const { pid } = host.disk;
       const isOvertaken = !members.includes(pid) && pid < Math.max(...members);

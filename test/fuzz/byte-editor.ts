@@ -1,6 +1,4 @@
-/**
- * Bytes that are cut, put together and changed in one buffer: no mutant costs an allocation.
- */
+/** A buffer in which bytes are cut, joined and changed, so that mutants need no allocation. */
 
 const CAPACITY_BYTES = 64 * 1024;
 
@@ -9,7 +7,7 @@ export class ByteEditor {
   readonly #limitBytes: number;
   #sizeBytes = 0;
 
-  /** What would grow beyond `limitBytes` stays as it is. */
+  /** An edit that would exceed `limitBytes` is ignored. */
   constructor(limitBytes: number) {
     if (2 * limitBytes > CAPACITY_BYTES) throw new RangeError('too large a limit');
     this.#limitBytes = limitBytes;

@@ -1,6 +1,4 @@
-/**
- * Valid bodies of every kind, with the decoder that takes them and where their fields lie.
- */
+/** Valid bodies of every kind, each with its decoder and the positions of its fields. */
 
 import fc from 'fast-check';
 
@@ -34,16 +32,16 @@ import { bodyOf } from '../wire/frames.js';
 import { fieldsOf, type Field } from './field-spans.js';
 
 const SAMPLES = 250;
-/** The rare long ones would take most of the time and say nothing more. */
+/** The rare long samples would take most of the time and add no coverage. */
 const MAX_SAMPLE_BYTES = 1_200;
 
 export interface Codec {
   readonly name: string;
-  /** Undefined for what travels inside of other bodies. */
+  /** Undefined for encodings that appear only inside other bodies. */
   readonly frameKind: number | undefined;
   readonly maxBodyBytes: number;
   readonly decode: (body: Uint8Array) => Decoded<unknown>;
-  /** What the encoder makes of what the decoder gave. */
+  /** Re-encodes a decoded value. */
   readonly encodeAgain: (value: never) => Uint8Array;
 }
 
@@ -73,7 +71,7 @@ function inFrame<Value>(encode: (value: Value) => Uint8Array): (value: Value) =>
   return (value) => bodyOf(encode(value));
 }
 
-/** The same for the same seed. */
+/** The corpus is deterministic for a given seed. */
 export function createCorpus(seed: number): readonly Sample[] {
   return [
     ...samplesOf(

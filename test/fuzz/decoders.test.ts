@@ -20,7 +20,7 @@ const DECODER_FOLDERS = [
   'src/core/kv/operations',
   'src/core/wire',
 ];
-/** Generous, and yet nothing for a decoder whose work grows faster than its frame. */
+/** Generous, but far too short for a decoder whose work grows faster than its input. */
 const TIMEOUT_MS = 60_000 + FRAMES / 5;
 
 const OUT_OF_REACH = [
@@ -35,9 +35,9 @@ const OUT_OF_REACH = [
   '${reply.kind} does not abort a transaction',
 ];
 
-/** Every refusal that stands in the sources of the decoders, as a pattern. */
+/** A pattern for every rejection message in the decoders' source. */
 function refusals(): RegExp[] {
-  // Chunks of snapshots stand behind checksums that no mutant gets past.
+  // Snapshot chunks are protected by checksums that no mutant passes.
   const files = sourceFiles(DECODER_FOLDERS).filter(
     ({ path }) => !/snapshot|sparse-rows/.test(path),
   );
@@ -62,7 +62,7 @@ it(
   () => {
     const { refused, accepted, incomplete, reasons } = fuzzFrames({ frames: FRAMES, seed: SEED });
     expect(refused + accepted + incomplete).toBe(FRAMES);
-    // Otherwise the mutants would be harmless, or so wild that they never get past the first check.
+    // Otherwise the mutants would be harmless, or so damaged that they never pass the first check.
     expect(refused / FRAMES).toBeGreaterThan(0.5);
     expect(accepted / FRAMES).toBeGreaterThan(0.02);
     if (FRAMES < ENOUGH_FRAMES) return;

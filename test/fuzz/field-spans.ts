@@ -27,7 +27,7 @@ const WATCHED: Readonly<Record<string, FieldKind>> = {
   text: 'text',
 };
 
-/** The fields of `body` in order; `decode` must take it. */
+/** The fields of `body`, in order. `decode` must accept the body. */
 export function fieldsOf(
   body: Uint8Array,
   decode: (body: Uint8Array) => Decoded<unknown>,
@@ -53,7 +53,7 @@ export function fieldsOf(
   }
 }
 
-/** A number is one field, not its bytes; a text is its length and what follows. */
+/** A number counts as one field, not one per byte. A string is its length and its content. */
 function note(fields: Field[], field: Field, inner: number): void {
   if (field.kind === 'text') {
     const length = fields.at(-1);

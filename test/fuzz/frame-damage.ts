@@ -1,6 +1,6 @@
 /**
- * A body as a frame: with checksums that are right, so that what is inside gets to its decoder, or
- * with a damaged frame around it.
+ * Wraps a body in a frame: either with valid checksums, so that it reaches its decoder, or in a
+ * damaged frame.
  */
 
 import type { Prng } from '../../src/core/simulator/base/prng.js';
@@ -9,7 +9,7 @@ import { crc32OfRange } from '../../src/core/wire/index.js';
 const HEADER_BYTES = 12;
 const TRAILER_BYTES = 4;
 
-/** Writes the frame into `target` and gives back how long it is. */
+/** Writes the frame into `target`, and returns its length. */
 export function seal(target: Uint8Array, kind: number, body: Uint8Array): number {
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
   view.setUint16(0, 0x4b4f, true);
@@ -30,7 +30,7 @@ function signHeader(frame: Uint8Array): void {
 
 const LENGTHS = [0, 1, 4_097, 2 ** 21, 2 ** 21 + 1, 2 ** 24 + 1, 2 ** 31, 2 ** 32 - 1];
 
-/** Magic, version, kind or length false, with a right checksum over them; or any bit of it all. */
+/** Corrupts the magic, version, kind or length under a valid checksum, or flips any one bit. */
 export function damageFrame(frame: Uint8Array, sizeBytes: number, random: Prng): void {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
   switch (random.int(0, 5)) {

@@ -19,9 +19,9 @@ const MAX_NOISE_BYTES = 300;
 const MAX_REASON_CHARACTERS = 200;
 const MEMORY_EVERY_FRAMES = 50_000;
 const MAX_GROWTH_BYTES = 128 * 1024 * 1024;
-/** Longer messages of a server are shortened when they are written (message-text.ts). */
+/** Longer server messages are shortened when they are encoded (message-text.ts). */
 const MAX_KEPT_MESSAGE = 600;
-/** The shares of what is made; the rest are bodies mutated in a right frame. */
+/** The shares of each kind of input. The rest are mutated bodies in valid frames. */
 const NOISE_SHARE = 0.03;
 const FRAME_DAMAGE_SHARE = 0.12;
 /** Valid kinds that the corpus lacks. A damaged header can turn another frame into one of them. */
@@ -38,20 +38,20 @@ export interface FuzzOptions {
 
 export interface FuzzReport {
   readonly frames: number;
-  /** By the decoder, or by the reader of frames. */
+  /** Frames that a decoder or the frame reader rejected. */
   readonly refused: number;
-  /** Valid after all: a number that may have that value, too. */
+  /** Frames that were still valid, for example because a number changed to another legal value. */
   readonly accepted: number;
-  /** Frames of which more is to come. */
+  /** Frames for which the reader expects more bytes. */
   readonly incomplete: number;
-  /** Numbers in them replaced by N. */
+  /** Counts by rejection message, with numbers replaced by N. */
   readonly reasons: ReadonlyMap<string, number>;
 }
 
 export function fuzzFrames(options: FuzzOptions): FuzzReport {
   const run = new FuzzRun(options);
   const { stackTraceLimit } = Error;
-  // Each refusal is an exception inside the decoder: its stack would take half of the time.
+  // Each rejection throws inside the decoder, and capturing stacks would take half of the time.
   Error.stackTraceLimit = 0;
   try {
     for (let i = 0; i < options.frames; i++) run.next();
@@ -121,7 +121,7 @@ class FuzzRun {
     }
     if (result.kind === 'error') {
       this.#refuse(result.error);
-      // Nothing is read behind the damage.
+      // Nothing after the damage is read.
       reader.push(this.#frame);
       if (reader.next() !== result || reader.bufferedBytes !== 0) throw this.#wrong('it went on');
       return;

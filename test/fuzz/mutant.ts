@@ -1,7 +1,7 @@
 /**
- * Damage that knows the grammar: numbers at their edges and in forms that are not allowed, kinds
- * exchanged, lengths and counts that lie, text that is no text, fields taken out, doubled and put
- * in from elsewhere, one body inside another; and damage that knows nothing.
+ * Grammar-aware mutations: boundary and non-canonical numbers, swapped kinds, wrong lengths and
+ * counts, invalid text, removed, repeated or foreign fields, and nested bodies. There are also
+ * blind mutations.
  */
 
 import type { Prng } from '../../src/core/simulator/base/prng.js';
@@ -45,7 +45,7 @@ const NUMBERS = [
   2 ** 52,
   2 ** 53 - 1,
 ].map(uintBytes);
-/** Too long, above 2^53 - 1, without an end. */
+/** Overlong, above 2^53 - 1, and unterminated. */
 const BAD_NUMBERS = [
   [0x80, 0],
   [0xff, 0x80, 0],
@@ -91,7 +91,7 @@ const spoilText: Damage = (editor, sample, random) => {
   if (field === undefined || field.to === field.from) return;
   const bad = random.pick(BAD_TEXTS);
   const at = random.int(field.from, field.to - 1);
-  // The length stays true, where it can.
+  // Keeps the length prefix correct if possible.
   editor.replace(at, Math.min(at + bad.length, field.to), bad);
 };
 
@@ -144,7 +144,7 @@ function anywhere(editor: ByteEditor, random: Prng): number {
   return random.int(0, Math.max(editor.sizeBytes - 1, 0));
 }
 
-/** These need no fields: they may follow any other damage. */
+/** These mutations need no field positions, so they may follow any other. */
 const BLIND: readonly Damage[] = [
   (editor, _sample, random) => {
     const at = anywhere(editor, random);

@@ -1,6 +1,4 @@
-/**
- * A batch: order per key, answers in the order of the lines, bounds, stops, doubts.
- */
+/** Batches: order per key, results in input order, bounds, stopping, and unknown outcomes. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -67,7 +65,7 @@ function setUp({ concurrency = 4, write, answer }: Setup = {}) {
   return { batch, calls, answers, run, readCount: () => readCount };
 }
 
-it('reports the operations that it sent before it throws an error of the input', async () => {
+it('reports the operations already sent before it throws an input error', async () => {
   const { batch, answers } = setUp({ answer: () => DONE });
   function* truncated(): Generator<BatchLine, void> {
     yield { line: 1, parsed: parseOperationLine('incr a')! };
@@ -104,13 +102,13 @@ interface Coded {
   readonly code: string;
 }
 
-/** Everything that can happen without an answer has happened. */
+/** Waits until the batch can make no more progress without a response. */
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await new Promise(setImmediate);
 }
 
 describe('a batch', () => {
-  it('answers in the order of the lines, whatever order the cluster answers in', async () => {
+  it('prints results in input order, whatever order the cluster responds in', async () => {
     const { calls, answers, run } = setUp();
     const running = run(['put a 1', '# nothing', 'putt', 'put b 1', 'put c 1']);
     await settled();
@@ -136,7 +134,7 @@ describe('a batch', () => {
     await running;
   });
 
-  it('never lets operations of one key overtake each other, scans least of all', async () => {
+  it('never reorders the operations on one key, including scans', async () => {
     const name = fc.constantFrom('a', 'b', 'c', 'd');
     const line = fc.oneof(
       { weight: 4, arbitrary: name.map((key) => `incr ${key}`) },
@@ -179,7 +177,7 @@ describe('a batch', () => {
     );
   });
 
-  it('sends nothing behind an unknown outcome on the same key', async () => {
+  it('sends nothing more for a key after an unknown outcome on it', async () => {
     const { answers, batch, run } = setUp({
       concurrency: 1,
       answer: (operation) => (keysOf(operation).includes('a') ? UNKNOWN : DONE),
@@ -191,7 +189,7 @@ describe('a batch', () => {
     expect(batch.tally.error()).toMatchObject({ exit: 75 });
   });
 
-  it('reads no further than its window while an answer is missing or the reader is behind', async () => {
+  it('reads no further than its window while a response is missing or the output is blocked', async () => {
     const lines = Array.from({ length: 5_000 }, (_, at) => `put k${at} 1`);
     const first = setUp();
     const running = first.run(lines);
@@ -223,7 +221,7 @@ describe('a batch', () => {
     expect(second.batch.tally.error()).toBeUndefined();
   });
 
-  it('stops where it is told to: what was sent is waited for, the rest says so', async () => {
+  it('stops on request, waits for the operations in flight, and reports the rest as not sent', async () => {
     const { batch, calls, answers, run } = setUp({ concurrency: 1 });
     const running = run(['put a 1', 'put b 1', 'put c 1']);
     await settled();
@@ -234,7 +232,7 @@ describe('a batch', () => {
     expect(batch.tally.error()).toMatchObject({ code: 'OMNIKV_NOT_SENT', exit: 1 });
   });
 
-  it('ends when the cluster answers nothing any more', async () => {
+  it('stops when the cluster no longer responds', async () => {
     const { batch, answers, run } = setUp({ answer: () => DOWN });
     await run(Array.from({ length: 5_000 }, (_, at) => `put k${at} 1`));
     expect(answers().length).toBeLessThan(1_100);
@@ -242,7 +240,7 @@ describe('a batch', () => {
     expect(batch.tally.error()).toMatchObject({ code: 'OMNIKV_UNREACHABLE', exit: 69 });
   });
 
-  it('gives up after as many as could be under way at once: large gets go two at a time', async () => {
+  it('gives up after one full window of failures, which is two for large gets', async () => {
     let askedCount = 0;
     const answer = (): Outcome => {
       askedCount += 1;
@@ -254,7 +252,7 @@ describe('a batch', () => {
     expect(askedCount).toBeLessThan(20);
   });
 
-  it('has the status of what failed, 1 where it differs', async () => {
+  it('exits with the status of its failures, or with 1 if their statuses differ', async () => {
     const failed = (code: 'OMNIKV_KEY_NOT_FOUND' | 'OMNIKV_OVERFLOW'): Outcome => {
       return { kind: 'failed', error: new OmnikvError(code, 'x'), facts: {} };
     };
@@ -280,7 +278,7 @@ function kindOf(operation: KeyOperation): string {
   return operation.kind === 'change' ? operation.operation.kind : operation.kind;
 }
 
-/** What the lines say that happens to a key, in their order. */
+/** The operations that the lines apply to a key, in input order. */
 function expectedOf(lines: readonly string[], key: string): readonly string[] {
   return lines.flatMap((line) => {
     const [verb = '', ...keys] = line.split(' ');
@@ -301,7 +299,7 @@ describe('the lines of a stream', () => {
     return lines;
   }
 
-  it('are the same however the bytes are cut', async () => {
+  it('are the same however the bytes are split into chunks', async () => {
     const cut = fc.array(fc.nat({ max: 30 }));
     await fc.assert(
       fc.asyncProperty(fc.array(fc.string({ unit: 'grapheme' })), cut, async (texts, cuts) => {
@@ -316,12 +314,12 @@ describe('the lines of a stream', () => {
     );
   });
 
-  it('may end with CR LF, with nothing, and begin with a byte order mark', async () => {
+  it('may end with CR LF or no newline, and may begin with a byte order mark', async () => {
     const bytes = Buffer.from('\ufeffa\r\n\nb');
     expect(await read([bytes])).toEqual(['a', '', 'b']);
   });
 
-  it('are told apart where they are no UTF-8 or too long, and the next is whole', async () => {
+  it('are flagged if they are too long or not UTF-8, without affecting the next line', async () => {
     const bad = Buffer.from([0x61, 0xff, 0x0a]);
     expect(await read([bad, Buffer.from('b\n')])).toEqual(['notUtf8', 'b']);
     const long = Buffer.from(`${'x'.repeat(30)}\nb\n`);

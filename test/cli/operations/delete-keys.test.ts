@@ -1,4 +1,4 @@
-/** Deleting more keys than one request takes, and what is said where it ends half-way. */
+/** Deleting more keys than fit in one request, and the error when that fails partway. */
 
 import { describe, expect, it } from 'vitest';
 import { deleteKeys, keysWithPrefix, readKeys } from '../../../src/cli/operations/delete-keys.js';
@@ -9,7 +9,7 @@ import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/limits.js'
 const options = { deadlineMs: 1_000 };
 const many = Array.from({ length: 2 * MAX_KEYS_PER_DELETE + 3 }, (_, at) => `key ${at}`);
 
-/** Every second key has a value; the request of number `failing` ends unknown. */
+/** Every second key has a value. Request number `failing` has an unknown outcome. */
 function fakeClient(failing = Infinity) {
   const requests: (readonly string[])[] = [];
   const send = async ({ keys }: { readonly keys: readonly string[] }) => {
@@ -29,8 +29,8 @@ async function keysIn(bytes: string | Buffer, end: 'newline' | 'zero'): Promise<
   return keys;
 }
 
-describe('any number of keys', () => {
-  it('goes in requests of the size that is allowed, in order, and the counts are added', async () => {
+describe('deleting many keys', () => {
+  it('sends requests of the allowed size in order, and adds up the counts', async () => {
     const client = fakeClient();
     expect(await deleteKeys(client, many, options)).toBe(MAX_KEYS_PER_DELETE + 1);
     expect(client.requests.flat()).toEqual(many);
@@ -42,7 +42,7 @@ describe('any number of keys', () => {
     expect(await deleteKeys(client, [], options)).toBe(0);
   });
 
-  it('that ends half-way says how far it came, and is not called without effect', async () => {
+  it('reports its progress if it fails partway, and does not claim to have had no effect', async () => {
     await expect(deleteKeys(fakeClient(2), many, options)).rejects.toMatchObject({
       code: 'OMNIKV_PARTLY_DONE',
       exit: 75,
@@ -55,7 +55,7 @@ describe('any number of keys', () => {
     });
   });
 
-  it('is found by its prefix, over all pages', async () => {
+  it('finds the keys by prefix across all pages', async () => {
     const pages = [['a1', 'a2'], ['a3'], []];
     const client = {
       send: () => {
@@ -71,15 +71,15 @@ describe('any number of keys', () => {
 });
 
 describe('keys from an input', () => {
-  it('stand one a line, or are ended by a zero byte and then taken exactly', async () => {
+  it('are one per line, or are terminated by a zero byte and then used verbatim', async () => {
     expect(await keysIn('a\r\n\nb c\n"d"', 'newline')).toEqual(['a', 'b c', '"d"']);
     expect(await keysIn('\uFEFFa\r\0\0b\nc\0', 'zero')).toEqual(['\uFEFFa\r', 'b\nc']);
     expect(await keysIn('', 'zero')).toEqual([]);
-    // Of a connection that broke: "user:12" may be another key than the one that was meant.
+    // The input was cut off, so "user:12" may be only the start of the intended key.
     await expect(keysIn('a\0user:12', 'zero')).rejects.toThrow('no zero byte follows');
   });
 
-  it('are never cut or repaired: the first that is none ends it, by its number', async () => {
+  it('are never truncated or repaired: the first invalid key is an error that gives its number', async () => {
     const longest = 'x'.repeat(MAX_KEY_BYTES);
     expect(await keysIn(`${longest}\r\n`, 'newline')).toEqual([longest]);
     await expect(keysIn(`a\n${longest}xx\n`, 'newline')).rejects.toThrow('key 2 of the input');

@@ -1,6 +1,4 @@
-/**
- * Lines of operations: words, quotes, comments, places; what is written is read back.
- */
+/** The syntax of operation lines: words, quotes, comments, error positions and round trips. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -60,7 +58,7 @@ describe('a line', () => {
 describe('quoting', () => {
   const anyText = fc.string({ unit: 'binary', maxLength: 40 });
 
-  it('gives back every word, whatever stands in it', () => {
+  it('round-trips any word', () => {
     const units = fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 20 });
     const odd = units.map((codes) => String.fromCharCode(...codes));
     fc.assert(
@@ -89,7 +87,7 @@ describe('quoting', () => {
     expect(quoteWord('')).toBe(`''`);
   });
 
-  it('no line makes the reader throw anything but a place in it', () => {
+  it('the parser throws only errors with a position, whatever the line', () => {
     const soup = fc.array(fc.constantFrom('a', ' ', "'", '"', '\\', ';', '#', 'u0041', '😀', '\t'));
     fc.assert(
       fc.property(

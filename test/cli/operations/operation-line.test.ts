@@ -37,7 +37,7 @@ const text = (value: string): Value => ({ kind: 'text', value });
 const put = (key: string, value: Value) => ({ kind: 'put', key, value, condition: undefined });
 
 describe('a line of words', () => {
-  it('puts numbers, and text and bytes where they are asked for', () => {
+  it('puts numbers by default, and text or bytes on request', () => {
     expect(changeOf(`put a ${MAX_U64}`)).toEqual(put('a', u64(MAX_U64)));
     expect(changeOf('put a "5"')).toEqual(put('a', u64(5n)));
     expect(changeOf(`put a 'h i' --text`)).toEqual(put('a', text('h i')));
@@ -47,7 +47,7 @@ describe('a line of words', () => {
     expect(changeOf('put a aGVsbG8= --base64')).toEqual(put('a', bytes));
   });
 
-  it('has the conditions, the reads and the pastes of a command', () => {
+  it('supports conditions, reads and pasted commands', () => {
     expect(changeOf('put a 1 --if-absent')).toMatchObject({ condition: { kind: 'absent' } });
     const condition = { kind: 'version', version: 12 };
     expect(changeOf('put a 1 --if-version=12')).toMatchObject({ condition });
@@ -87,7 +87,7 @@ describe('a line of words', () => {
     },
   );
 
-  it('is nothing where it is blank or a comment', () => {
+  it('yields no operation if it is blank or a comment', () => {
     for (const line of ['', '  ', '# put a 5']) expect(parseOperationLine(line)).toBeUndefined();
   });
 
@@ -138,7 +138,7 @@ describe('a line of words', () => {
     ['omnikv', 1, /missing/, /put, get/],
     ['get a --node 0', 14, /not a node/, /status/],
     ['get a --consistency x', 21, /is linearizable or local/, /local/],
-  ])('%s is answered with place, reason and next step', (line, column, message, next) => {
+  ])('%s is rejected with a position, a reason and a next step', (line, column, message, next) => {
     const bad = badOf(line);
     expect(bad.column).toBe(column);
     expect(bad.message).toMatch(message);
@@ -147,7 +147,7 @@ describe('a line of words', () => {
 });
 
 describe('an object', () => {
-  it('is the same operation', () => {
+  it('is parsed to the same operation as its line', () => {
     expect(changeOf('{"op":"put","key":"a","value":5}')).toEqual(put('a', u64(5n)));
     const max = `{"kind":"u64","value":"${MAX_U64}","version":7}`;
     expect(changeOf(`{"op":"put","key":"a","value":${max}}`)).toEqual(put('a', u64(MAX_U64)));
@@ -176,14 +176,14 @@ describe('an object', () => {
     ['{"op":"get","key":5}', 13, /is not a key/, /./],
     ['{"op":"get","key":"\\ud800"}', 13, /surrogate/, /UTF-8/],
     ['{"op":"scan","limit":0}', 14, /from 1/, /./],
-  ])('%s is answered with place, reason and next step', (line, column, message, next) => {
+  ])('%s is rejected with a position, a reason and a next step', (line, column, message, next) => {
     const bad = badOf(line);
     expect(bad.message).toMatch(message);
     expect(bad.next).toMatch(next);
     expect(bad.column).toBe(column);
   });
 
-  it('no JSON makes the reader throw', () => {
+  it('never makes the parser throw, whatever the JSON', () => {
     const names = 'key keys value by old new limit ifVersion ifValue ttlMs quotaBytes statements';
     const field = fc.constantFrom(...names.split(' '));
     const verb = fc.constantFrom(...VERB_NAMES, 'x');
@@ -196,7 +196,7 @@ describe('an object', () => {
   });
 });
 
-describe('what is written is read back', () => {
+describe('a round trip', () => {
   const key = fc.oneof(
     fc.string({ unit: 'binary', minLength: 1, maxLength: 20 }),
     fc.constantFrom('--node=2', '--text', '--', '-', '30s', 'never', '30', 'a;b', '--version'),
@@ -296,7 +296,7 @@ describe('what is written is read back', () => {
     }),
   );
 
-  it('every operation, as a line or as an object', () => {
+  it('preserves every operation, as a line or as an object', () => {
     fc.assert(
       fc.property(any, (wanted) => {
         const line = formatOperation(wanted);
@@ -322,6 +322,6 @@ describe('what is written is read back', () => {
   }
 });
 
-it('import does not take a row of a table for the operation quota', () => {
+it('import does not mistake a table row for the quota operation', () => {
   expect(['quota\t512MiB', 'decr a'].map(isOperation)).toEqual([false, true]);
 });

@@ -9,7 +9,7 @@ import type { Client, Value } from '../../../src/core/client/index.js';
 import { UnknownOutcomeError } from '../../../src/core/errors.js';
 import type { Operation } from '../../../src/core/kv/operations/index.js';
 
-it('a change that the cluster no longer remembers is unknown, and only a read tells more (K3)', async () => {
+it('a write that the cluster no longer remembers is unknown, and only a read can resolve it (K3)', async () => {
   const expired = new UnknownOutcomeError('forgotten', {
     code: 'OMNIKV_REQUEST_EXPIRED',
     requestId: `${'ab'.repeat(16)}@1`,
@@ -40,7 +40,7 @@ it.each<readonly [Operation, Value, message: string, next: string]>([
   [cas(five, six), text('5'), '"k" holds the text 5, not the number 5', 'omnikv cas k 5 6 --text'],
   [cas(text('5'), six), five, '"k" holds the number 5, not the text 5', 'omnikv cas k 5 6'],
   [cas(five, six), six, '"k" holds 6 at version 9, and 5 was asked for', 'omnikv get k --meta'],
-])('a condition that does not hold says what is there', async (operation, value, ...told) => {
+])("a failed condition reports the key's actual state", async (operation, value, ...told) => {
   const reply = { kind: 'conditionFailed', actual: { value, version: 9 } };
   const client = { send: () => Promise.resolve(reply) } as unknown as Client;
   const change = { kind: 'change', operation, requestId: undefined, node: undefined } as const;

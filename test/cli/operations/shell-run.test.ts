@@ -1,4 +1,4 @@
-/** What a shell does with a line whose operations do not all come to an end. */
+/** What a shell does with a line whose operations do not all complete. */
 
 import { expect, it } from 'vitest';
 
@@ -7,7 +7,7 @@ import type { Client, Request } from '../../../src/core/client/index.js';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
-/** Each get waits until the client is closed; each put ends unknown. */
+/** Each get waits until the client is closed, and each put has an unknown outcome. */
 function shellOf(deleted: (readonly string[])[]) {
   const memory = memoryOutput();
   const open = (): Promise<Client> => {
@@ -38,7 +38,7 @@ function shellOf(deleted: (readonly string[])[]) {
   return { shell, memory };
 }
 
-it('Ctrl-C gives up the rest of the line, too', async () => {
+it('Ctrl-C also cancels the rest of the line', async () => {
   const deleted: (readonly string[])[] = [];
   const { shell } = shellOf(deleted);
   const line = shell.line('get a; del b', 1);
@@ -50,7 +50,7 @@ it('Ctrl-C gives up the rest of the line, too', async () => {
   expect(deleted).toEqual([['b']]);
 });
 
-it('what stands behind a change of unknown outcome could overtake it, and is not run', async () => {
+it('statements after a write of unknown outcome are not run, because they could overtake it', async () => {
   const deleted: (readonly string[])[] = [];
   const { shell, memory } = shellOf(deleted);
   await shell.line('put a 1; del a', 1);

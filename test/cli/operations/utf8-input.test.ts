@@ -1,4 +1,4 @@
-/** Lines that are read as they come, in any encoding that a byte-order mark names. */
+/** Lines are read as they arrive, in any encoding that a byte order mark names. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -23,7 +23,7 @@ async function linesOf(bytes: Buffer, sizes: readonly number[]): Promise<readonl
 }
 
 describe('lines of a file', () => {
-  it('are the same however it was saved, and however it arrives', async () => {
+  it('are the same in every encoding, however the bytes are split', async () => {
     const line = fc.string({ unit: 'binary' }).map((text) => text.replaceAll(/[\r\n\uFEFF]/g, '_'));
     const sizes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 5 });
     await fc.assert(
@@ -42,17 +42,17 @@ describe('lines of a file', () => {
     );
   });
 
-  it('that are typed are not held back', async () => {
+  it('are delivered at once when they are typed', async () => {
     const typed = utf8Of(inPieces(Buffer.from('q\n'), [1]));
     expect((await typed.next()).value).toEqual(Buffer.from('q'));
   });
 
-  it('a mark alone is an empty file, and half of one is no text', async () => {
+  it('a byte order mark alone is an empty file, and a partial one is invalid UTF-8', async () => {
     expect(await linesOf(Buffer.from('\uFEFF'), [1])).toEqual([]);
     expect(await linesOf(Buffer.from([0xef, 0xbb]), [1])).toEqual(['notUtf8']);
   });
 
-  it('marked as UTF-16 that are none are refused, not replaced', async () => {
+  it('are rejected, not repaired, if they are marked as UTF-16 but invalid', async () => {
     const lone = Buffer.from([0xff, 0xfe, 0x00, 0xd8, 0x0a, 0x00]);
     await expect(linesOf(lone, [2])).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
   });

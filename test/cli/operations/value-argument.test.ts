@@ -19,7 +19,7 @@ function errorOf(work: () => unknown): OmnikvError {
   throw new Error('nothing was thrown');
 }
 
-describe('a value as it is typed', () => {
+describe('a typed value', () => {
   it('is printed as it was typed, whatever it is', () => {
     const digits = fc.bigInt({ min: 0n, max: MAX_U64 }).map(String);
     const numberLike = fc.stringMatching(/^[-+]?[0-9]{0,4}[.e_,x]?[0-9]{0,4}$/);
@@ -62,7 +62,7 @@ describe('a value as it is typed', () => {
   });
 });
 
-describe('a number, where only one will do', () => {
+describe('an argument that must be a number', () => {
   it.each(['', ' 5', '-1', '5.0', '007', '18446744073709551616', 'x'.repeat(100_000)])(
     'is refused: %#',
     (text) => {
@@ -73,7 +73,7 @@ describe('a number, where only one will do', () => {
     },
   );
 
-  it('says which number 007 is', () => {
+  it('suggests the intended number for 007', () => {
     expect(errorOf(() => numberArgument('007')).suggestions).toEqual(['write 7']);
   });
 });
@@ -86,18 +86,18 @@ describe('an argument of the command line', () => {
     },
   );
 
-  it('is refused if the system did not hand it over as text', () => {
+  it('is rejected if the system did not pass it as valid text', () => {
     expect(errorOf(() => argument('a\uFFFD')).code).toBe('OMNIKV_USAGE');
   });
 });
 
-describe('a text', () => {
+describe('a string', () => {
   it('is at most 1 MiB', () => {
     expect(typedValue('x'.repeat(1_048_576))).toMatchObject({ kind: 'text' });
     expect(errorOf(() => typedValue('x'.repeat(1_048_577))).code).toBe('OMNIKV_VALUE_TOO_LARGE');
   });
 
-  it('that came as bytes must be UTF-8, and keeps a byte order mark', () => {
+  it('that arrives as bytes must be UTF-8, and keeps its byte order mark', () => {
     expect(decodeText(Buffer.from('\uFEFFñ'))).toEqual({ kind: 'text', value: '\uFEFFñ' });
     const error = errorOf(() => decodeText(Uint8Array.of(0xff, 0xfe)));
     expect(error.code).toBe('OMNIKV_INVALID_VALUE');

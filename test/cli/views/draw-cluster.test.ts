@@ -17,7 +17,7 @@ function draw(lab: Lab): string {
   return `\n${drawCluster(labPicture(lab)).join('\n')}\n`;
 }
 
-/** Everybody reaches node 4 and nobody else. */
+/** Every node reaches only node 4. */
 const QUORUM_LOSS: Lab = {
   nodes: 5,
   leader: 1,
@@ -35,7 +35,7 @@ all well: node 1 leads in ballot 4
 `);
   });
 
-  it('shows who joins and who was removed below the members, and counts neither', () => {
+  it('lists joining and removed nodes below the members, and counts neither', () => {
     const status = labStatus({ nodes: 5, leader: 1 });
     const standings = ['member', 'member', 'member', 'joining', 'removed'] as const;
     const nodes = status.nodes.map((node, i) => ({ ...node, standing: standings[i]! }));
@@ -54,7 +54,7 @@ all well: node 1 leads in ballot 4; can survive one more node failure
 `);
   });
 
-  it('of three nodes in the chained cut shows who relays', () => {
+  it('of three nodes in the chained cut shows which node relays', () => {
     expect(draw({ nodes: 3, leader: 2, cut: ['2-3'], relays: { 3: 1 } })).toBe(`
   NODE  STATE                REACHES         BALLOT  DECIDED  ACCEPTED  LAG
 ● 1     follows 2            3 of 3, quorum  4@2     1204     1204      0
@@ -138,7 +138,7 @@ repairs it); may not survive another node failure
     }
   });
 
-  it('paints marks and cells that are not fine, and is the same text without the colours', () => {
+  it('colours unhealthy marks and cells, and has the same text without colours', () => {
     const picture = labPicture(QUORUM_LOSS);
     const painted = drawCluster(picture, {
       paint: (text, colour) => `<${colour}>${text}</>`,
@@ -151,7 +151,7 @@ repairs it); may not survive another node failure
 });
 
 describe('the matrix of links', () => {
-  it('shows each direction by itself', () => {
+  it('shows each direction separately', () => {
     expect(drawLinks(labPicture({ nodes: 3, leader: 1, cut: ['1>3'] }))).toEqual([
       'FROM\\TO  1        2        3',
       '1        ·        ok       cut',
@@ -160,14 +160,14 @@ describe('the matrix of links', () => {
     ]);
   });
 
-  it('shows a cut also where an end is down', () => {
+  it('shows a cut even if one end is down', () => {
     expect(drawLinks(labPicture({ nodes: 2, down: [2], cut: ['1-2'] })).slice(1)).toEqual([
       '1        ·        cut',
       '2        cut      ·',
     ]);
   });
 
-  it('is odd where a link is, and not where a node is down', () => {
+  it('counts as abnormal if a link is faulty, but not if a node is merely down', () => {
     expect(hasOddLink(labPicture({ nodes: 3, leader: 1 }))).toBe(false);
     expect(hasOddLink(labPicture({ nodes: 3, leader: 1, down: [2] }))).toBe(false);
     expect(hasOddLink(labPicture({ nodes: 3, leader: 1, cut: ['1>3'] }))).toBe(true);
@@ -187,7 +187,7 @@ describe('the matrix of links', () => {
     [{ duplicateProbability: 0.1 }, 'double'],
     [{ reorderProbability: 0.1 }, 'reorder'],
     [{ bytesPerSecond: 1_000 }, 'slow'],
-  ])('says a fault in one cell: %j', (shape, text) => {
+  ])('shows a fault in one cell: %j', (shape, text) => {
     expect(shortFault({ ...NO_FAULT, ...shape })).toBe(text);
   });
 });

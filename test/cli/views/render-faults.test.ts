@@ -29,19 +29,19 @@ function fault(
 }
 
 describe('faults as text', () => {
-  it('both directions with the same fault are one text, in the order of the nodes', () => {
+  it('merges two directions with the same fault, in node order', () => {
     const faults = [fault(3, 1, CUT), fault(1, 3, CUT), fault(3, 2, CUT)];
     expect(renderFaults(faults, NOW)).toEqual(['1-3 cut', '3>2 cut']);
     expect(faultLines(faults, NOW)).toEqual(['node 1 - node 3: cut', 'node 3 > node 2: cut']);
   });
 
-  it('two directions with different faults are two texts', () => {
+  it('lists two directions with different faults separately', () => {
     const faults = [fault(3, 1, { delayMs: 5 }), fault(1, 3, CUT)];
     expect(renderFaults(faults, NOW)).toEqual(['1>3 cut', '3>1 delay 5 ms']);
     expect(healedLines(faults)).toEqual(['node 1 - node 3: healed']);
   });
 
-  it('says all that is wrong, and for how long', () => {
+  it('lists every fault and its duration', () => {
     const everything = {
       isCut: true,
       delayMs: 50,
@@ -67,18 +67,18 @@ describe('faults as text', () => {
   });
 });
 
-describe('what the commands answer', () => {
+describe('the output of the fault commands', () => {
   const faults = [fault(1, 2, CUT)];
   const unreached = [{ pid: 2, problem: 'it is paused' }];
 
-  it('what was broken, all that is wrong, and who has not heard of it', () => {
+  it('lists the new fault, all active faults, and the nodes that have not applied them', () => {
     const { output, stdout, stderr } = memoryOutput();
     renderBrokenLinks(output, { changed: faults, faults, unreached }, undefined);
     expect(stdout()).toBe('node 1 > node 2: cut\n');
     expect(stderr()).toContain('node 2 has not applied the change: it is paused');
   });
 
-  it('what was healed, or that nothing was to heal', () => {
+  it('lists what was healed, or says that there was nothing to heal', () => {
     const healed = memoryOutput();
     renderHealedLinks(healed.output, { changed: faults, faults: [], unreached: [] });
     expect(healed.stdout()).toBe('node 1 > node 2: healed\n');
@@ -88,7 +88,7 @@ describe('what the commands answer', () => {
     expect(whole.stderr()).toContain('nothing to heal: no link was cut, slow or lossy');
   });
 
-  it('whom a scenario chose and why, one line each, also as JSON', () => {
+  it('lists the nodes that a scenario chose and why, one per line, also as JSON', () => {
     const roles = [{ role: 'leader', pid: 1, why: 'serves now' }] as const;
     const report = { scenario: 'constrained', roles, changed: faults, faults, unreached: [] };
     const lag = { hubIdx: 3, leaderIdx: 5 };

@@ -1,5 +1,5 @@
 /**
- * What is drawn again and again: over the last picture on a terminal, below it elsewhere.
+ * Repeated drawing: each frame replaces the previous one on a terminal, and follows it elsewhere.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ function look(atMs: number, lab: Lab): ClusterSample {
 }
 
 describe('a screen', () => {
-  it('is drawn over on a terminal, line by line', () => {
+  it('is redrawn in place on a terminal, line by line', () => {
     const memory = memoryOutput({ isTerminal: true });
     const screen = new Screen(memory.output);
     screen.show(['one', 'two']);
@@ -29,7 +29,7 @@ describe('a screen', () => {
 describe('top', () => {
   const whole: Lab = { nodes: 3, leader: 1 };
 
-  it('is the sentence and one line an event where no terminal reads', () => {
+  it('prints the diagnosis and one line per event without a terminal', () => {
     const memory = memoryOutput();
     const top = new TopRun(memory.output);
     top.look(look(0, whole));
@@ -47,7 +47,7 @@ describe('top', () => {
     });
   });
 
-  it('tells how long nobody could write, as far as its looks can tell', () => {
+  it('estimates the duration of a write outage from its polls', () => {
     const memory = memoryOutput();
     const top = new TopRun(memory.output);
     top.look(look(0, whole));
@@ -56,7 +56,7 @@ describe('top', () => {
     expect(memory.stdout()).toContain('writes work again, after 900 ms at most\n');
   });
 
-  it('tells it exactly if the nodes have logged it, also of a gap between two looks', () => {
+  it('reports the exact outage if the nodes logged it, even between two polls', () => {
     const memory = memoryOutput();
     const leads = { kind: 'leads', pid: 2, n: 5, before: 1, wasPaused: false, gapMs: 13 } as const;
     const top = new TopRun(memory.output, () => ({
@@ -68,7 +68,7 @@ describe('top', () => {
     expect(memory.stdout()).toContain('writes were unavailable for 13 ms\n');
   });
 
-  it('shows on a terminal what happened before it began, and no relays', () => {
+  it('shows earlier events on a terminal, but no relays', () => {
     const memory = memoryOutput({ isTerminal: true, environment: { NO_COLOR: '1' } });
     const crashed = { kind: 'crashed', pids: [3], atEpochMs: 30_000 } as const;
     const top = new TopRun(memory.output, () => ({ nowEpochMs: 90_000, events: [crashed] }));
@@ -79,7 +79,7 @@ describe('top', () => {
     expect(memory.stdout()).not.toContain('ms  node 3 serves');
   });
 
-  it('is one object an event under --json', () => {
+  it('prints one object per event under --json', () => {
     const memory = memoryOutput({ isJson: true });
     const top = new TopRun(memory.output);
     top.look(look(0, whole));
@@ -93,7 +93,7 @@ describe('top', () => {
     });
   });
 
-  it('is drawn on a terminal, without colours where NO_COLOR says so', () => {
+  it('is drawn on a terminal, without colours if NO_COLOR is set', () => {
     const memory = memoryOutput({ isTerminal: true, environment: { NO_COLOR: '1' } });
     new TopRun(memory.output).look(look(0, { nodes: 3, leader: 1, down: [3] }));
     expect(memory.stdout()).toContain('node 1 leads in ballot 4; node 3 is down');
