@@ -85,6 +85,15 @@ async function summaries(): Promise<ReadonlyMap<string, string>> {
   return new Map(await Promise.all(found));
 }
 
+it('in a pipe, omnikv help says what omnikv is, and summarises every command in a line', async () => {
+  const all = await summaries();
+  const lines = drawCommandList(all, { paint, columns: 80, rows: Infinity });
+  expect(lines[0]).toMatch(/^omnikv is /);
+  expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
+  const rows = lines.map((line) => line.trim().split(/ {2,}/));
+  expect(rows.filter((row) => row.length === 2)).toEqual([...all]);
+});
+
 describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
   const drawing = { ...size, paint };
 
@@ -95,8 +104,12 @@ describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('omnikv', 'alone', size));
   });
 
-  it('omnikv help says what each command does, in a line', async () => {
+  it('omnikv help fits the screen, and names every command', async () => {
     const lines = drawCommandList(await summaries(), drawing);
+    expect(lines.length).toBeLessThan(size.rows);
+    for (const name of COMMAND_GROUPS.flatMap((group) => group.commands)) {
+      expect(lines.join('\n')).toMatch(new RegExp(` ${name}(,|  |$)`, 'm'));
+    }
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('omnikv', 'help', size));
   });

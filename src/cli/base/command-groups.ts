@@ -1,5 +1,5 @@
 /**
- * The groups of commands, in the order in which a new user needs them.
+ * The groups of commands. The first has those for everyday use.
  *
  * `omnikv help` and docs/commands.md (scripts/command-guide.js) are generated from this table.
  * Every visible command is in exactly one group, under the name that the user types.
@@ -13,40 +13,34 @@ export interface CommandGroup {
 
 export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
-    title: 'First steps',
-    about: 'Create a cluster, run it, and remove it.',
-    commands: ['demo', 'init', 'start', 'stop', 'destroy'],
+    title: 'Everyday use',
+    about: 'Run a cluster, and store and read keys.',
+    commands: ['start', 'status', 'put', 'get', 'del', 'scan', 'dashboard', 'stop'],
   },
   {
-    title: 'Keys and values',
-    about: 'Store and read, one key or many.',
-    commands: ['put', 'get', 'mget', 'incr', 'decr', 'cas', 'del', 'scan', 'shell', 'batch'],
+    title: 'Keys',
+    about: 'Count, let keys expire, and read or change several keys at once.',
+    commands: ['mget', 'incr', 'decr', 'cas', 'expire', 'transaction', 'shell', 'batch'],
   },
   {
-    title: 'Coordinate',
-    about: 'Change several keys at once, let keys expire, watch keys, and take locks.',
-    commands: ['transaction', 'expire', 'watch', 'lock', 'lock list'],
+    title: 'Coordination',
+    about: 'Watch keys, and take locks.',
+    commands: ['watch', 'lock', 'lock list'],
   },
   {
-    title: 'Look',
+    title: 'Setup',
+    about: 'Create and remove a cluster, and run nodes and the Redis gateway as services.',
+    commands: ['demo', 'init', 'destroy', 'run', 'token', 'redis', 'config', 'completion'],
+  },
+  {
+    title: 'Diagnosis',
     about: 'See what the cluster does, and why.',
-    commands: ['status', 'top', 'dashboard', 'clusters', 'why', 'explain'],
+    commands: ['why', 'explain', 'top', 'metrics', 'logs', 'entries', 'clusters', 'wait'],
   },
   {
-    title: 'Break it',
-    about: 'Kill and pause nodes, cut or slow the links between them, and undo it.',
-    commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'chaos'],
-  },
-  {
-    title: 'Prove it',
-    about: 'Load or partition the cluster, and check that its guarantees held.',
-    commands: ['bench', 'scenario', 'check', 'verify', 'simulate'],
-  },
-  {
-    title: 'Keep it running',
-    about:
-      'Run nodes and the Redis gateway as services, monitor and restart them, and limit the data.',
-    commands: ['run', 'token', 'redis', 'metrics', 'restart', 'leader move', 'wait', 'quota'],
+    title: 'Maintenance',
+    about: 'Restart nodes, limit the data, back it up, and move keys in and out.',
+    commands: ['restart', 'leader move', 'quota', 'backup', 'restore', 'export', 'import'],
   },
   {
     title: 'Members',
@@ -59,13 +53,13 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     commands: ['invite', 'join', 'access password', 'access list', 'access revoke'],
   },
   {
-    title: 'Keep a copy',
-    about: 'Back up and restore a cluster, and move keys in and out.',
-    commands: ['backup', 'restore', 'export', 'import'],
+    title: 'Faults',
+    about: 'Inject faults into the cluster, and undo them.',
+    commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'chaos'],
   },
   {
-    title: 'Files and shell',
-    about: 'Read and check the files of the nodes, and set up your shell.',
-    commands: ['config', 'logs', 'entries', 'completion'],
+    title: 'Testing',
+    about: 'Load or partition the cluster, and check that its guarantees held.',
+    commands: ['bench', 'scenario', 'check', 'verify', 'simulate'],
   },
 ];

@@ -3,11 +3,13 @@
  * commands by group.
  */
 
-import { COMMAND_GROUPS } from '../base/command-groups.js';
+import { COMMAND_GROUPS, type CommandGroup } from '../base/command-groups.js';
 import { renderTable, type Drawing } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 
-const ABOUT = 'omnikv keeps keys and values on several nodes: break one, and nothing is lost.';
+const ABOUT =
+  'omnikv is a replicated key-value store for jobs, locks, sessions and configuration. ' +
+  'It also serves Redis clients, and a failover loses no data.';
 
 /** Listed in the order in which a new user would type them. */
 const FIRST_COMMANDS: readonly (readonly [line: string, meaning: string])[] = [
@@ -19,10 +21,11 @@ const FIRST_COMMANDS: readonly (readonly [line: string, meaning: string])[] = [
   ['omnikv recover', 'bring the node back'],
 ];
 
+const MORE_HELP = 'omnikv COMMAND --help has the details; omnikv help | less summarises them all.';
+
 type HelpDrawing = Pick<Drawing, 'paint' | 'columns' | 'rows'>;
 
 export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): string[] {
-  const groups = COMMAND_GROUPS.map(({ title, commands }) => [title, commands.join(', ')]);
   return [
     ...wrapText(ABOUT, columns),
     '',
@@ -30,32 +33,44 @@ export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): s
     ...indented(renderTable(FIRST_COMMANDS)),
     '',
     paint('All commands', 'bold'),
-    ...indented(renderTable(groups)),
-    'omnikv help summarises each command; omnikv COMMAND --help has the details.',
+    ...drawNames(COMMAND_GROUPS),
+    MORE_HELP,
   ];
 }
 
 /**
  * Lists the commands by group. `summaries` maps each command's typed name to its summary. If the
- * list is longer than the screen, only its end stays visible, so the groups are reversed to put the
- * first steps last.
+ * list would scroll off the screen, only the commands for everyday use get their summaries.
  */
 export function drawCommandList(
   summaries: ReadonlyMap<string, string>,
-  { paint, rows }: HelpDrawing,
+  { paint, columns, rows }: HelpDrawing,
 ): string[] {
-  const names = COMMAND_GROUPS.flatMap((group) => group.commands);
-  const width = Math.max(...names.map((name) => name.length));
-  const groups = COMMAND_GROUPS.map(({ title, commands }) => [
-    paint(title, 'bold'),
-    ...commands.map((name) => `  ${name.padEnd(width)}  ${summaries.get(name) ?? ''}`),
-    '',
-  ]);
-  const fitsScreen = groups.flat().length + 1 < rows;
-  return [
-    ...(fitsScreen ? groups : groups.reverse()).flat(),
+  const drawSummaries = (groups: readonly CommandGroup[]): string[] => {
+    const width = Math.max(...groups.flatMap((group) => group.commands).map((name) => name.length));
+    return groups.flatMap(({ title, commands }) => [
+      paint(title, 'bold'),
+      ...commands.map((name) => `  ${name.padEnd(width)}  ${summaries.get(name) ?? ''}`),
+      '',
+    ]);
+  };
+  const about = [...wrapText(ABOUT, columns), ''];
+  const whole = [
+    ...about,
+    ...drawSummaries(COMMAND_GROUPS),
     'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.',
   ];
+  if (whole.length < rows) return whole;
+  return [
+    ...about,
+    ...drawSummaries(COMMAND_GROUPS.slice(0, 1)),
+    ...drawNames(COMMAND_GROUPS.slice(1)),
+    MORE_HELP,
+  ];
+}
+
+function drawNames(groups: readonly CommandGroup[]): string[] {
+  return indented(renderTable(groups.map(({ title, commands }) => [title, commands.join(', ')])));
 }
 
 function indented(lines: readonly string[]): string[] {
